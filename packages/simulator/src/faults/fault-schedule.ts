@@ -78,7 +78,9 @@ export class FaultSchedule {
       random: new SeededRandom(fault.seed),
       clients: cluster.clientNames,
       operator,
-      mayLoseData: (nodeId) => health.mayLoseData(nodeId),
+      // A voter can lose its disk right after it has confirmed that it is alive. If another one is being removed, one of the two that remain is then
+      // gone, which no quorum survives. A disk that is lost before the removal is requested is fair: the leader must refuse.
+      mayLoseData: (nodeId) => !operator.removingVoter && health.mayLoseData(nodeId),
     });
     await Promise.all([measured, injected.finally(() => liveness.faultEnds())]);
     trace.note(`fault ${number} is over`);

@@ -22,6 +22,7 @@ const MAX_ATTEMPTS = 20;
 export class Operator {
   readonly #context: OperatorContext;
   #busy = false;
+  #removingVoter = false;
   #topics = 0;
 
   constructor(context: OperatorContext) {
@@ -31,6 +32,11 @@ export class Operator {
   /** Whether an operation is in progress. It may change the voters. */
   get busy(): boolean {
     return this.#busy;
+  }
+
+  /** Whether the removal of a voter was requested and has no result yet. */
+  get removingVoter(): boolean {
+    return this.#removingVoter;
   }
 
   /** Deletes records of one partition that all groups have read. */
@@ -77,7 +83,12 @@ export class Operator {
   /** Removes a node from the voters and adds it again. */
   changeVoters(node: number, forMs: number): Promise<void> {
     return this.#perform(`change the vote of node ${node}`, async (ottla) => {
-      await this.#retry(() => ottla.admin().removeVoter(node, { timeoutMs: CALL_TIMEOUT_MS }), "VOTER_NOT_FOUND");
+      this.#removingVoter = true;
+      try {
+        await this.#retry(() => ottla.admin().removeVoter(node, { timeoutMs: CALL_TIMEOUT_MS }), "VOTER_NOT_FOUND");
+      } finally {
+        this.#removingVoter = false;
+      }
       await delay(this.#context.clock, forMs);
       await this.#retry(() => ottla.admin().addVoter(node, { timeoutMs: CALL_TIMEOUT_MS }), "DUPLICATE_VOTER");
     });
