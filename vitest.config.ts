@@ -5,7 +5,7 @@ import { CiReporter } from "./scripts/ci-reporter.ts";
 // Set by .ci/run, which adds up what every run of vitest leaves there.
 const reports = process.env["CI_REPORTS"];
 
-// `npm test` is quick: of a sweep, which fails a disk at each operation or flips each bit, it takes one case in ten. `npm run test:long`
+// `npm test` is quick: of a sweep, which fails a disk at each operation or flips each bit, it takes one case in ten. `npm run suite long`
 // takes all of them, and also runs the files named *.long.test.ts.
 export default defineConfig(({ mode }) => ({
   // Packages resolve to their TypeScript sources, so that no test runs what an earlier build left behind.

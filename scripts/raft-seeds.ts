@@ -1,4 +1,4 @@
-// Runs the simulation of the Raft core for many seeds: npm run test:raft -- --seeds 10000 [--from 1] [--voters 3|5] [--steps 3000]
+// Runs the simulation of the Raft core for many seeds: npm run suite raft -- --seeds 10000 [--from 1] [--voters 3|5] [--steps 3000]
 // --sabotage NAME removes a guard of the core (R8, R9, R15, …), or makes its caller break a promise, such as persisted-before-synced. --sabotage all removes each guard in turn;
 // the simulation must notice each.
 import { parseArgs } from "node:util";

@@ -25,7 +25,7 @@ jobs:
       - run: npm test
         if: runner.os != 'Windows'
       # Many other tests use what only POSIX systems have, such as signals and shell scripts.
-      - run: npm run test:windows
+      - run: npm run suite windows
         if: runner.os == 'Windows'
       - run: npx vitest run packages/host/src/windows-disk.test.ts packages/log packages/quorum
         if: runner.os == 'Windows'

@@ -9,7 +9,7 @@ import { matrix, matrixLines } from "./matrix.ts";
 import { isApart, runApart, whyNotApart } from "./ground/apart.ts";
 
 const brokenSyncs = ["sync-is-a-lie", "answer-before-sync"];
-const usage = `npm run test:faults -- [options]
+const usage = `npm run suite faults -- [options]
   --rounds N      so many faults, one after the other, under load (50)
   --minutes N     no new one begins after so many
   --seed S        the choices of a former run
@@ -57,7 +57,7 @@ async function main(whyTogether: string | null): Promise<number> {
     ...(values.pairs ? ["--pairs"] : []),
     ...(sabotage === undefined ? [] : [`--sabotage ${sabotage}`]),
   ];
-  const repeat = `npm run test:faults -- ${choices.join(" ")}`;
+  const repeat = `npm run suite faults -- ${choices.join(" ")}`;
   try {
     const { acknowledged, unknown, anomalies, happened, lacks } = await runFaults({
       seed,

@@ -16,5 +16,6 @@ console.log(
 );
 for (const { kind, text } of anomalies.slice(0, 20)) console.log(`${kind}: ${text}`);
 if (anomalies.length === 0) await rm(dataDir, { recursive: true });
-else console.log(`The data directory is kept in ${dataDir}; the same choices again: npm run test:kills -- --count ${kills} --seed ${seed}`);
+else
+  console.log(`The data directory is kept in ${dataDir}; the same choices again: npm run suite kills -- --count ${kills} --seed ${seed}`);
 process.exitCode = anomalies.length === 0 ? 0 : 1;

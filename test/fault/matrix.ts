@@ -21,13 +21,13 @@ export const matrix: readonly Row[] = [
   { trouble: "two nodes cut from each other, a third sees both", kinds: ["cut-pair"] },
   { trouble: "a link that flaps", kinds: ["flap"] },
   { trouble: "delay, loss, stalls, resets, late delivery", kinds: ["delay", "late-delivery", "reset-link", "lossy-link", "slow-link"] },
-  { trouble: "messages reordered or doubled", elsewhere: "npm run test:raft" },
+  { trouble: "messages reordered or doubled", elsewhere: "npm run suite raft" },
   { trouble: "a clock that jumps", kinds: ["clock-jump"] },
   { trouble: "a full disk", kinds: ["disk-full"] },
   { trouble: "writes or syncs that fail", kinds: ["failing-writes", "failing-syncs", "dead-disk"] },
   { trouble: "a torn tail", kinds: ["torn-tail"] },
   { trouble: "a flipped bit", kinds: ["flipped-bit", "flipped-controller-bit"] },
-  { trouble: "a power failure, one or all", kinds: ["power-cut", "power-cut-all"], elsewhere: "npm run test:powerloss:ext4" },
+  { trouble: "a power failure, one or all", kinds: ["power-cut", "power-cut-all"], elsewhere: "npm run suite powerloss-ext4" },
   { trouble: "a slow disk", kinds: ["slow-disk"] },
   { trouble: "a slow follower", kinds: ["slow-follower"] },
   { trouble: "a rolling restart, mixed versions", kinds: ["rolling-restart", "rolling-upgrade"] },
@@ -38,7 +38,7 @@ export const matrix: readonly Row[] = [
   { trouble: "too few files", kinds: ["few-files"] },
   { trouble: "too little memory", kinds: ["little-memory"] },
   { trouble: "floods, slow and silent clients", elsewhere: "npx vitest run test/listeners" },
-  { trouble: "malformed frames, decompression bombs", elsewhere: "npm run test:fuzz, npm run test:fuzz:kafka" },
+  { trouble: "malformed frames, decompression bombs", elsewhere: "npm run suite fuzz, npm run suite fuzz-kafka" },
 ];
 
 /** A line for each trouble: how often it happened, or why not.

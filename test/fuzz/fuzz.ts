@@ -13,7 +13,11 @@ export async function fuzz(target: Target, seed: number, from: number, until: nu
   const seeds = await target.seeds();
   for (let index = from; index < until; index++) {
     const bytes = mutated(seeds, drawOf(seed, target.name, index));
-    await checked(target, bytes, () => `case ${index}; again: npm run test:fuzz -- --seed ${seed} --target ${target.name} --case ${index}`);
+    await checked(
+      target,
+      bytes,
+      () => `case ${index}; again: npm run suite fuzz -- --seed ${seed} --target ${target.name} --case ${index}`,
+    );
   }
 }
 

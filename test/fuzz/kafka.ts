@@ -1,4 +1,4 @@
-// npm run test:fuzz:kafka -- [--cases N] [--seed N] [--case N] [--lanes N] [--minutes N] [--from N]
+// npm run suite fuzz-kafka -- [--cases N] [--seed N] [--case N] [--lanes N] [--minutes N] [--from N]
 // Malformed Kafka frames against a node, others served meanwhile. What --minutes cuts short goes on with --from.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// npm run test:fuzz -- [--cases N] [--seed N] [--target NAME] [--case N]: feeds damaged bytes to everything that reads from a socket or a disk.
+// npm run suite fuzz -- [--cases N] [--seed N] [--target NAME] [--case N]: feeds damaged bytes to everything that reads from a socket or a disk.
 import { parseArgs } from "node:util";
 import { fuzz, FuzzFailure } from "./fuzz.ts";
 import { targets } from "./targets/index.ts";

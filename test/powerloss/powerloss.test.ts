@@ -12,6 +12,6 @@ test.each([
   for (let at = 0; at < trials.all.length; at += step) {
     const trial = trials.all[at]!;
     const { findings } = await trials.run(trial);
-    expect(findings, `npm run test:powerloss -- --seed ${seed} --only ${trialName(trial)}`).toEqual([]);
+    expect(findings, `npm run suite powerloss -- --seed ${seed} --only ${trialName(trial)}`).toEqual([]);
   }
 });

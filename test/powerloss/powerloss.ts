@@ -6,7 +6,7 @@ import { BROKEN_BUILDS, type BrokenBuild } from "./play-load.ts";
 import { type Trial, trialName, Trials } from "./trials.ts";
 import { type Share, type TrialReport } from "./powerloss-worker.ts";
 
-const usage = `npm run test:powerloss -- [options]
+const usage = `npm run suite powerloss -- [options]
   --cuts N          the least number of power failures (10000); if one seed has more, they are spread evenly over its load
   --seed S          the first seed (1)
   --workers N       processes that run trials in parallel (2)
@@ -150,7 +150,7 @@ async function main(): Promise<number> {
     if (result.findings.length > 0 && totals.failed <= MAX_SHOWN) {
       console.log(`FAILED seed ${seed}, ${result.description}`);
       for (const { kind, text } of result.findings.slice(0, 3)) console.log(`  ${kind}: ${text}`);
-      console.log(`  again: npm run test:powerloss -- --seed ${seed} --only ${trialName(trial)}${broken}`);
+      console.log(`  again: npm run suite powerloss -- --seed ${seed} --only ${trialName(trial)}${broken}`);
     }
     return totals.failed < MAX_FAILURES;
   };

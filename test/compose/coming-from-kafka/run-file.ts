@@ -11,7 +11,7 @@ import type { KafkaFile } from "./files.ts";
 
 const run = promisify(execFile);
 const folder = dirname(fileURLToPath(import.meta.url));
-/** Its own name, so that a run beside `npm run test:compose` uses what it has built. */
+/** Its own name, so that a run beside `npm run suite compose` uses what it has built. */
 export const ottla = "ottla-from-kafka";
 const project = "ottla-from-kafka";
 const withinMs = 180_000;

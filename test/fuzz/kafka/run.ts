@@ -103,5 +103,5 @@ export async function fuzzKafka({ seed, from, until, dataDir, lanes, maxMs = Inf
 
 function replay(seed: number, index: number, { kind, bytes }: Case): string {
   const shown = Buffer.from(bytes.subarray(0, 2048)).toString("hex");
-  return `Case ${index} (${kind}), again: npm run test:fuzz:kafka -- --seed ${seed} --case ${index}\n${shown}`;
+  return `Case ${index} (${kind}), again: npm run suite fuzz-kafka -- --seed ${seed} --case ${index}\n${shown}`;
 }

@@ -11,7 +11,7 @@ export function runSeed(options: SimulationOptions): SeedResult {
   try {
     return simulate(options);
   } catch (error) {
-    const replay = `npm run test:raft -- --seeds 1 --from ${seed} --voters ${voters} --steps ${steps}${sabotage === null ? "" : ` --sabotage ${sabotage}`}`;
+    const replay = `npm run suite raft -- --seeds 1 --from ${seed} --voters ${voters} --steps ${steps}${sabotage === null ? "" : ` --sabotage ${sabotage}`}`;
     return { failure: `seed ${seed}, ${voters} voters: ${error instanceof Error ? error.message : String(error)}`, replay };
   }
 }

@@ -1,0 +1,50 @@
+// npm run suite NAME -- [options]: runs one of the test suites that `npm test` leaves out. Without a name it lists them.
+import { execSync, spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+interface Suite {
+  readonly about: string;
+  /** Whether the suite starts the `ottla` command, which must then be built from the current sources. */
+  readonly needsBuild: boolean;
+  /** A suite reads its options from `process.argv`, and sets the exit code. */
+  run(): unknown;
+}
+
+const SUITES: Readonly<Record<string, Suite>> = {
+  long: { about: "all tests, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
+  upgrade: { about: "released builds beside this one", needsBuild: true, run: () => runLongTests("test/upgrade") },
+  windows: { about: "Node.js for Windows, under Wine or on Windows", needsBuild: true, run: () => runLongTests("test/windows") },
+  raft: { about: "many seeds of the Raft core alone", needsBuild: false, run: () => import("../scripts/raft-seeds.ts") },
+  fuzz: { about: "damaged bytes for every decoder", needsBuild: false, run: () => import("./fuzz/main.ts") },
+  "fuzz-kafka": { about: "damaged requests for a node's Kafka listener", needsBuild: true, run: () => import("./fuzz/kafka.ts") },
+  powerloss: { about: "power failures of a simulated machine", needsBuild: false, run: () => import("./powerloss/powerloss.ts") },
+  "powerloss-ext4": { about: "power failures of a real file system", needsBuild: true, run: () => import("./powerloss/ext4.ts") },
+  faults: { about: "a cluster of processes that are killed, frozen and cut off", needsBuild: true, run: () => import("./fault/faults.ts") },
+  kills: { about: "a node that is killed under load", needsBuild: true, run: () => import("./fault/kills.ts") },
+  "exactly-once": { about: "programs with transactions that are killed", needsBuild: true, run: () => import("./fault/exactly-once.ts") },
+  jobs: { about: "share groups whose workers and nodes are killed", needsBuild: true, run: () => import("./fault/jobs.ts") },
+  compose: { about: "the containers of both compose files", needsBuild: false, run: () => import("./compose/composes.ts") },
+  "from-kafka": { about: "compose files written for Kafka", needsBuild: false, run: () => import("./compose/coming-from-kafka/main.ts") },
+  kubernetes: { about: "the pods of deploy/kubernetes, as containers", needsBuild: false, run: () => import("./kubernetes/kubernetes.ts") },
+  compat: { about: "Kafka's own clients and tools", needsBuild: true, run: () => import("./compat/main.ts") },
+};
+
+/** Runs vitest in a process of its own, so that its workers do not inherit the TypeScript loader of this one. */
+function runLongTests(...folders: string[]): void {
+  const vitest = fileURLToPath(new URL("../node_modules/vitest/vitest.mjs", import.meta.url));
+  const args = [vitest, "run", "--mode", "long", ...folders, ...process.argv.slice(2)];
+  process.exitCode = spawnSync(process.execPath, args, { stdio: "inherit" }).status ?? 1;
+}
+
+// The name is removed from the arguments, so that the suite sees only its own options.
+const [name = ""] = process.argv.splice(2, 1);
+const suite = Object.hasOwn(SUITES, name) ? SUITES[name] : undefined;
+if (suite === undefined) {
+  if (name !== "") console.error(`There is no suite "${name}"; there are:`);
+  const lines = Object.entries(SUITES).map(([each, { about }]) => `${each.padEnd(16)} ${about}`);
+  console.log(lines.join("\n"));
+  process.exitCode = name === "" ? 0 : 2;
+} else {
+  if (suite.needsBuild) execSync("npm run --silent build", { stdio: "inherit" });
+  await suite.run();
+}
