@@ -3,7 +3,9 @@ import type { LoadedConfig, NodeConfig, pb } from "@ottla/protocol";
 import type { ReadTokenKeys } from "./clients/authentication/token-keys.ts";
 import type { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 
+/** Everything that a broker gets from the node (the process) in which it runs. */
 export interface BrokerOptions {
+  /** The machine's clock, randomness, disk and network: real or simulated. */
   readonly host: Host;
   readonly config: NodeConfig;
   /** `config` together with the source of each value. */
@@ -13,7 +15,7 @@ export interface BrokerOptions {
   readonly directory: string;
   readonly version: string;
   readonly logger: Logger;
-  /** Called when the broker cannot continue: the process must end. */
+  /** Called when the broker cannot continue: the process must exit. */
   onFatal(error: Error): void;
   /** Accepts the connections of Kafka clients. */
   readonly kafka: KafkaAcceptor;

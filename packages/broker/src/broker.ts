@@ -227,7 +227,7 @@ export class Broker implements AsyncDisposable {
     const { low, freeBytes, limitBytes } = this.#directory.freeSpace;
     const serving = this.#failed === null && this.#shuttingDown === null && this.#membership.isServing;
     if (low)
-      reasons.push(`writes are refused: ${freeBytes} bytes are free at ${this.#directory.path}, log.min.free.bytes keeps ${limitBytes}`);
+      reasons.push(`writes are refused: ${freeBytes} bytes are free at ${this.#directory.path}, log.min.free.bytes requires ${limitBytes}`);
     const ready = serving && this.#catchingUp.isOver();
     const behind = this.#catchingUp.remaining;
     if (serving && behind !== null) reasons.push(behind);
@@ -244,6 +244,7 @@ export class Broker implements AsyncDisposable {
     };
   }
 
+  /** The current values of this broker's metrics. */
   samples(): Metric[] {
     return [
       ...this.#clients.samples(),
@@ -322,6 +323,7 @@ export class Broker implements AsyncDisposable {
     });
   }
 
+  /** The components that request handlers use. `ClientConnections` adds `answerBytes`, the memory budget for responses. */
   #operationParts(): Omit<BrokerParts, "answerBytes"> {
     const { host, config, loaded, nodeId, logger } = this.#options;
     const { clock, codecs, random } = host;

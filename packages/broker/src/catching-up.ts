@@ -23,7 +23,7 @@ export interface CatchingUpOptions {
 }
 
 /** A replica of this broker that is not in sync. */
-interface Lagging {
+interface LaggingReplica {
   readonly topicId: Uuid;
   readonly index: number;
   /** When the partition last had a leader with which this replica could catch up. */
@@ -35,12 +35,12 @@ interface Lagging {
  * later do not count: otherwise the nodes of an overloaded cluster would become unready one after the other. */
 export class CatchingUp {
   readonly #options: CatchingUpOptions;
-  #behind: Lagging[] = [];
+  #lagging: LaggingReplica[] = [];
   #whyControllerBehind: string | null = null;
   /** When the broker began to serve clients; null before that. */
   #startedMs: number | null = null;
-  /** See {@link isOver}. */
-  #isOver = false;
+  /** See {@link isWaitOver}. */
+  #isWaitOver = false;
   #loggedMs = 0;
   #timer: Timer | null = null;
   #hadToCatchUp = false;
@@ -53,14 +53,14 @@ export class CatchingUp {
   /** Whether the wait is over: everything has caught up, or the rest cannot catch up in time. */
   isOver(): boolean {
     // The result of the last periodic check may be stale.
-    if (!this.#isOver && this.#startedMs !== null) this.#check(this.#startedMs);
-    return this.#isOver;
+    if (!this.#isWaitOver && this.#startedMs !== null) this.#check(this.#startedMs);
+    return this.#isWaitOver;
   }
 
   /** Describes the replicas (and the controller) that have not caught up since the start, and why; null when all have. */
   get remaining(): string | null {
-    const named = this.#behind.slice(0, NAMED_MAX).map((each) => this.#describe(each));
-    const others = this.#behind.length - NAMED_MAX;
+    const named = this.#lagging.slice(0, NAMED_MAX).map((each) => this.#describe(each));
+    const others = this.#lagging.length - NAMED_MAX;
     const all = [this.#whyControllerBehind, ...named, others > 0 ? `${others} more` : null].filter((each) => each !== null);
     return all.length === 0 ? null : `not in sync since the start of this node: ${all.join(", ")}`;
   }
@@ -70,16 +70,16 @@ export class CatchingUp {
     const { clock, image, nodeId, logger } = this.#options;
     const startedMs = clock.monotonicMs();
     this.#startedMs = this.#loggedMs = startedMs;
-    this.#behind = [...image.topics()].flatMap((topic) =>
+    this.#lagging = [...image.topics()].flatMap((topic) =>
       topic.partitions
         .filter((record) => isBehind(record, nodeId))
         .map((record) => ({ topicId: topic.id, index: record.partition, leaderSeenMs: startedMs })),
     );
-    this.#hadToCatchUp = this.#behind.length > 0;
+    this.#hadToCatchUp = this.#lagging.length > 0;
     if (this.#hadToCatchUp)
       logger.info(
-        { replicas: this.#behind.length },
-        `Broker ${nodeId} serves clients, and ${this.#behind.length} of its replicas catch up`,
+        { replicas: this.#lagging.length },
+        `Broker ${nodeId} serves clients, and ${this.#lagging.length} of its replicas are catching up`,
       );
     this.#watch(startedMs);
   }
@@ -91,42 +91,42 @@ export class CatchingUp {
 
   #watch(startedMs: number): void {
     this.#check(startedMs);
-    const isDone = this.#isOver && this.#behind.length === 0 && this.#whyControllerBehind === null;
+    const isDone = this.#isWaitOver && this.#lagging.length === 0 && this.#whyControllerBehind === null;
     if (!isDone && !this.#isStopped) this.#timer = coalescedTimer(this.#options.clock, CHECK_EVERY_MS, () => this.#watch(startedMs));
   }
 
   #check(startedMs: number): void {
     const { clock, nodeId, timeoutMs } = this.#options;
     const nowMs = clock.monotonicMs();
-    this.#behind = this.#behind.filter((each) => {
+    this.#lagging = this.#lagging.filter((each) => {
       const record = this.#recordOf(each);
       if (record !== undefined && record.leader >= 0) each.leaderSeenMs = nowMs;
       return record !== undefined && isBehind(record, nodeId);
     });
     this.#whyControllerBehind = this.#options.controllerBehind();
-    if (this.#isOver) return;
+    if (this.#isWaitOver) return;
     const mayCatchUp =
-      this.#whyControllerBehind !== null || this.#behind.some(({ leaderSeenMs }) => nowMs - leaderSeenMs < LEADERLESS_MAX_MS);
-    this.#isOver = !mayCatchUp || nowMs - startedMs >= timeoutMs;
+      this.#whyControllerBehind !== null || this.#lagging.some(({ leaderSeenMs }) => nowMs - leaderSeenMs < LEADERLESS_MAX_MS);
+    this.#isWaitOver = !mayCatchUp || nowMs - startedMs >= timeoutMs;
     this.#log(nowMs, ((nowMs - startedMs) / 1000).toFixed(1));
   }
 
   #log(nowMs: number, seconds: string): void {
     const { logger, nodeId } = this.#options;
     const { remaining } = this;
-    if (this.#isOver && remaining === null) {
+    if (this.#isWaitOver && remaining === null) {
       if (this.#hadToCatchUp) logger.info({}, `All replicas of broker ${nodeId} are in sync, ${seconds} s after it began to serve`);
-    } else if (this.#isOver || nowMs - this.#loggedMs >= LOG_EVERY_MS) {
+    } else if (this.#isWaitOver || nowMs - this.#loggedMs >= LOG_EVERY_MS) {
       this.#loggedMs = nowMs;
-      logger.warn({}, `Broker ${nodeId} ${this.#isOver ? "is ready all the same" : "is not ready yet"} after ${seconds} s: ${remaining}`);
+      logger.warn({}, `Broker ${nodeId} ${this.#isWaitOver ? "is ready anyway" : "is not ready yet"} after ${seconds} s: ${remaining}`);
     }
   }
 
-  #recordOf({ topicId, index }: Lagging): pb.PartitionRecord | undefined {
+  #recordOf({ topicId, index }: LaggingReplica): pb.PartitionRecord | undefined {
     return this.#options.image.topic(topicId)?.partitions[index];
   }
 
-  #describe(behind: Lagging): string {
+  #describe(behind: LaggingReplica): string {
     const { image, partitions } = this.#options;
     const hasLeader = (this.#recordOf(behind)?.leader ?? -1) >= 0;
     const why = hasLeader ? partitions.get(behind.topicId, behind.index)?.whyNotFollowing : "no leader";

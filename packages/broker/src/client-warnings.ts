@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "@ottla/host";
 
-const EVERY_MS = 1000;
+const DEFAULT_INTERVAL_MS = 1000;
 /** Limit on the kinds that are counted separately. Warnings of further kinds are counted together. */
 const KINDS_MAX = 1000;
 /** Longer messages are truncated: a message may contain a name sent by a client, which may be as long as the client's request. */
@@ -14,7 +14,7 @@ export class ClientWarnings {
   readonly #everyMs: number;
   readonly #kinds = new Map<string, { loggedMs: number; leftOut: number }>();
 
-  constructor(clock: Clock, logger: Logger, everyMs = EVERY_MS) {
+  constructor(clock: Clock, logger: Logger, everyMs = DEFAULT_INTERVAL_MS) {
     this.#clock = clock;
     this.#logger = logger;
     this.#everyMs = everyMs;

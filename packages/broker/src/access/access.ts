@@ -21,7 +21,7 @@ import { DecisionCache } from "./decision-cache.ts";
 
 export type { AccessOperation, ResourceType };
 
-const errorOf: Readonly<Record<ResourceType, ErrorName>> = {
+const errorByResourceType: Readonly<Record<ResourceType, ErrorName>> = {
   topic: "TOPIC_AUTHORIZATION_FAILED",
   group: "GROUP_AUTHORIZATION_FAILED",
   cluster: "CLUSTER_AUTHORIZATION_FAILED",
@@ -31,7 +31,7 @@ const errorOf: Readonly<Record<ResourceType, ErrorName>> = {
 };
 
 /** A denial is logged at most once per this interval for each principal, operation and resource type. */
-const REFUSALS_EVERY_MS = 60_000;
+const DENIAL_LOG_INTERVAL_MS = 60_000;
 
 /** The client that has sent a request: its principal and its address. */
 export type RequestingClient = Pick<RequestContext, "principal" | "peer"> & Partial<Pick<RequestContext, "alias">>;
@@ -45,26 +45,26 @@ interface AccessOptions {
 
 /** The authorizer: decides what a client may do, from the ACLs in this broker's metadata image. */
 export class Access {
-  /** False without an authorizer: then every client may do everything, and operations need not ask. */
+  /** False without an authorizer: then every client may do everything, and callers can skip their checks. */
   readonly isOn: boolean;
   readonly #policy: AccessPolicy;
   readonly #image: Pick<ClusterImage, "acls">;
-  readonly #refusals: ClientWarnings;
+  readonly #denialLog: ClientWarnings;
   readonly #cache = new DecisionCache();
 
   constructor({ config, image, clock, logger }: AccessOptions) {
     this.isOn = config.authorizerClassName !== "";
     this.#policy = accessPolicy(config);
     this.#image = image;
-    this.#refusals = new ClientWarnings(clock, logger, REFUSALS_EVERY_MS);
+    this.#denialLog = new ClientWarnings(clock, logger, DENIAL_LOG_INTERVAL_MS);
   }
 
   /** Whether the client may do this operation on this resource. A refusal is logged. */
   allows(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): boolean {
     if (this.wouldAllow(context, operation, type, name)) return true;
-    const question = questionOf(context, operation, type, name);
+    const question = accessQuestionOf(context, operation, type, name);
     const { principal, host } = question;
-    this.#refusals.warn(`${question.operation} ${question.resourceType} ${principal}`, { principal, host }, () =>
+    this.#denialLog.warn(`${question.operation} ${question.resourceType} ${principal}`, { principal, host }, () =>
       explain(question, decide(this.#image.acls, this.#policy, question)),
     );
     return false;
@@ -79,14 +79,14 @@ export class Access {
     const code = accessOperations[operation];
     const cached = decisions.get(name, code);
     if (cached !== undefined) return cached;
-    const { allowed } = decide(acls, this.#policy, questionOf(context, operation, type, name));
+    const { allowed } = decide(acls, this.#policy, accessQuestionOf(context, operation, type, name));
     decisions.set(name, code, allowed);
     return allowed;
   }
 
   /** Whether there can be a resource of this type on which the client may do this operation (KIP-679). A refusal is not logged. */
   allowsSomewhere(context: RequestingClient, operation: AccessOperation, type: ResourceType): boolean {
-    return !this.isOn || decideAny(this.#image.acls, this.#policy, questionOf(context, operation, type, ""));
+    return !this.isOn || decideAny(this.#image.acls, this.#policy, accessQuestionOf(context, operation, type, ""));
   }
 
   /** The operations that the client may perform on the resource, as a bit field of Kafka's ACL operations (KIP-430). */
@@ -97,8 +97,8 @@ export class Access {
     return bits;
   }
 
-  /** What the controllers need to decide which topics a consumer may see when it subscribes with a pattern; undefined for a client that may see every
-   * topic. */
+  /** Describes a consumer that subscribes with a pattern to the controllers, which decide which of the matching topics it may see.
+   * @returns undefined for a client that may see every topic */
   readerOf(context: RequestingClient): pb.Reader | undefined {
     const { principal, peer, alias } = context;
     const name = principal ?? ANONYMOUS;
@@ -107,8 +107,9 @@ export class Access {
     return { principal: firstName, host: hostOf(peer), seesWithoutRule: this.#policy.allowWithoutAcl };
   }
 
-  /** The client's principal and its alias. The alias comes first if the ACLs and super.users name only the alias, because the controllers' log stores only
-   * the first name, and earlier versions use only the first name too. */
+  /** The names by which ACLs may refer to the client: its principal and its alias (a second principal, from its certificate). The order matters, because
+   * the controllers' log stores only the first name, and earlier versions read only that one. So the alias comes first if the ACLs and super.users name
+   * the alias but not the principal. */
   namesInRules({ principal, alias }: RequestingClient): readonly string[] {
     if (principal === null) return [];
     if (alias === undefined) return [principal];
@@ -119,7 +120,7 @@ export class Access {
   /** The error for a client that may not do this; null if it may. The text does not tell whether the resource exists. */
   refusal(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): ProtocolError | null {
     if (this.allows(context, operation, type, name)) return null;
-    return new ProtocolError(errorOf[type], `${context.principal ?? ANONYMOUS} may not ${operation} ${type} "${name}"`);
+    return new ProtocolError(errorByResourceType[type], `${context.principal ?? ANONYMOUS} may not ${operation} ${type} "${name}"`);
   }
 
   /** Explains whether the requesting client itself is authorized, and why. An empty resource name stands for any resource of this type. */
@@ -127,7 +128,7 @@ export class Access {
     const name = principal ?? ANONYMOUS;
     const question = { principal: name, alias, host: hostOf(peer), operation, resourceType, resource: resource || WILDCARD };
     if (resource !== "" || !decideAny(this.#image.acls, this.#policy, question)) return this.explain(question);
-    return { allowed: true, reason: `${question.principal} may do it with some of them`, acl: undefined };
+    return { allowed: true, reason: `${question.principal} may do this on some resources of this type`, acl: undefined };
   }
 
   /** Explains whether the principal in the question is authorized, and why. Without an authorizer, the reason says what the ACLs would decide. */
@@ -137,11 +138,11 @@ export class Access {
     const reason = explain(question, verdict) + exceptionFor(acls, question, verdict);
     const acl = verdict.acl ?? undefined;
     if (this.isOn) return { allowed: verdict.allowed, reason, acl };
-    return { allowed: true, reason: `Everybody may do everything, because authorizer.class.name is not set. With it: ${reason}`, acl };
+    return { allowed: true, reason: `Everybody may do everything, because authorizer.class.name is not set. If it were set: ${reason}`, acl };
   }
 }
 
-function questionOf(
+function accessQuestionOf(
   { principal, alias, peer }: RequestingClient,
   operation: AccessOperation,
   type: ResourceType,

@@ -3,7 +3,8 @@ import { ANONYMOUS, CLUSTER_RESOURCE, ProtocolError, type Uuid, uuidToText } fro
 import type { BrokerParts } from "../operations/context.ts";
 import type { AccessOperation, RequestingClient, ResourceType } from "./access.ts";
 
-/** The resource types on which an operation needs a right, except the cluster, which has no resource name. */
+/** `Needs` lists the rights (ACL operations) that a broker operation requires, by resource type. This type is the resource types in such a list, except
+ * the cluster, which has no resource name. */
 type NamedType<N extends Needs> = Exclude<keyof N & ResourceType, "cluster">;
 type Parts = Pick<BrokerParts, "access" | "image">;
 
@@ -96,19 +97,20 @@ export function topicRefusals(
 }
 
 /** Executes a request for its authorized items only, and merges their results with those of the refused items.
- * @param refusalFor why an item is refused; null without an authorizer
- * @param ask carries out the request, and returns results in the order of its items; it is not called when all items are refused
+ * @param refusalFor returns the authorization error of an item, if any; is itself null without an authorizer
+ * @param refused builds the result of a refused item
+ * @param run carries out the request, and returns results in the order of its items; it is not called when all items are refused
  * @returns the results in the order of the items */
 export async function askAllowed<T, R>(
   items: readonly T[],
   refusalFor: ((item: T) => ProtocolError | null) | null,
   refused: (item: T, refusal: ProtocolError) => R,
-  ask: (allowed: readonly T[]) => Promise<R[]>,
+  run: (allowed: readonly T[]) => Promise<R[]>,
 ): Promise<R[]> {
-  if (refusalFor === null || items.length === 0) return ask(items);
+  if (refusalFor === null || items.length === 0) return run(items);
   const refusals = items.map(refusalFor);
   const allowed = items.filter((_, at) => refusals[at] === null);
-  const results = allowed.length === 0 ? [] : await ask(allowed);
+  const results = allowed.length === 0 ? [] : await run(allowed);
   // There are no results for refused items, so the results have an index of their own.
   let next = 0;
   return items.flatMap((item, at) => {

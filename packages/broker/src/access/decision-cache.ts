@@ -37,7 +37,7 @@ export class DecisionCache {
   }
 }
 
-/** What one client may do with the resources of one type. */
+/** The cached decisions for one client and one resource type, by resource name. */
 class NameDecisions {
   /** A bit field for each resource name. For operation n, bit n + 16 says that the decision is cached, and bit n whether the operation is allowed. */
   readonly #bits = new Map<string, number>();

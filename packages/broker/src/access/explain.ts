@@ -21,10 +21,10 @@ import {
 
 /** Advice for a client that lacks the right to describe a resource. Clients describe a resource before they use it, so granting only "describe" would just
  * make the next request fail. The advice therefore names the rights that imply "describe". */
-const includesDescribe: ReadonlyMap<number, string> = new Map([
-  [resourceTypes.topic, "A producer needs write, a consumer read; both include it. "],
-  [resourceTypes.group, "A consumer needs read, which includes it. "],
-  [resourceTypes.transactionalId, "A producer needs write, which includes it. "],
+const describeAdvice: ReadonlyMap<number, string> = new Map([
+  [resourceTypes.topic, "A producer needs write, a consumer read; both imply describe. "],
+  [resourceTypes.group, "A consumer needs read, which implies describe. "],
+  [resourceTypes.transactionalId, "A producer needs write, which implies describe. "],
 ]);
 
 /** Puts an authorization decision into words: whether the principal is allowed and why, and for a denial the command that would allow it. */
@@ -38,11 +38,12 @@ export function explain(question: AccessQuestion, { allowed, by, acl }: Verdict)
   if (acl !== null) return `${answer}: a rule denies it. Remove it with: ottla acl remove ${aclWords(acl)}`;
   if (allowed) return `${answer}: there is no rule for it, and allow.everyone.if.no.acl.found is set`;
   const missing = { principal, host: WILDCARD, operation, resourceType, resource, prefixed: false, deny: false };
-  const advice = operation === accessOperations.describe ? (includesDescribe.get(resourceType) ?? "") : "";
+  const advice = operation === accessOperations.describe ? (describeAdvice.get(resourceType) ?? "") : "";
   return `${answer}: no rule allows it. ${advice}Allow it with: ottla acl ${aclWords(missing)}`;
 }
 
-/** For a question without a host: a sentence about a host from which the decision would be the opposite; empty if there is no such host. */
+/** If the question names no client host, an ACL for one particular host may reverse the decision. Returns a sentence that names such a host and ACL, or
+ * an empty string. */
 export function exceptionFor(acls: Acls, question: AccessQuestion, verdict: Verdict): string {
   const { host, operation, resourceType, resource } = question;
   if (host !== "" || verdict.by === "superUsers" || verdict.acl?.deny === true) return "";

@@ -8,9 +8,10 @@ export interface AnswerQueueOptions {
   readonly transport: Transport;
   /** Whether answers are sent in the order of the requests. Otherwise each is sent as soon as it is ready. */
   readonly inOrder: boolean;
+  /** Detects a client that has stopped reading its answers. */
   readonly watch: ClientWatch;
   readonly shared: SharedByClients;
-  /** Called when the client has read an answer, when the answer is dropped, and for a request that has none. */
+  /** Called when the client has read an answer, when the answer is dropped, or when a request that gets no answer has finished. */
   readonly done: (request: PendingRequest) => void;
 }
 
@@ -43,7 +44,7 @@ export class AnswerQueue {
     this.#sendReady();
   }
 
-  /** Sends the answers that are ready, up to the first request that is still unanswered, and calls that request's `onTurn`. */
+  /** Sends the answers that are ready, up to the first request that is still unanswered, and resolves that request's {@link earlierAnswered}. */
   #sendReady(): void {
     const unanswered = this.#unanswered;
     // `answer` is undefined while the request runs, and null for a finished request that gets no answer.

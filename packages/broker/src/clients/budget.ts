@@ -56,7 +56,7 @@ export class Budget {
     return wanted;
   }
 
-  /** Gives back what was taken. */
+  /** Gives back an amount that was taken. */
   give(bytes: number): void {
     this.#used -= bytes;
     this.#grantToWaiters();

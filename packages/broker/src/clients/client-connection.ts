@@ -12,7 +12,7 @@ import type { SharedByClients } from "./shared-by-clients.ts";
 /** The most bytes of requests that one client may have in flight. A single larger request is allowed. */
 const REQUEST_BYTES_MAX = 64 << 20;
 /** The unread answers of one client may use an eighth of the memory for all answers, or more if a single answer needs that. */
-const ANSWERS_SHARE = 8;
+const ANSWER_MEMORY_DIVISOR = 8;
 
 /** The connection of one client, whatever its protocol. Requests start in the order of arrival, as the limits of the client and of the broker allow. */
 export class ClientConnection {
@@ -34,7 +34,8 @@ export class ClientConnection {
   /** When the next request began to wait for earlier ones of this client; null while none waits. */
   #waitingSinceMs: number | null = null;
   /** True once the connection is closing and accepts no more requests. */
-  #ending = false;
+  #closing = false;
+  /** Wakes the read loop, which waits in `#nextChange`. */
   #onChange: () => void = () => {};
 
   constructor(protocol: ClientProtocol, transport: Transport, { authSession, ...identity }: ClientIdentity, shared: SharedByClients) {
@@ -46,7 +47,7 @@ export class ClientConnection {
     const { inOrder } = protocol;
     this.answers = new AnswerQueue({ transport, inOrder, watch: this.#watch, shared, done: (request) => this.#done(request) });
     const quota = new ClientQuota({
-      answerBytes: new Budget(Math.max(1, Math.floor(shared.answerBytes.limit / ANSWERS_SHARE))),
+      answerBytes: new Budget(Math.max(1, Math.floor(shared.answerBytes.limit / ANSWER_MEMORY_DIVISOR))),
       clock: shared.clock,
       image: shared.image,
       rates: shared.rates,
@@ -78,7 +79,7 @@ export class ClientConnection {
 
   /** Accepts no more requests, answers those in flight, then closes the connection. Fetches that wait for records return at once. */
   drain(): Promise<void> {
-    this.#ending = true;
+    this.#closing = true;
     this.#draining.abort(new Error("the broker is shutting down"));
     if (this.#inFlight === 0) this.#transport.close();
     this.#onChange();
@@ -87,12 +88,12 @@ export class ClientConnection {
 
   /** Closes the connection, even with requests in flight. */
   close(reason?: { code: string; message: string }): void {
-    this.#ending = true;
+    this.#closing = true;
     this.#transport.close(reason);
     this.#onChange();
   }
 
-  /** Closes the connection when it was idle for too long, or when its client has stopped reading or sending. Call this about once a second. */
+  /** Closes the connection when it has been idle for too long, or when its client has stopped reading or sending. Call this about once a second. */
   check(nowMs: number): void {
     const { answerBytes, logger, maxIdleMs } = this.shared;
     const othersNeedMemory = this.#othersNeedMemory;
@@ -131,7 +132,7 @@ export class ClientConnection {
           // There must be no await between this loop and #start. Of several connections that wait, only the first then starts a large request in this turn.
           for (let turn = scheduler.turnForLarge(); turn !== null; turn = scheduler.turnForLarge()) await turn;
         }
-        if (this.#ending) {
+        if (this.#closing) {
           request.end();
           break;
         }
@@ -152,16 +153,16 @@ export class ClientConnection {
 
   /** Waits until the limits of the client and of the broker allow the request, or until the connection ends. */
   async #waitForAdmission(request: PendingRequest): Promise<void> {
-    while (!this.#ending && this.#isFull(request.bytes)) {
+    while (!this.#closing && this.#isFull(request.bytes)) {
       this.#waitingSinceMs ??= this.shared.clock.monotonicMs();
       await this.#nextChange();
     }
     this.#waitingSinceMs = null;
     try {
-      if (!this.#ending) await request.admit();
+      if (!this.#closing) await request.admit();
     } catch {
       // The client has disconnected while its request waited.
-      this.#ending = true;
+      this.#closing = true;
     }
   }
 
@@ -169,7 +170,7 @@ export class ClientConnection {
    * memory. If other clients wait for that memory, the pause ends early, and the rest is added to the next pause. */
   async #pause(): Promise<void> {
     const { quota } = this.#context;
-    for (let ms = quota.pauseMs; ms > 0 && !this.#ending && !this.#othersNeedMemory; ms = quota.pauseMs) {
+    for (let ms = quota.pauseMs; ms > 0 && !this.#closing && !this.#othersNeedMemory; ms = quota.pauseMs) {
       const timer = this.shared.clock.after(ms, () => this.#onChange());
       await this.#nextChange();
       timer.cancel();
@@ -233,7 +234,7 @@ export class ClientConnection {
     this.#inFlight--;
     this.#inFlightBytes -= request.bytes;
     request.end();
-    if (this.#ending && this.#inFlight === 0) this.#transport.close();
+    if (this.#closing && this.#inFlight === 0) this.#transport.close();
     this.#onChange();
   }
 
@@ -242,7 +243,7 @@ export class ClientConnection {
     const before = this.#draining;
     this.#draining = abortController();
     this.#context = { ...this.#context, draining: this.#draining.signal };
-    before.abort(new Error("other requests need the memory of those received behind this one"));
+    before.abort(new Error("other clients need the memory held by the requests queued after this one"));
   }
 }
 

@@ -24,6 +24,7 @@ const CHECK_EVERY_MS = 1000;
 
 /** The number of connections and the memory that clients use at present. */
 export interface ClientLoad {
+  /** The number of gRPC sessions. */
   readonly sessions: number;
   readonly kafkaConnections: number;
   readonly requestBytes: number;

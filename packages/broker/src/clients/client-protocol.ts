@@ -23,7 +23,7 @@ export interface Transport {
   close(reason?: { code: string; message: string }): void;
 }
 
-/** What is known of a client when it connects. */
+/** The facts about a client that are known when it connects. `dialled` is the address under which it reached this node. */
 export interface ClientIdentity extends Pick<RequestContext, "principal" | "alias" | "listener" | "clientId" | "dialled"> {
   /** Null for a client that never has to authenticate again. */
   readonly authSession: AuthSession | null;
@@ -35,7 +35,7 @@ export interface AuthSession {
   hasEnded(nowMs: number): boolean;
 }
 
-/** What is different between the protocols of clients. All connections of a protocol share one object. */
+/** The part of serving a connection that depends on the client's protocol, gRPC or Kafka's. All connections of a protocol share one object. */
 export interface ClientProtocol {
   /** Limit on the requests of one connection that are in flight or whose answers are unread. At the limit the broker reads no more from the connection. */
   readonly requestsMax: number;
@@ -47,7 +47,7 @@ export interface ClientProtocol {
   /** Decodes and carries out a request. Called in the order of arrival: work that depends on that order, such as appends, must be done before this returns.
    * @returns null for a request that has no answer */
   answer(frame: Uint8Array, request: PendingRequest): Frame | null | Promise<Frame | null>;
-  /** Called with what `answer` throws, which ends the connection.
+  /** Called when `answer` throws; the connection is then closed.
    * @returns the reason to send to the client, if the protocol can send one */
   failed(request: PendingRequest, error: unknown): { code: string; message: string } | undefined;
 }

@@ -2,13 +2,13 @@ import type { Transport } from "./client-protocol.ts";
 
 /** A connection is closed when its client has not read an answer for this long, or when no byte of an unfinished request has arrived for this long. */
 const STALL_MAX_MS = 30_000;
-/** The shorter timeout that applies while other clients wait for memory that this client holds. Then {@link PROGRESS_BYTES} of an unfinished request must
- * arrive in this time. */
+/** Replaces {@link STALL_MAX_MS} while other clients wait for memory that this client holds. The client must then read an answer, or send at least
+ * {@link PROGRESS_BYTES} more of an unfinished request, within this time. */
 export const OTHERS_WAIT_MAX_MS = 5_000;
 const PROGRESS_BYTES = 65_536;
 
 /** The progress of a partly received request, as observed by the periodic checks. */
-interface Arrival {
+interface ReceiveProgress {
   /** How many of its bytes have arrived. */
   readonly received: number;
   /** When a check first saw the present value of `received`. */
@@ -25,7 +25,7 @@ export class ClientWatch {
   /** When the client last read an answer or, if none was waiting then, when the first unread answer was ready. */
   #readMs = 0;
   /** The unfinished request; null if there was none at the last check. */
-  #arrival: Arrival | null = null;
+  #progress: ReceiveProgress | null = null;
 
   constructor(nowMs: number) {
     this.#lastRequestMs = nowMs;
@@ -56,16 +56,16 @@ export class ClientWatch {
     const unreadMs = this.#unreadAnswers === 0 ? 0 : nowMs - this.#readMs;
     if (unreadMs >= (othersWait.toRead ? OTHERS_WAIT_MAX_MS : STALL_MAX_MS))
       return `it read no response for ${Math.round(unreadMs / 1000)} s`;
-    this.#arrival = arriving && arrivalAt(nowMs, arriving.received, this.#arrival);
-    if (arriving === null || this.#arrival === null) return null;
-    const { received, receivedMs, progressMs } = this.#arrival;
+    this.#progress = arriving && updatedProgress(nowMs, arriving.received, this.#progress);
+    if (arriving === null || this.#progress === null) return null;
+    const { received, receivedMs, progressMs } = this.#progress;
     const stopped = nowMs - receivedMs >= STALL_MAX_MS || (othersWait.toSend && nowMs - progressMs >= OTHERS_WAIT_MAX_MS);
     return stopped ? `its request stopped arriving after ${received} of ${arriving.bytes} bytes` : null;
   }
 }
 
 /** @param before the progress at the previous check */
-function arrivalAt(nowMs: number, received: number, before: Arrival | null): Arrival {
+function updatedProgress(nowMs: number, received: number, before: ReceiveProgress | null): ReceiveProgress {
   // If fewer bytes have arrived than before, this is the next request.
   if (before === null || received < before.received) return { received, receivedMs: nowMs, progressBytes: received, progressMs: nowMs };
   const hasProgress = received - before.progressBytes >= PROGRESS_BYTES;

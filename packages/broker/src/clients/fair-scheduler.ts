@@ -1,8 +1,8 @@
 import type { Clock } from "@ottla/host";
 
-/** One connection may start 64 small requests, or requests of 256 KiB, in one turn of the event loop. A megabyte takes 1 to 2 ms, during which all
- * other connections wait. */
-const SHARE_PER_TURN = 64;
+/** The units of work that one connection may start in one turn of the event loop: 64 small requests, or 256 KiB of requests in total. Handling a
+ * megabyte takes 1 to 2 ms, during which all other connections wait. */
+const UNITS_PER_TURN = 64;
 const BYTES_PER_UNIT = 4096;
 /** A request that names more partitions than this may block the event loop for tens of milliseconds. */
 const MANY_ITEMS = 2000;
@@ -28,16 +28,17 @@ export class FairScheduler {
   }
 
   /** Counts a request that was started.
+   * @param items the number of partitions that the request names
    * @returns null, or a promise to await before the connection's next request */
-  started(owner: object, bytes: number, items: number): Promise<void> | null {
+  started(connection: object, bytes: number, items: number): Promise<void> | null {
     if (!this.#isResetScheduled) {
       this.#isResetScheduled = true;
       this.#clock.soon(() => this.#beginNextTurn());
     }
     if (items > MANY_ITEMS) this.#hasStartedLarge = true;
-    const spent = (this.#spent.get(owner) ?? 0) + 1 + bytes / BYTES_PER_UNIT;
-    this.#spent.set(owner, spent);
-    return spent < SHARE_PER_TURN ? null : new Promise((resolve) => this.#waiting.push(resolve));
+    const spent = (this.#spent.get(connection) ?? 0) + 1 + bytes / BYTES_PER_UNIT;
+    this.#spent.set(connection, spent);
+    return spent < UNITS_PER_TURN ? null : new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   #beginNextTurn(): void {

@@ -29,6 +29,7 @@ interface AddressAttempts extends RunningAttempts {
   /** By user, so that a client with a wrong password does not block other users at the same address. */
   readonly users: Map<string, RunningAttempts>;
   failures: number;
+  /** Monotonic time of the last failure. */
   failedMs: number;
 }
 
@@ -55,7 +56,7 @@ export class Attempts {
    * @param user the user whose password is checked; null if the attempt checks no password
    * @throws AuthenticationFailed when it has waited too long for other attempts from the address as the same user */
   async run<T>(address: string, user: string | null, attempt: () => Promise<T>): Promise<T> {
-    const source = this.#ofAddress(address);
+    const source = this.#attemptsOfAddress(address);
     source.open++;
     try {
       if (user === null) return await this.#check(source, attempt);
@@ -98,7 +99,7 @@ export class Attempts {
     }
   }
 
-  #ofAddress(address: string): AddressAttempts {
+  #attemptsOfAddress(address: string): AddressAttempts {
     const known = this.#addresses.get(address);
     if (known !== undefined) return known;
     if (this.#addresses.size >= ADDRESSES_MAX) {
@@ -115,7 +116,7 @@ export class Attempts {
     source.failures = nowMs - source.failedMs > FORGET_MS ? 1 : source.failures + 1;
     source.failedMs = nowMs;
     const backoffMs = this.#delayMs * 2 ** Math.min(10, Math.max(0, source.failures - FAILURES_BEFORE_BACKOFF));
-    // A part of the delay is random, so that a client cannot conclude from the time what was checked.
+    // The delay is extended by a random 0 to 50%, so that its length does not reveal why the attempt failed.
     const delayMs = Math.min(DELAY_MAX_MS, backoffMs) * (1 + this.#random.below(1000) / 2000);
     await delay(this.#clock, Math.max(0, startedMs + delayMs - nowMs), this.#signal).catch(() => {});
   }

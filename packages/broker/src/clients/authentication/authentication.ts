@@ -17,7 +17,7 @@ import { TokenKeys, type ReadTokenKeys } from "./token-keys.ts";
 import { Tokens } from "./tokens.ts";
 
 const NONCE_BYTES = 24;
-/** How long attempts wait for the users of `sasl.initial.users`, and how often they check whether these exist. */
+/** How long an authentication attempt waits for the users of `sasl.initial.users` to be created, and how often it checks for them. */
 const INITIAL_USERS_WAIT_MS = 5000;
 const CHECK_USERS_EVERY_MS = 50;
 
@@ -71,17 +71,17 @@ export class Authentication {
   /** The mechanisms that Kafka's clients may use at a listener. */
   mechanisms(listener: string): readonly string[] {
     const enabled = configOfListener(this.#options.config, listener).saslEnabledMechanisms;
-    return enabled.filter((name) => this.#create(name) !== null);
+    return enabled.filter((name) => this.#createExchange(name) !== null);
   }
 
   /** Begins the SASL exchange with a Kafka client; null for a mechanism that is not offered. */
   begin(mechanism: string, client: ConnectingClient): Pick<Exchange, "next"> | null {
-    const exchange = this.mechanisms(client.listener).includes(mechanism) ? this.#create(mechanism) : null;
+    const exchange = this.mechanisms(client.listener).includes(mechanism) ? this.#createExchange(mechanism) : null;
     return exchange && { next: (message) => this.#attempt(mechanism, client, exchange.userOf(message), () => exchange.next(message)) };
   }
 
-  /** Authenticates a client of the gRPC or HTTP listeners: by the `authorization` that it sends, otherwise by its certificate. An `authorization` is checked even where
-   * none is required, so that clients can send it before the listener requires it.
+  /** Authenticates a client of the gRPC or HTTP listeners: by its `authorization` header, otherwise by its certificate. The header is checked even
+   * where none is required, so that clients can send it before the listener requires it.
    * @returns null for a client that need not authenticate
    * @throws AuthenticationFailed */
   identify(
@@ -112,7 +112,7 @@ export class Authentication {
       if (sent === null)
         throw new AuthenticationFailed(
           "malformed",
-          "its authorization is neither Basic with user:password in base64 nor Bearer with a token",
+          "its authorization header is neither Basic with user:password in base64 nor Bearer with a token",
         );
       if ("token" in sent) return this.#proofOf(await this.#tokens.check(sent.token));
       const credential = await this.#passwords.check(sent.user, sent.password);
@@ -130,7 +130,7 @@ export class Authentication {
       if (names !== null) return certifiedIdentity(names);
       throw new AuthenticationFailed(
         "certificate",
-        `no rule of ssl.principal.mapping.rules fits its certificate ${JSON.stringify(certificate.subject)}; add DEFAULT as the last one`,
+        `no rule of ssl.principal.mapping.rules matches its certificate ${JSON.stringify(certificate.subject)}; add DEFAULT as the last rule`,
       );
     } catch (error) {
       if (error instanceof AuthenticationFailed) this.refused("certificate", client, error);
@@ -150,7 +150,7 @@ export class Authentication {
 
   /** Logs and counts that a client was refused. */
   refused(mechanism: string, { peer, listener }: ConnectingClient, { kind, message }: AuthenticationFailed): void {
-    this.#count(listener, mechanism).failed++;
+    this.#countersOf(listener, mechanism).failed++;
     this.#options.clientWarnings.warn(
       `authentication ${kind}`,
       { peer, listener, mechanism },
@@ -166,7 +166,7 @@ export class Authentication {
       values: [...this.#counts.values()].map((each) => ({ labels: each.labels, value: each[key] })),
     });
     return [
-      counter("successful_authentication", "Clients that have proven who they are", "succeeded"),
+      counter("successful_authentication", "Clients that have authenticated successfully", "succeeded"),
       counter("failed_authentication", "Attempts to authenticate that failed", "failed"),
     ];
   }
@@ -175,11 +175,11 @@ export class Authentication {
     this.#closed.abort(new Error("the node is stopping"));
   }
 
-  #proofOf(identity: Identity, isReplaced: () => boolean = () => false): Proof {
-    return { identity, hasEnded: () => this.hasEnded(identity) || isReplaced() };
+  #proofOf(identity: Identity, isPasswordChanged: () => boolean = () => false): Proof {
+    return { identity, hasEnded: () => this.hasEnded(identity) || isPasswordChanged() };
   }
 
-  #create(mechanism: string): Exchange | null {
+  #createExchange(mechanism: string): Exchange | null {
     if (mechanism === "PLAIN") return new PlainExchange(this.#passwords);
     if (mechanism === "OAUTHBEARER") return new OauthBearerExchange(this.#tokens);
     const scram = scramMechanisms.find(({ name }) => name === mechanism);
@@ -197,7 +197,7 @@ export class Authentication {
     try {
       await this.#waitForInitialUsers();
       const result = await this.#attempts.run(client.host, user, attempt);
-      if (result.identity !== null) this.#count(client.listener, mechanism).succeeded++;
+      if (result.identity !== null) this.#countersOf(client.listener, mechanism).succeeded++;
       return result;
     } catch (error) {
       if (error instanceof AuthenticationFailed) this.refused(mechanism, client, error);
@@ -215,7 +215,7 @@ export class Authentication {
       await delay(clock, CHECK_USERS_EVERY_MS, this.#closed.signal);
   }
 
-  #count(listener: string, mechanism: string): { succeeded: number; failed: number } {
+  #countersOf(listener: string, mechanism: string): { succeeded: number; failed: number } {
     const key = `${listener} ${mechanism}`;
     let count = this.#counts.get(key);
     if (count === undefined) this.#counts.set(key, (count = { labels: { listener, mechanism }, succeeded: 0, failed: 0 }));

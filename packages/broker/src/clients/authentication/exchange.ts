@@ -9,9 +9,9 @@ export interface Reply {
 
 /** One run of a SASL mechanism, from the server's side. */
 export interface Exchange {
-  /** The user whose password the next message is checked against, because attempts are limited per user; null if that message involves no password. */
+  /** The user whose password this message claims to prove; null if it involves no password. The caller needs it to limit attempts per user. */
   userOf(message: Uint8Array): string | null;
-  /** Takes the next message of the client. Must not be called again once it has returned an identity or thrown.
+  /** Processes the next message of the client. Must not be called again once it has returned an identity or thrown.
    * @throws AuthenticationFailed */
   next(message: Uint8Array): Promise<Reply>;
 }

@@ -13,7 +13,8 @@ type FailureKind =
   | "too many attempts"
   | "unknown user";
 
-/** A client could not be authenticated. The message is for the log: it says why, and how to solve the problem. The client gets only {@link forClient}. */
+/** A client could not be authenticated. The message is for the log: it says why, and how to solve the problem. The client gets only
+ * {@link failureTextForClient}. */
 export class AuthenticationFailed extends Error {
   override readonly name = "AuthenticationFailed";
   /** The log lines of each kind are rate-limited. */
@@ -27,12 +28,12 @@ export class AuthenticationFailed extends Error {
   /** The text for a client whose password was not checked: that client should retry, not conclude that its password is wrong. Null if the credentials were
    * refused. */
   get tryAgain(): string | null {
-    return this.kind === "too many attempts" ? "Too many attempts to authenticate as this user fail; try again" : null;
+    return this.kind === "too many attempts" ? "Too many failed attempts to authenticate as this user; try again" : null;
   }
 }
 
 export function wrongPassword(user: string): AuthenticationFailed {
-  return new AuthenticationFailed("password", `the password of user ${JSON.stringify(user)} is wrong; ottla user set changes it`);
+  return new AuthenticationFailed("password", `the password of user ${JSON.stringify(user)} is wrong; change it with: ottla user set`);
 }
 
 /** The text for the client. It is the same for an unknown user and for a wrong password. */

@@ -6,8 +6,9 @@ import { AuthenticationFailed } from "./failure.ts";
 export interface Identity {
   /** Such as User:alice. */
   readonly principal: string;
-  /** A second principal of the client, which ACLs and quotas may name. */
+  /** A second principal, which ACLs and quotas may name: the one that Kafka would derive from the client's certificate, if it differs. */
   readonly alias?: string | undefined;
+  /** How the client authenticated. */
   readonly proof: "password" | "token" | "certificate";
   /** When the authentication expires, by the wall clock; Infinity if it does not. */
   readonly expiresMs: number;
@@ -33,7 +34,8 @@ export function identityOf(name: string, proof: Identity["proof"], expiresMs = I
   return { principal: `User:${name}`, proof, expiresMs };
 }
 
-/** @throws AuthenticationFailed as {@link identityOf} */
+/** The identity of a client that authenticated with a certificate.
+ * @throws AuthenticationFailed as {@link identityOf} */
 export function certifiedIdentity({ name, alias }: CertifiedNames): Identity {
   const identity = identityOf(name, "certificate");
   // The alias comes from Java's form of the certificate's subject. It is not checked as strictly, because that form may contain characters that

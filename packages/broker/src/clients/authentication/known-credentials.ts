@@ -27,12 +27,12 @@ export class KnownCredentials {
     if (credential !== undefined) return { credential, isReal: true };
     // Clients see the salt, so every node must fake the same one. It is derived from the key of the first user by name, which all nodes know.
     const first = this.#credentials().first(id);
-    const invented = hmacOf("sha512", first?.serverKey ?? this.#secret, `${id} ${user}`);
+    const fakeBytes = hmacOf("sha512", first?.serverKey ?? this.#secret, `${id} ${user}`);
     return {
       credential: {
-        salt: invented.subarray(0, first?.salt.byteLength ?? SCRAM_SALT_BYTES),
+        salt: fakeBytes.subarray(0, first?.salt.byteLength ?? SCRAM_SALT_BYTES),
         iterations: first?.iterations ?? SCRAM_ITERATIONS.min,
-        storedKey: hmacOf("sha512", this.#secret, invented).subarray(0, keyBytes),
+        storedKey: hmacOf("sha512", this.#secret, fakeBytes).subarray(0, keyBytes),
         serverKey: this.#secret,
       },
       isReal: false,
@@ -43,10 +43,10 @@ export class KnownCredentials {
   missing(user: string, mechanism?: ScramMechanism): string {
     const credentials = this.#credentials();
     if (credentials.userCount === 0)
-      return "the cluster has no users yet; sasl.initial.users names the first ones, ottla user set adds others";
+      return "the cluster has no users yet; list the first ones in sasl.initial.users, and add others with: ottla user set";
     const name = JSON.stringify(user.slice(0, 255));
     return mechanism === undefined || credentials.of(user) === undefined
-      ? `there is no user ${name}; ottla user set adds one`
-      : `user ${name} has no credential for ${mechanism.name}; ottla user set creates one for each mechanism`;
+      ? `there is no user ${name}; add one with: ottla user set`
+      : `user ${name} has no credential for ${mechanism.name}; create one for each mechanism with: ottla user set`;
   }
 }

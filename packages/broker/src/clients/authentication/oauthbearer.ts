@@ -23,9 +23,9 @@ export class OauthBearerExchange implements Exchange {
     if (gs2 === null || bearer === undefined)
       throw new AuthenticationFailed("malformed", "its OAUTHBEARER message has no token (auth=Bearer …)");
     const identity = await this.#tokens.check(bearer);
-    const [, actsAs = ""] = gs2;
-    if (actsAs !== "" && `User:${decodeName(actsAs)}` !== identity.principal)
-      throw new AuthenticationFailed("malformed", "it asks to act as another user (authorization id) than its token names");
+    const [, authorizationId = ""] = gs2;
+    if (authorizationId !== "" && `User:${decodeName(authorizationId)}` !== identity.principal)
+      throw new AuthenticationFailed("malformed", "its authorization id names a different user than its token");
     return { bytes: new Uint8Array(), identity };
   }
 }

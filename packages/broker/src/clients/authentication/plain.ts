@@ -16,11 +16,11 @@ export class PlainExchange implements Exchange {
   }
 
   async next(message: Uint8Array): Promise<Reply> {
-    const [actsAs, user, password, ...more] = textOf(message)?.split("\0") ?? [];
-    if (actsAs === undefined || user === undefined || password === undefined || more.length > 0)
+    const [authorizationId, user, password, ...more] = textOf(message)?.split("\0") ?? [];
+    if (authorizationId === undefined || user === undefined || password === undefined || more.length > 0)
       throw new AuthenticationFailed("malformed", "its PLAIN message is not a name and a password with a NUL before each");
     if (user === "" || password === "") throw new AuthenticationFailed("malformed", "it sends no user name or an empty password");
-    if (actsAs !== "" && actsAs !== user)
+    if (authorizationId !== "" && authorizationId !== user)
       throw new AuthenticationFailed("malformed", "it asks to act as another user (authorization id), which is not supported");
     await this.#passwords.check(user, password);
     return { bytes: new Uint8Array(), identity: identityOf(user, "password") };

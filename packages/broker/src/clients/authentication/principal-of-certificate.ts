@@ -25,21 +25,21 @@ export function principalOfCertificate(
 ): CertifiedNames | null {
   let alias: string | null = null;
   for (const rule of rules) {
-    const name = nameBy(rule, subject);
+    const name = applyRule(rule, subject);
     // The alias comes from the first rule that matches Java's form. That may be an earlier rule than the one that gives the name.
-    alias ??= javaName === subject ? name : nameBy(rule, javaName);
+    alias ??= javaName === subject ? name : applyRule(rule, javaName);
     if (name !== null) return { name, alias: alias === null || alias === name ? undefined : alias };
   }
   return alias === null ? null : { name: alias, alias: undefined };
 }
 
-/** The name that a rule makes of a subject; null if its pattern does not match. */
-function nameBy(rule: PrincipalRule, subject: string): string | null {
+/** The user name that a rule derives from a subject; null if its pattern does not match. */
+function applyRule(rule: PrincipalRule, subject: string): string | null {
   const pattern = patternOf(rule);
   if ("problem" in pattern)
     throw new AuthenticationFailed(
       "rule",
-      `no rule before it fits its certificate ${JSON.stringify(subject)}, and in ssl.principal.mapping.rules the pattern ${rule.pattern} ${pattern.problem}`,
+      `no earlier rule matches its certificate ${JSON.stringify(subject)}, and in ssl.principal.mapping.rules the pattern ${rule.pattern} ${pattern.problem}`,
     );
   const match = pattern.matcher(subject);
   if (!match.matches()) return null;

@@ -9,7 +9,7 @@ export interface UnusablePattern {
 /** Compiled patterns. Rules come from the settings of listeners, so there are few. */
 const patterns = new WeakMap<PrincipalRule, RE2JS | UnusablePattern>();
 
-/** Compiles the pattern of a rule. RE2 matches it in linear time, so that no client can block a node with a long subject. */
+/** Compiles the pattern of a rule of `ssl.principal.mapping.rules`. RE2 matches it in linear time, so that no client can block a node with a long subject. */
 export function patternOf(rule: PrincipalRule): RE2JS | UnusablePattern {
   let pattern = patterns.get(rule);
   if (pattern === undefined) {
@@ -26,9 +26,9 @@ function compile(pattern: string): RE2JS | UnusablePattern {
     const lookAround = /\(\?<?[=!]/.exec(pattern);
     if (lookAround !== null)
       return {
-        problem: `looks ahead or behind with ${lookAround[0]}, and that is not supported: give the names that it leaves out a rule of their own before this one, such as RULE:^CN=admin,.*$/nobody/, because the first rule that fits counts`,
+        problem: `uses a lookahead or lookbehind, ${lookAround[0]}, which is not supported: match the names to exclude with an earlier rule, such as RULE:^CN=admin,.*$/nobody/, because the first matching rule wins`,
       };
     const why = error instanceof Error ? error.message.replace("error parsing regexp: ", "") : String(error);
-    return { problem: `is no regular expression in the syntax of RE2: ${why}` };
+    return { problem: `is not a valid RE2 regular expression: ${why}` };
   }
 }

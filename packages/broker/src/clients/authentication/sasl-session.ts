@@ -34,8 +34,8 @@ export class SaslSession implements AuthSession {
   #mechanism = "";
   #exchange: Pick<Exchange, "next"> | null = null;
   #identity: Identity | null = null;
-  /** Monotonic time at which the session ends. */
-  #endsMs = Infinity;
+  /** Monotonic time at which the session expires. */
+  #expiresMs = Infinity;
   #failed = false;
 
   constructor(options: SaslSessionOptions) {
@@ -47,13 +47,14 @@ export class SaslSession implements AuthSession {
     return this.#identity;
   }
 
-  /** Whether the connection must end once the last answer is sent. */
+  /** Whether the connection must be closed once the last answer is sent. */
   get failed(): boolean {
     return this.#failed;
   }
 
+  /** Whether the session has expired or its user was deleted. */
   hasEnded(nowMs: number): boolean {
-    return nowMs > this.#endsMs || (this.#identity !== null && this.#options.authentication.isDeleted(this.#identity));
+    return nowMs > this.#expiresMs || (this.#identity !== null && this.#options.authentication.isDeleted(this.#identity));
   }
 
   handshake(mechanism: string): HandshakeAnswer {
@@ -70,8 +71,8 @@ export class SaslSession implements AuthSession {
     const asked = JSON.stringify(mechanism.slice(0, 40));
     const why =
       this.#identity === null
-        ? `it asks for the mechanism ${asked}; sasl.enabled.mechanisms has ${mechanisms.join(", ")}`
-        : `it authenticates again with ${asked}, but the first time with ${this.#mechanism}`;
+        ? `it requests the mechanism ${asked}; sasl.enabled.mechanisms has ${mechanisms.join(", ")}`
+        : `it re-authenticates with ${asked}, but first authenticated with ${this.#mechanism}`;
     authentication.refused("none", client, new AuthenticationFailed("mechanism", why));
     return { errorCode: errors.UNSUPPORTED_SASL_MECHANISM.code, mechanisms: offered };
   }
@@ -93,20 +94,20 @@ export class SaslSession implements AuthSession {
   }
 
   /** Begins or extends the session.
-   * @returns how long it lasts from now on; 0, as in the protocol, if it does not end
+   * @returns how long it lasts from now on; 0, as in the protocol, if it never expires
    * @throws AuthenticationFailed when the client has authenticated as another user than before */
   #accept(identity: Identity): number {
     const { authentication, clock, client, maxReauthMs } = this.#options;
     this.#exchange = null;
     const previousPrincipal = this.#identity?.principal ?? identity.principal;
     if (previousPrincipal !== identity.principal) {
-      const failure = new AuthenticationFailed("principal", `it was ${previousPrincipal} and authenticates again as ${identity.principal}`);
+      const failure = new AuthenticationFailed("principal", `it first authenticated as ${previousPrincipal}, but re-authenticates as ${identity.principal}`);
       authentication.refused(this.#mechanism, client, failure);
       throw failure;
     }
     this.#identity = identity;
     const lifetimeMs = Math.min(maxReauthMs === 0 ? Infinity : maxReauthMs, identity.expiresMs - clock.wallMs());
-    this.#endsMs = clock.monotonicMs() + lifetimeMs;
+    this.#expiresMs = clock.monotonicMs() + lifetimeMs;
     return lifetimeMs === Infinity ? 0 : Math.max(1, Math.floor(lifetimeMs));
   }
 }

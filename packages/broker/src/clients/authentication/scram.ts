@@ -5,7 +5,7 @@ import { AuthenticationFailed, wrongPassword } from "./failure.ts";
 import { identityOf } from "./identity.ts";
 import type { FoundCredential, KnownCredentials } from "./known-credentials.ts";
 
-/** What is needed to check the client's second message. */
+/** The state that the server keeps from the first round, to check the client's second message. */
 interface Challenge extends FoundCredential {
   readonly user: string;
   /** The GS2 header of the client's first message, which its second message repeats. */
@@ -40,14 +40,14 @@ export class ScramExchange implements Exchange {
   }
 
   #begin(text: string): Reply {
-    // The header contains the flag for channel binding and the authorization id. Extensions may follow the nonce.
     // The client-first-message, such as "n,,n=ann,r=NONCE". `bare` is the part after the header; a nonce is printable ASCII without commas.
+    // The header contains the flag for channel binding and the authorization id. Extensions may follow the nonce.
     const match = /^((?:n|y),(?:a=([^,]*))?,)(n=([^,]+),r=([!-+\--~]+)(?:,.*)?)$/s.exec(text);
-    const [, header = "", actsAs, bare = "", name = "", clientNonce = ""] = match ?? [];
+    const [, header = "", authorizationId, bare = "", name = "", clientNonce = ""] = match ?? [];
     if (match === null) throw this.#malformed(text.startsWith("p=") ? "asks for channel binding, which is not offered" : "is malformed");
     const user = decodeName(name);
     if (user === null) throw this.#malformed("has a user name that is not escaped as RFC 5802 says");
-    if (actsAs !== undefined && actsAs !== "" && decodeName(actsAs) !== user)
+    if (authorizationId !== undefined && authorizationId !== "" && decodeName(authorizationId) !== user)
       throw this.#malformed("asks to act as another user (authorization id), which is not supported");
     const found = this.#credentials.find(user, this.#mechanism);
     const nonce = clientNonce + this.#serverNonce;
@@ -63,7 +63,7 @@ export class ScramExchange implements Exchange {
     const [, withoutProof = "", binding = "", repeated = "", proof = ""] = match ?? [];
     // Older versions of librdkafka send their own part of the nonce twice.
     if (match === null || binding !== Buffer.from(header).toString("base64") || !repeated.endsWith(nonce))
-      throw this.#malformed("does not belong to the first one");
+      throw this.#malformed("is malformed or does not match the client's first message");
     const { hash } = this.#mechanism;
     const message = `${signed},${withoutProof}`;
     // ClientProof is ClientKey XOR ClientSignature, so a second XOR recovers ClientKey, whose hash must be StoredKey.

@@ -62,7 +62,7 @@ export class TokenKeys {
     if (this.#keys !== null) return this.#keys;
     throw new AuthenticationFailed(
       "token keys",
-      "the keys for its token could not be read from sasl.oauthbearer.jwks.endpoint.url; an earlier line says why",
+      "the keys for its token could not be read from sasl.oauthbearer.jwks.endpoint.url; an earlier log line gives the reason",
     );
   }
 

@@ -8,19 +8,19 @@ import type { TokenKeys } from "./token-keys.ts";
 /** Only algorithms with public keys. With a shared secret, any party that can verify tokens could also forge them. */
 const ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"] as const;
 
-/** What to change when a claim has the wrong value. */
+/** Advice for the log, by the name of the claim that has a wrong value. */
 const advice: Readonly<Record<string, string>> = {
   iss: "sasl.oauthbearer.expected.issuer names another issuer",
-  aud: "sasl.oauthbearer.expected.audience has none of its audiences",
-  exp: "get a new one, or set the clocks",
-  nbf: "it is not valid yet; set the clocks, or raise sasl.oauthbearer.clock.skew.seconds",
+  aud: "none of the token's audiences is in sasl.oauthbearer.expected.audience",
+  exp: "get a new token, or synchronize the clocks",
+  nbf: "it is not valid yet; synchronize the clocks, or raise sasl.oauthbearer.clock.skew.seconds",
 };
 
 /** Why each claim is required, for the message about a token that lacks it. */
 const whyRequired: Readonly<Record<string, string>> = {
-  iss: "sasl.oauthbearer.expected.issuer asks for it",
-  aud: "sasl.oauthbearer.expected.audience asks for it",
-  exp: "every token must say when it ends",
+  iss: "sasl.oauthbearer.expected.issuer requires it",
+  aud: "sasl.oauthbearer.expected.audience requires it",
+  exp: "every token must have an expiry time",
 };
 
 /** Checks the tokens (JWT) of clients. */
@@ -39,7 +39,7 @@ export class Tokens {
   async check(token: string): Promise<Identity> {
     const { saslOauthbearerJwksEndpointUrl, saslOauthbearerSubClaimName: nameClaim } = this.#config;
     if (saslOauthbearerJwksEndpointUrl === "")
-      throw refusal("it sends a token, and none are accepted; sasl.oauthbearer.jwks.endpoint.url names the keys that sign them");
+      throw refusal("it sends a token, but tokens are not enabled; set sasl.oauthbearer.jwks.endpoint.url to the URL of the keys that verify them");
     const claims = await this.#verify(token);
     this.#checkScopes(claims);
     const name = claims[nameClaim];
@@ -68,7 +68,7 @@ export class Tokens {
       if (error instanceof errors.JWTClaimValidationFailed)
         throw refusal(`its token is refused for the claim "${error.claim}": ${advice[error.claim] ?? error.message}`);
       if (error instanceof errors.JWKSNoMatchingKey)
-        throw refusal("its token is signed with a key that sasl.oauthbearer.jwks.endpoint.url does not have");
+        throw refusal("its token is signed with a key that is not listed at sasl.oauthbearer.jwks.endpoint.url");
       if (error instanceof errors.JOSEError) throw refusal(`its token cannot be used: ${error.message}`);
       if (error instanceof AuthenticationFailed) throw error;
       // jose throws errors of other kinds for keys that are damaged or too short.
@@ -82,7 +82,7 @@ export class Tokens {
     const scopes: readonly unknown[] = Array.isArray(value) ? value : typeof value === "string" ? value.split(" ") : [];
     const missing = expected.find((scope) => !scopes.includes(scope));
     if (missing !== undefined)
-      throw refusal(`its token lacks the scope "${missing}" in the claim "${claim}", which sasl.oauthbearer.expected.scope asks for`);
+      throw refusal(`its token lacks the scope "${missing}" in the claim "${claim}", which sasl.oauthbearer.expected.scope requires`);
   }
 }
 

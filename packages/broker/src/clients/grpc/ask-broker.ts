@@ -7,7 +7,7 @@ const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 const NO_ADDRESS: Address = { host: "", port: 0 };
 
 /** Sends one request to another broker, or to this one, as a client would, and waits for the answer.
- * @param service one of those that brokers offer to clients */
+ * @param service the name of a gRPC service that brokers offer to clients */
 export type AskBroker = (nodeId: number, service: string, request: Frame, signal?: AbortSignal) => Promise<Uint8Array>;
 
 /** @param network reaches every broker by its node id, see `ClientNetwork`; it is called for each request

@@ -20,7 +20,7 @@ const relayedServices: Readonly<Record<string, string>> = {
   [services.call]: services.relayedCall,
 };
 
-const ONLY_DIALS = "The client inside a broker only dials";
+const ONLY_DIALS = "The network of a client inside a broker can only dial; it cannot listen or probe";
 
 interface ClientNetworkOptions {
   readonly nodeId: number;
@@ -32,7 +32,7 @@ interface ClientNetworkOptions {
   attributes(): Attributes;
   dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   readonly client: RelayedClient;
-  /** Whether the client's authentication no longer holds, because its token has expired or its user was deleted. */
+  /** Whether the client's authentication is no longer valid, because its token has expired or its user was deleted. */
   hasEnded(): boolean;
 }
 
@@ -102,7 +102,7 @@ export class ClientNetwork implements Network {
       if (!(error instanceof NetworkError) || error.reason.code !== "UNSUPPORTED_ENDPOINT_TYPE") throw error;
       throw rejection(
         "UNSUPPORTED_ENDPOINT_TYPE",
-        `Broker ${broker} runs an earlier release, which takes no requests from the clients of other brokers; upgrade it`,
+        `Broker ${broker} runs an earlier release, which does not accept requests relayed by other brokers; upgrade it`,
       );
     }
   }

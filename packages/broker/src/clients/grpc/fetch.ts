@@ -21,6 +21,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
       maxWaitMs,
       minBytes,
       maxBytes,
+      // Reading starts at a random partition of the request.
       begin: "any",
       rack,
       onWait: () => request.releaseSlot(),
@@ -37,7 +38,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
 }
 
 /** Encodes a FetchResponse without copying the records: their buffers are sent between the encoded fields, as the log returned them. This works
- * because a decoder takes the fields of a partition in any order. */
+ * because a protobuf decoder accepts the fields of a partition in any order. */
 function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition[], fetched: readonly FetchedPartition[]): Uint8Array[] {
   const frame = [pb.FetchResponse.encode({ correlationId, partitions: [], errorCode: 0, errorMessage: "" })];
   for (let i = 0; i < fetched.length; i++) {
@@ -62,13 +63,13 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
       divergesAt: result.diverging?.endOffset,
       preferredReplica: result.preferredReplica < 0 ? undefined : result.preferredReplica,
     });
-    frame.push(envelope(head, result.bytes), ...result.records);
+    frame.push(partitionPrefix(head, result.bytes), ...result.records);
   }
   return frame;
 }
 
 /** The bytes of a partition's field in the response that come before its records. */
-function envelope(head: Uint8Array, recordBytes: number): Uint8Array {
+function partitionPrefix(head: Uint8Array, recordBytes: number): Uint8Array {
   const recordsPrefix = recordBytes > 0 ? 1 + varintLength(recordBytes) : 0;
   const length = head.length + recordsPrefix + recordBytes;
   const bytes = new Uint8Array(1 + varintLength(length) + head.length + recordsPrefix);

@@ -11,9 +11,11 @@ import { identify } from "./identify.ts";
 import { produce } from "./produce.ts";
 import { relayedClient, transportOf } from "./relayed-client.ts";
 
+/** The functions through which the gRPC services reach the owner of all client connections. */
 export interface SessionHandling {
   /** The cluster id, or why the broker cannot serve clients. */
   clusterId(): string | { readonly notYet: string };
+  /** Starts to serve the requests of an accepted session. */
   serve(protocol: ClientProtocol, transport: Transport, client: ClientIdentity): void;
 }
 
@@ -29,7 +31,7 @@ interface GrpcServices {
 export function grpcServices(broker: HandlerParts, { clusterId, serve }: SessionHandling): GrpcServices {
   const { nodeId, logger, clock, authentication, config } = broker.parts;
   const { connectionsMaxReauthMs } = configOfListener(config, "grpc");
-  const maxMs = connectionsMaxReauthMs === 0 ? Infinity : connectionsMaxReauthMs;
+  const reauthMs = connectionsMaxReauthMs === 0 ? Infinity : connectionsMaxReauthMs;
   const protocol = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
     requestsMax,
     inOrder: false,
@@ -38,14 +40,14 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
       if (request.connection.authSession?.hasEnded(request.arrivedMs))
         throw new ProtocolError(
           "NETWORK_EXCEPTION",
-          "The session has ended: its token has expired, its user was deleted, or connections.max.reauth.ms is over; connect again",
+          "The session has ended: its token has expired, its user was deleted, or connections.max.reauth.ms has elapsed; connect again",
         );
       return answer(frame, request);
     },
     failed({ context: { peer } }, error) {
       if (error instanceof ProtocolError) return { code: error.error, message: error.message };
       logger.error({ err: error, peer }, `A request of client ${peer} failed unexpectedly`);
-      return { code: "INTERNAL", message: "The request failed unexpectedly; the broker's log says more" };
+      return { code: "INTERNAL", message: "The request failed unexpectedly; see the broker's log" };
     },
   });
   const protocols = {
@@ -54,7 +56,7 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     call: protocol(100, (frame, request) => call(broker, frame, request)),
   };
 
-  const requireCluster = (): string => {
+  const clusterIdOrReject = (): string => {
     const cluster = clusterId();
     if (typeof cluster === "string") return cluster;
     throw rejection("BROKER_NOT_AVAILABLE", `Node ${nodeId} ${cluster.notYet}; try again or ask another node`);
@@ -66,24 +68,24 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     { clientId, dialled }: Pick<ClientIdentity, "clientId" | "dialled">,
   ): void => {
     const authSession =
-      identity === null || identity.proof === "certificate" ? null : authSessionOf(identity, authentication, clock, maxMs);
+      identity === null || identity.proof === "certificate" ? null : authSessionOf(identity, authentication, clock, reauthMs);
     const { principal = null, alias } = identity ?? {};
     serve(protocol, transport, { principal, alias, authSession, listener: "GRPC", clientId, dialled });
   };
-  /** What the client learns when its session is accepted. */
+  /** The attributes that are sent to the client when its session is accepted. */
   const sessionAttributes = (version: number, cluster: string): Attributes => ({
     "ottla-protocol": String(version),
     "ottla-node-id": String(nodeId),
     "ottla-cluster-id": cluster,
   });
 
-  const ofClient = (name: string, protocol: ClientProtocol): Service => ({
+  const directService = (name: string, protocol: ClientProtocol): Service => ({
     name,
     accept(session) {
       const { attributes } = session;
       const version = negotiateVersion(attributes);
       requireNode(attributes, nodeId);
-      const cluster = requireCluster();
+      const cluster = clusterIdOrReject();
       const acceptAs = (identity: Identity | null): Attributes => {
         serveAs(identity, protocol, session, { clientId: attributes["ottla-client-id"] ?? "", dialled: dialledAddress(attributes) });
         return sessionAttributes(version, cluster);
@@ -92,10 +94,10 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
       return identity instanceof Promise ? identity.then(acceptAs) : acceptAs(identity);
     },
   });
-  const ofRelayedClient = (name: string, protocol: ClientProtocol): Service => ({
+  const relayedService = (name: string, protocol: ClientProtocol): Service => ({
     name,
     accept(session) {
-      const cluster = requireCluster();
+      const cluster = clusterIdOrReject();
       const { identity, clientId, peer } = relayedClient(session.attributes);
       serveAs(identity, protocol, transportOf(session, peer), { clientId, dialled: null });
       return sessionAttributes(PROTOCOL_VERSIONS.max, cluster);
@@ -103,21 +105,21 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
   });
   return {
     ofClients: [
-      ofClient(services.produce, protocols.produce),
-      ofClient(services.fetch, protocols.fetch),
-      ofClient(services.call, protocols.call),
+      directService(services.produce, protocols.produce),
+      directService(services.fetch, protocols.fetch),
+      directService(services.call, protocols.call),
     ],
     ofRelayedClients: [
-      ofRelayedClient(services.relayedProduce, protocols.produce),
-      ofRelayedClient(services.relayedFetch, protocols.fetch),
-      ofRelayedClient(services.relayedCall, protocols.call),
+      relayedService(services.relayedProduce, protocols.produce),
+      relayedService(services.relayedFetch, protocols.fetch),
+      relayedService(services.relayedCall, protocols.call),
     ],
   };
 }
 
 /** How long the authentication of a session is valid.
- * @param maxMs after this time the client must authenticate again */
-function authSessionOf(identity: Identity, authentication: Authentication, clock: Clock, maxMs: number): AuthSession {
-  const endsMs = clock.monotonicMs() + Math.min(maxMs, identity.expiresMs - clock.wallMs());
+ * @param reauthMs after this time the client must authenticate again */
+function authSessionOf(identity: Identity, authentication: Authentication, clock: Clock, reauthMs: number): AuthSession {
+  const endsMs = clock.monotonicMs() + Math.min(reauthMs, identity.expiresMs - clock.wallMs());
   return { hasEnded: (nowMs) => nowMs > endsMs || authentication.isDeleted(identity) };
 }

@@ -1,7 +1,7 @@
 import { type Address, type Attributes, NetworkError } from "@ottla/host";
 import { PROTOCOL_VERSIONS } from "../../versions.ts";
 
-/** Picks the highest protocol version that both sides speak.
+/** Picks the highest protocol version that both sides speak. `attributes` is the gRPC metadata with which the client opened its session.
  * @throws NetworkError UNSUPPORTED_PROTOCOL when there is none; INVALID_REQUEST when the client names no versions */
 export function negotiateVersion(attributes: Attributes): number {
   const text = attributes["ottla-protocol"] ?? "";
@@ -9,13 +9,13 @@ export function negotiateVersion(attributes: Attributes): number {
   if (match === null)
     throw rejection(
       "INVALID_REQUEST",
-      `The metadata ottla-protocol must be "min-max" of the versions spoken, such as "1-1"; it is "${text}"`,
+      `The metadata ottla-protocol must be the range of supported versions as "min-max", such as "1-1"; it is "${text}"`,
     );
   const highest = Math.min(Number(match[2]), PROTOCOL_VERSIONS.max);
   if (highest >= Math.max(Number(match[1]), PROTOCOL_VERSIONS.min)) return highest;
   throw rejection(
     "UNSUPPORTED_PROTOCOL",
-    `The client speaks versions ${text} of the protocol, this node ${PROTOCOL_VERSIONS.min}-${PROTOCOL_VERSIONS.max}`,
+    `The client speaks versions ${text} of the protocol, but this node speaks ${PROTOCOL_VERSIONS.min}-${PROTOCOL_VERSIONS.max}`,
   );
 }
 
@@ -35,6 +35,7 @@ export function dialledAddress(attributes: Attributes): Address | null {
   return match === null || host === undefined ? null : { host, port: Number(match[3]) };
 }
 
+/** The error with which a broker refuses to open a session. */
 export function rejection(code: string, message: string): NetworkError {
   return new NetworkError({ kind: "rejected", code, message });
 }

@@ -22,11 +22,11 @@ export function identify(authentication: Authentication, session: Session): Iden
   }
 }
 
-/** What the client is told about an error. The message must not reveal whether the user exists. */
+/** Converts an authentication failure to the error for the client. The message must not reveal whether the user exists. */
 function rejectionFor(error: unknown): unknown {
   if (!(error instanceof AuthenticationFailed)) return error;
   if (error.tryAgain !== null) return rejection("BROKER_NOT_AVAILABLE", error.tryAgain);
   const why =
-    error.kind === "missing" ? "the node asks for a user with a password, a token or a certificate" : "the credentials are not valid";
+    error.kind === "missing" ? "the node requires a user with a password, a token or a certificate" : "the credentials are not valid";
   return rejection("SASL_AUTHENTICATION_FAILED", why);
 }

@@ -21,7 +21,7 @@ export interface KafkaRequest<Req> {
   readonly context: RequestContext;
   /** All versions decode to the same type; fields that a version lacks have their defaults. */
   readonly body: Req;
-  /** What the request holds until it is answered: its memory, its concurrency slot and its place in the order of responses. */
+  /** The resources that the request holds until it is answered: its memory, its concurrency slot and its place in the order of responses. */
   readonly pending: PendingRequest;
 }
 
@@ -35,10 +35,11 @@ export interface Api {
   /** Size limit of a request. */
   readonly maxBytes: number;
   /** Decodes the body, carries out the request and encodes the response. Null for a request that has no response.
-   * @throws MalformedFrame, and what the handler throws */
+   * @throws MalformedFrame, and any error of the handler */
   answer(broker: KafkaParts, pending: PendingRequest, header: kafka.RequestHeader, frame: Uint8Array): Frame | null | Promise<Frame | null>;
 }
 
+/** The argument of {@link defineApi}: an API's message formats, its supported versions and its handler. */
 export interface ApiDefinition<Req, Res> {
   readonly api: kafka.Api<Req, Res>;
   readonly versions: readonly [min: number, max: number];
@@ -55,6 +56,7 @@ export interface ApiDefinition<Req, Res> {
   handle(broker: KafkaParts, request: KafkaRequest<Req>): Res | null | Promise<Res | null>;
 }
 
+/** Builds an {@link Api} from a typed handler, by adding the decoding of requests and the encoding of responses. */
 export function defineApi<Req, Res>({ api, versions, readsDisk, carriesRecords, handle }: ApiDefinition<Req, Res>): Api {
   const [minVersion, maxVersion] = versions;
   return {

@@ -28,7 +28,7 @@ export function errorByTopicName(
   if (refusal !== null || error.error !== "UNKNOWN_TOPIC_ID") return refusal ?? error;
   return {
     error: "UNKNOWN_TOPIC_OR_PARTITION",
-    message: `There is no topic "${name}": it was deleted, or this broker has not heard of it yet; refresh the metadata`,
+    message: `There is no topic "${name}": it was deleted, or this broker does not know it yet; refresh the metadata`,
   };
 }
 

@@ -15,7 +15,7 @@ export const describeAcls = defineApi({
     try {
       requireAuthorizer(broker);
       const { acls } = broker.operations.call("describeAcls", withTimeout(broker.parts, context), { filter: filterOf(body) });
-      return { ...noError, resources: byResource(acls) };
+      return { ...noError, resources: groupByResource(acls) };
     } catch (error) {
       return { ...new ResponseErrors(broker, kafka.apis.describeAcls, version).fromCaught(error), resources: [] };
     }
@@ -35,13 +35,14 @@ export const createAcls = defineApi({
       const { outcomes } = await broker.operations.call("createAcls", withTimeout(broker.parts, context), {
         acls,
         force: false,
+        // Accepts ACLs that can never match, such as those for a host name, because Kafka's tools copy them from other clusters.
         withIneffective: true,
       });
       // Only the valid creations have an outcome, in the order of the request.
       const decided = outcomes.values();
       return {
         results: validationErrors.map((invalid) =>
-          invalid === null ? responseErrors.fromResult(nextOf(decided)) : responseErrors.fromError(invalid),
+          invalid === null ? responseErrors.fromResult(nextOutcome(decided)) : responseErrors.fromError(invalid),
         ),
       };
     } catch (error) {
@@ -90,21 +91,21 @@ function filterOf({
   patternTypeFilter,
   operation,
   permissionType,
-  ...who
+  ...principalAndHost
 }: kafka.KafkaAclFilter): pb.AclFilter {
   // In Kafka's codes for resource types, operations and permissions, 0 means UNKNOWN. So every valid code is at least ANY.
   const isKnownPatternType = Object.values(patternTypes).some((type) => type === patternTypeFilter);
   if (!isKnownPatternType || [resourceTypeFilter, operation, permissionType].some((number) => number < ANY) || permissionType > ALLOW)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `A filter for rules holds an unknown element: resource type ${resourceTypeFilter}, pattern type ${patternTypeFilter}, operation ${operation}, permission ${permissionType}`,
+      `An ACL filter contains an unknown code: resource type ${resourceTypeFilter}, pattern type ${patternTypeFilter}, operation ${operation}, permission ${permissionType}`,
     );
   return {
     resourceType: resourceTypeFilter === ANY ? undefined : resourceTypeFilter,
     resource: resourceNameFilter ?? undefined,
     patternType: patternTypeFilter,
-    principal: who.principalFilter ?? undefined,
-    host: who.hostFilter ?? undefined,
+    principal: principalAndHost.principalFilter ?? undefined,
+    host: principalAndHost.hostFilter ?? undefined,
     operation: operation === ANY ? undefined : operation,
     deny: permissionType === ANY ? undefined : permissionType === DENY,
   };
@@ -119,14 +120,14 @@ function validationErrorOf({
   if (pattern !== patternTypes.literal && pattern !== patternTypes.prefixed)
     return new ProtocolError(
       "INVALID_REQUEST",
-      `A rule has the pattern type ${patternTypes.literal} (literal) or ${patternTypes.prefixed} (prefixed), not ${pattern}`,
+      `An ACL must have the pattern type ${patternTypes.literal} (literal) or ${patternTypes.prefixed} (prefixed), not ${pattern}`,
     );
   if (permissionType !== ALLOW && permissionType !== DENY)
-    return new ProtocolError("INVALID_REQUEST", `A rule has the permission type ${DENY} (deny) or ${ALLOW} (allow), not ${permissionType}`);
+    return new ProtocolError("INVALID_REQUEST", `An ACL must have the permission type ${DENY} (deny) or ${ALLOW} (allow), not ${permissionType}`);
   if (resourceType > ANY && operation > ANY) return null;
   return new ProtocolError(
     "INVALID_REQUEST",
-    `A rule is about one type of resource and names operations, not ${resourceType} and ${operation}`,
+    `An ACL must have a specific resource type and operation, not ANY or UNKNOWN; got resource type ${resourceType} and operation ${operation}`,
   );
 }
 
@@ -143,13 +144,13 @@ function aclOf({
   return { resourceType, resource: resourceName, prefixed, principal, host, operation, deny: permissionType === DENY };
 }
 
-function nextOf(outcomes: Iterator<pb.Outcome>): pb.Outcome {
+function nextOutcome(outcomes: Iterator<pb.Outcome>): pb.Outcome {
   const { value, done } = outcomes.next();
   if (done === true) throw new ProtocolError("UNKNOWN_SERVER_ERROR", "The controllers returned fewer results than ACLs were sent");
   return value;
 }
 
-function byResource(acls: readonly pb.Acl[]) {
+function groupByResource(acls: readonly pb.Acl[]) {
   const groups = new Map<string, { acls: ReturnType<typeof entryOf>[] } & ReturnType<typeof resourceOf>>();
   for (const acl of acls) {
     const key = `${acl.resourceType} ${acl.prefixed} ${acl.resource}`;

@@ -23,7 +23,7 @@ export const describeClientQuotas = defineApi({
       if (unknown !== undefined)
         throw new ProtocolError(
           "INVALID_REQUEST",
-          `Cannot look for a ${unknown.entityType} by match type ${unknown.matchType}: ${EXACT} is exact, ${DEFAULT} the default, ${ANY} any`,
+          `Unknown match type ${unknown.matchType} for entity type ${unknown.entityType}: use ${EXACT} (exact name), ${DEFAULT} (default) or ${ANY} (any)`,
         );
       const { quotas } = broker.operations.call("describeQuotas", withTimeout(broker.parts, context), {});
       const found = quotas.filter(({ entity }) => matches(entity, components, strict));

@@ -5,8 +5,8 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { authorizedOnCluster } from "./authorized-operations.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 
-const BROKERS = 1;
-const CONTROLLERS = 2;
+const BROKER_ENDPOINTS = 1;
+const CONTROLLER_ENDPOINTS = 2;
 
 export const describeCluster = defineApi<kafka.DescribeClusterRequest, kafka.DescribeClusterResponse>({
   api: kafka.apis.describeCluster,
@@ -21,13 +21,13 @@ async function handle(
   const { endpointType, includeFencedBrokers, includeClusterAuthorizedOperations } = body;
   const responseErrors = new ResponseErrors(broker, kafka.apis.describeCluster, version);
   try {
-    if (endpointType === CONTROLLERS)
+    if (endpointType === CONTROLLER_ENDPOINTS)
       throw new ProtocolError(
         "MISMATCHED_ENDPOINT_TYPE",
         "The controllers have no listener for Kafka's clients: ask a broker (--bootstrap-server)",
       );
-    if (endpointType !== BROKERS)
-      throw new ProtocolError("UNSUPPORTED_ENDPOINT_TYPE", `There are no endpoints of type ${endpointType}: ${BROKERS} asks for brokers`);
+    if (endpointType !== BROKER_ENDPOINTS)
+      throw new ProtocolError("UNSUPPORTED_ENDPOINT_TYPE", `There are no endpoints of type ${endpointType}: use type ${BROKER_ENDPOINTS} for brokers`);
     const { clusterId, nodes } = broker.operations.call("describeCluster", withTimeout(broker.parts, context), {});
     const reachable = nodes.filter(({ broker, host, fenced }) => broker && host !== "" && (includeFencedBrokers || !fenced));
     const brokers = reachable.map(({ nodeId, host, port, rack, fenced }) => ({

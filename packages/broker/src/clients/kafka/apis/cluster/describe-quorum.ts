@@ -32,8 +32,8 @@ async function handle(
           "UNKNOWN_TOPIC_OR_PARTITION",
           `Partition ${partitionIndex} of "${topicName}" has no quorum: the log of the controllers is partition 0 of "${METADATA_TOPIC}"`,
         );
-        const nothing = { leaderId: -1, leaderEpoch: -1, highWatermark: -1, currentVoters: [], observers: [] };
-        return { ...responseErrors.fromError(error), partitionIndex, ...nothing };
+        const noQuorum = { leaderId: -1, leaderEpoch: -1, highWatermark: -1, currentVoters: [], observers: [] };
+        return { ...responseErrors.fromError(error), partitionIndex, ...noQuorum };
       }),
     }));
     const nodes = quorum.members

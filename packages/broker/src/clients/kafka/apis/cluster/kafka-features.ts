@@ -8,10 +8,10 @@ export interface KafkaFeature {
   readonly level: number;
 }
 
-/** Kafka's features at the levels that describe this cluster. They follow from what the cluster supports, so they cannot be changed. Kafka's
- * `metadata.version` shares only its name with Ottla's: its level says which release of Kafka a cluster resembles. */
+/** Kafka's `metadata.version`, whose level tells clients which release of Kafka this cluster resembles. It is unrelated to Ottla's own metadata version
+ * (`image.metadataVersion`). */
 const KAFKA_4_1 = { name: "metadata.version", level: 27 } as const;
-/** From the level of Kafka 4.2 on, clients expect share groups. */
+/** Reported only once the cluster has share groups, because clients expect them from the level of Kafka 4.2 on. */
 const KAFKA_4_4 = { name: "metadata.version", level: 33 } as const;
 /** Controllers can be added and removed (KIP-853). */
 const DYNAMIC_QUORUM = { name: "kraft.version", level: 1 } as const;
@@ -25,6 +25,7 @@ const TRANSACTIONS = { name: "transaction.version", level: 2 } as const;
 /** Groups whose members share the records of each partition (KIP-932), with dead-letter topics (KIP-1191). */
 const SHARE_GROUPS = { name: "share.version", level: 2 } as const;
 
+/** The features and levels that this cluster reports to Kafka's clients. They follow from what the cluster supports, so they cannot be set. */
 export function kafkaFeatures(parts: BrokerParts): readonly KafkaFeature[] {
   const hasShareGroups = parts.image.metadataVersion >= LEVEL_OF_SHARE_GROUPS;
   return [

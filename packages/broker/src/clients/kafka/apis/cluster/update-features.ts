@@ -35,6 +35,6 @@ function requireLevel(features: readonly KafkaFeature[], name: string, level: nu
   if (existing.level !== level)
     throw new ProtocolError(
       "INVALID_UPDATE_VERSION",
-      `Cannot change ${name} from ${existing.level} to ${level}: it follows from the version of this cluster; once all nodes are upgraded, run ottla feature upgrade`,
+      `Cannot change ${name} from ${existing.level} to ${level}: its level is determined by the version of this cluster; once all nodes are upgraded, run ottla feature upgrade`,
     );
 }

@@ -6,7 +6,7 @@ import { checkItemCount } from "../limits.ts";
 import { ResponseErrors, duplicates } from "../response-errors.ts";
 
 type Resource = kafka.DescribeConfigsRequest["resources"][number];
-type Answer = kafka.DescribeConfigsResponse["results"][number];
+type ResourceResult = kafka.DescribeConfigsResponse["results"][number];
 
 export const describeConfigs = defineApi<kafka.DescribeConfigsRequest, kafka.DescribeConfigsResponse>({
   api: kafka.apis.describeConfigs,
@@ -31,7 +31,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeCo
   const { includeSynonyms, includeDocumentation } = body;
   // Resources that are named more than once are refused. Otherwise a small request could cause a response of gigabytes.
   const repeated = duplicates(body.resources.map(keyOf));
-  const describe = ({ resourceType, resourceName, configurationKeys }: Resource): Answer => {
+  const describe = ({ resourceType, resourceName, configurationKeys }: Resource): ResourceResult => {
     try {
       if (repeated.has(keyOf({ resourceType, resourceName })))
         throw new ProtocolError(
@@ -62,7 +62,7 @@ function keyOf({ resourceType, resourceName }: Pick<Resource, "resourceType" | "
   return `${resourceType}:${resourceName}`;
 }
 
-function toResponse(entry: ConfigEntry, withSynonyms: boolean, withDocumentation: boolean): Answer["configs"][number] {
+function toResponse(entry: ConfigEntry, withSynonyms: boolean, withDocumentation: boolean): ResourceResult["configs"][number] {
   const { name, value, readOnly, source, sensitive, valueType, documentation, synonyms } = entry;
   return {
     name,

@@ -32,8 +32,9 @@ export const consumerGroupDescribe = defineApi({
         groups: groupIds.map((groupId) => {
           const lookup = found.get(groupId);
           if (lookup instanceof ProtocolError) return failed(groupId, lookup.error, lookup.message);
+          // `listed` is the group's entry in ListGroups. `record` is its stored state, which only groups that have had members have.
           const { listed, record: group, members = [] } = lookup ?? {};
-          // Java's client then asks DescribeGroups, but reports this text if that finds no group either.
+          // After this error Java's client tries DescribeGroups, and reports this text if that finds no group either.
           if (listed === undefined && group === undefined) return failed(groupId, "GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
           if (group?.type !== pb.GroupType.CONSUMER)
             return failed(groupId, "GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`);

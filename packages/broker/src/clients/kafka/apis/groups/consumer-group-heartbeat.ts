@@ -67,6 +67,6 @@ function subscriptionOf({
 function toTopic({ topicId, partitions }: { topicId: Uuid; partitions: readonly number[] }): pb.TopicPartitions {
   const wrong = partitions.find((partition) => partition < 0);
   if (wrong !== undefined)
-    throw new ProtocolError("INVALID_REQUEST", `A consumer cannot hold partition ${wrong}: they are numbered from 0`);
+    throw new ProtocolError("INVALID_REQUEST", `A consumer cannot own partition ${wrong}: partitions are numbered from 0`);
   return { topicId: uuidToBytes(topicId), partitions: [...partitions] };
 }

@@ -38,6 +38,7 @@ async function handle(
       groups: body.groups.map((id) => {
         const group = found.get(id);
         if (group instanceof ProtocolError) return describe(id, "", group.error, group.message);
+        // `listed` is the group's entry in ListGroups.
         const state = group?.listed && stateName(group.listed.state);
         // Only groups that have had members have a record; the others have only committed offsets.
         if (group?.record) return { ...describe(id, state ?? "Stable"), ...membersOf(parts, group.record, group.members) };

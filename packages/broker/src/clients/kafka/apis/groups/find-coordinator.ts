@@ -26,9 +26,9 @@ export const findCoordinator = defineApi({
   versions: [0, 5],
   handle({ parts, metrics }, { version, context, body: { key, keyType, coordinatorKeys } }) {
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
-    const ofGroup = coordinators(parts, context);
+    const findBroker = coordinators(parts, context);
     const find = (each: string): Coordinator => {
-      const found = refusalFor(parts, context, each, keyType) ?? coordinatorOf(ofGroup, each, keyType);
+      const found = refusalFor(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
       if (!(found instanceof ProtocolError)) return found;
       metrics.failed("FindCoordinator", found.code);
       const errorCode = wireCode(kafka.apis.findCoordinator.name, version, found.error);
@@ -43,7 +43,7 @@ export const findCoordinator = defineApi({
 /** Finds the broker that clients are to use as the coordinator of a group. In fact every broker relays requests about groups to the controllers. But
  * all brokers name the same one, so that clients can ask it about many groups at once and each group is listed by one broker. It is chosen by
  * rendezvous hashing: when a broker stops, only its own groups get another coordinator.
- * @returns a function of the group id; its result is undefined while this listener reaches no live broker */
+ * @returns a function of the group id; its result is undefined while no live broker is reachable through the client's listener */
 export function coordinators(parts: BrokerParts, context: RequestContext): (group: string) => pb.BrokerEndpoint | undefined {
   const live = [...endpointsOf(parts, context, parts.image.brokers.keys())];
   const weight = (group: string, { nodeId }: pb.BrokerEndpoint): number => murmur2(Buffer.from(`${nodeId} ${group}`)) >>> 0;
@@ -70,16 +70,16 @@ function refusalFor(parts: BrokerParts, context: RequestContext, key: string, ke
 }
 
 function coordinatorOf(
-  ofGroup: (group: string) => pb.BrokerEndpoint | undefined,
+  findBroker: (group: string) => pb.BrokerEndpoint | undefined,
   key: string,
   keyType: number,
 ): Coordinator | ProtocolError {
   if (keyType !== GROUP && keyType !== TRANSACTION)
     return new ProtocolError(
       "INVALID_REQUEST",
-      `Cannot find a coordinator of kind ${keyType}: groups (${GROUP}) and transactional ids (${TRANSACTION}) have one`,
+      `Cannot find a coordinator for key type ${keyType}: only groups (${GROUP}) and transactional ids (${TRANSACTION}) have one`,
     );
-  const chosen = ofGroup(key);
-  if (chosen === undefined) return new ProtocolError("COORDINATOR_NOT_AVAILABLE", "This listener reaches no live broker: ask again");
+  const chosen = findBroker(key);
+  if (chosen === undefined) return new ProtocolError("COORDINATOR_NOT_AVAILABLE", "No live broker is reachable through this listener: try again");
   return { nodeId: chosen.nodeId, host: chosen.host, port: chosen.port, errorCode: 0, errorMessage: null };
 }

@@ -11,6 +11,7 @@ interface NamedTopic {
   readonly topicId: Uuid;
 }
 
+/** Looks up a topic of an OffsetCommit or OffsetFetch request, by id or by name, depending on the request's version. */
 export function findTopic({ image }: BrokerParts, version: number, { name, topicId }: NamedTopic): Topic | undefined {
   return version >= FIRST_WITH_IDS ? image.topic(topicId) : image.topicByName(name);
 }

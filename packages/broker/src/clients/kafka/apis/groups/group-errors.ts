@@ -38,7 +38,7 @@ export function groupError(error: unknown): ErrorName {
   return error.retriable || temporaryErrors.has(error.error) ? "NOT_COORDINATOR" : kafkaError(error.error);
 }
 
-/** The error for one part of a request, from the code that the controllers gave it. */
+/** The error for one item of a request (a group, a member or a partition), from the code that the controllers gave it. */
 export function partError(code: number): ErrorName {
   return kafkaError(errorName(code));
 }

@@ -6,7 +6,7 @@ import { coordinates } from "./find-coordinator.ts";
 
 /** Kafka's names, by `pb.GroupType`. */
 const types = ["classic", "consumer", "share"];
-/** Kafka's names, by `pb.GroupState`. Controllers of the first version send state 0, which maps to Empty because their groups have no members. */
+/** Kafka's names, by `pb.GroupState`. Controllers of Ottla's first version send state 0, which maps to Empty because their groups have no members. */
 const states = ["Empty", "Empty", "PreparingRebalance", "CompletingRebalance", "Reconciling", "Stable"];
 
 export function stateName(state: pb.GroupState): string {
@@ -24,7 +24,7 @@ async function handle(
   { operations, parts, metrics }: KafkaParts,
   { version, context, body: { statesFilter, typesFilter } }: KafkaRequest<kafka.ListGroupsRequest>,
 ): Promise<kafka.ListGroupsResponse> {
-  const isOwn = coordinates(parts, context);
+  const isCoordinatedHere = coordinates(parts, context);
   try {
     const { groups } = await operations.call("listGroups", groupContext(parts, context), {});
     const listed = groups.map(({ group: groupId, type, state, protocolType }) => ({
@@ -35,7 +35,7 @@ async function handle(
     }));
     const matchesFilters = ({ groupState, groupType }: (typeof listed)[number]): boolean =>
       matchesFilter(statesFilter, groupState) && matchesFilter(typesFilter, groupType);
-    return { errorCode: 0, groups: listed.filter((group) => isOwn(group.groupId) && matchesFilters(group)) };
+    return { errorCode: 0, groups: listed.filter((group) => isCoordinatedHere(group.groupId) && matchesFilters(group)) };
   } catch (cause) {
     const reason = groupError(cause);
     // The request names no group whose coordinator the client could look for. On COORDINATOR_NOT_AVAILABLE clients retry with this broker.

@@ -20,7 +20,7 @@ interface OffsetToCommit {
   readonly answer: { errorCode: number };
 }
 
-/** Version 0, which stores offsets in ZooKeeper, is not supported. */
+/** Handles OffsetCommit by relaying the offsets to the controllers, which store them. Version 0, which stores offsets in ZooKeeper, is not supported. */
 export const offsetCommit = defineApi<kafka.OffsetCommitRequest, kafka.OffsetCommitResponse>({
   api: kafka.apis.offsetCommit,
   versions: [1, 10],
@@ -71,11 +71,11 @@ export async function commitTopics<T extends TopicToCommit>(
 ): Promise<(T & { partitions: { partitionIndex: number; errorCode: number }[] })[]> {
   checkItemCount(api, requested, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countedCode(metrics, api, version, error);
-  const wholeRefusal = commitRefusal(parts, context, commit);
+  const requestRefusal = commitRefusal(parts, context, commit);
   const toCommit: OffsetToCommit[] = [];
   const topics = requested.map((named) => {
     const topic = find(named);
-    const refusal = wholeRefusal ?? topicRefusal(parts, context, needs.commitOffsets, topic, named);
+    const refusal = requestRefusal ?? topicRefusal(parts, context, needs.commitOffsets, topic, named);
     const partitions = named.partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
       const partitionExists = topic?.partitions[partitionIndex] !== undefined;
       const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopic(version, topic));
@@ -84,9 +84,9 @@ export async function commitTopics<T extends TopicToCommit>(
         const metadata = committedMetadata ?? "";
         const isEarliest = committedOffset === EARLIEST;
         const leaderEpoch = isEarliest ? EARLIEST : Math.max(-1, committedLeaderEpoch);
-        // kafkajs and sarama rewind a group by committing -2 for the earliest record, or -1 for the next one, which all clients read as "nothing committed".
-        const at = isEarliest ? 0 : committedOffset < 0 ? NO_OFFSET : committedOffset;
-        const offset = { topicId: topic.idBytes, partition: partitionIndex, offset: at, leaderEpoch, metadata };
+        // kafkajs and sarama reset a group by committing -2 (earliest) or -1 (latest). All clients read -1 back as "nothing committed".
+        const storedOffset = isEarliest ? 0 : committedOffset < 0 ? NO_OFFSET : committedOffset;
+        const offset = { topicId: topic.idBytes, partition: partitionIndex, offset: storedOffset, leaderEpoch, metadata };
         toCommit.push({ offset, answer });
       }
       return answer;

@@ -39,6 +39,7 @@ async function handle(
     // With nothing to delete, the controllers are still asked about the group itself, unless the client was denied a topic.
     const { offsets } =
       isDenied && toDelete.length === 0 ? { offsets: [] } : await operations.call("deleteOffsets", groupContext(parts, context), call);
+    // -1 is UNKNOWN_SERVER_ERROR.
     const codeAt = (at: number): number => code(partError(offsets[at]?.errorCode ?? -1));
     return {
       errorCode: 0,

@@ -11,7 +11,7 @@ import { EARLIEST } from "./offset-commit.ts";
 import { findTopic, topicRefusal, unknownTopic } from "./find-topic.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
-const FIRST_OF_MANY_GROUPS = 8;
+const FIRST_WITH_SEVERAL_GROUPS = 8;
 const FIRST_WITH_GROUP_ERROR = 2;
 
 type RequestedGroup = Pick<kafka.OffsetFetchRequest["groups"][number], "groupId" | "topics"> &
@@ -24,7 +24,7 @@ interface GroupOffsets {
   readonly errorCode: number;
 }
 
-/** Version 0, which reads offsets from ZooKeeper, is not supported. */
+/** Handles OffsetFetch by asking the controllers, which store the committed offsets. Version 0, which reads offsets from ZooKeeper, is not supported. */
 export const offsetFetch = defineApi<kafka.OffsetFetchRequest, kafka.OffsetFetchResponse>({
   api: kafka.apis.offsetFetch,
   versions: [1, 10],
@@ -34,20 +34,20 @@ export const offsetFetch = defineApi<kafka.OffsetFetchRequest, kafka.OffsetFetch
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.OffsetFetchRequest>): Promise<kafka.OffsetFetchResponse> {
   const { version, body } = request;
   const groups: readonly RequestedGroup[] =
-    version >= FIRST_OF_MANY_GROUPS ? body.groups : [{ groupId: body.groupId, topics: topicsOfSingleGroup(body) }];
+    version >= FIRST_WITH_SEVERAL_GROUPS ? body.groups : [{ groupId: body.groupId, topics: topicsOfSingleGroup(body) }];
   const named = groups.flatMap(({ topics }) => (topics === null || topics.length === 0 ? [UNNAMED_TOPIC] : topics));
   checkItemCount("OffsetFetch", named, ({ partitionIndexes }) => partitionIndexes);
   const answers = new OffsetFetchAnswers(broker, groupContext(broker.parts, request.context), version, body.requireStable);
   // A group may have very many offsets. A group that is named more than once is refused, because otherwise a small request could cause a response of
   // gigabytes.
-  const twice = duplicates(groups.map(({ groupId }) => groupId));
+  const repeated = duplicates(groups.map(({ groupId }) => groupId));
   const found: (GroupOffsets & { readonly groupId: string })[] = [];
   for (const group of groups) {
-    const answer = twice.has(group.groupId) ? answers.failed(group, "INVALID_REQUEST") : await answers.of(group);
+    const answer = repeated.has(group.groupId) ? answers.failed(group, "INVALID_REQUEST") : await answers.fetch(group);
     found.push({ groupId: group.groupId, ...answer });
   }
   const [only] = found;
-  return version >= FIRST_OF_MANY_GROUPS || only === undefined ? { groups: found } : { topics: only.topics, errorCode: only.errorCode };
+  return version >= FIRST_WITH_SEVERAL_GROUPS || only === undefined ? { groups: found } : { topics: only.topics, errorCode: only.errorCode };
 }
 
 /** A group without a list of topics counts as this one topic against the limit on items. */
@@ -72,7 +72,7 @@ class OffsetFetchAnswers {
     this.#version = version;
   }
 
-  async of(group: RequestedGroup): Promise<GroupOffsets> {
+  async fetch(group: RequestedGroup): Promise<GroupOffsets> {
     try {
       requireRight(this.#broker.parts, this.#context, needs.fetchOffsets, "group", group.groupId);
       if (group.topics === null) return { topics: await this.#allOffsets(group), errorCode: 0 };

@@ -7,7 +7,7 @@ import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { errorByTopicName, topicIdOf } from "../topic-names.ts";
 
-type Answer = kafka.DeleteRecordsResponse["topics"][number]["partitions"][number];
+type PartitionResult = kafka.DeleteRecordsResponse["topics"][number]["partitions"][number];
 
 export const deleteRecords = defineApi<kafka.DeleteRecordsRequest, kafka.DeleteRecordsResponse>({
   api: kafka.apis.deleteRecords,
@@ -20,9 +20,9 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.DeleteRecordsRequest>,
 ): Promise<kafka.DeleteRecordsResponse> {
   const count = checkItemCount("DeleteRecords", body.topics, (topic) => topic.partitions);
-  const partitions = body.topics.flatMap(({ name, partitions: asked }) => {
+  const partitions = body.topics.flatMap(({ name, partitions: requested }) => {
     const topicId = uuidToBytes(topicIdOf(parts, name));
-    return asked.map(({ partitionIndex, offset }): pb.DeleteRecordsPartition => ({
+    return requested.map(({ partitionIndex, offset }): pb.DeleteRecordsPartition => ({
       topicId,
       partition: partitionIndex,
       beforeOffset: offset,
@@ -33,9 +33,9 @@ async function handle(
   );
   const { partitions: deleted } = await deleting;
   let at = 0;
-  const topics = body.topics.map(({ name, partitions: asked }) => ({
+  const topics = body.topics.map(({ name, partitions: requested }) => ({
     name,
-    partitions: asked.map(({ partitionIndex }): Answer => {
+    partitions: requested.map(({ partitionIndex }): PartitionResult => {
       const result = deleted[at++];
       assert(result !== undefined, `${deleted.length} answers for ${partitions.length} partitions`);
       if (result.errorCode === 0) return { partitionIndex, lowWatermark: result.logStartOffset, errorCode: 0 };

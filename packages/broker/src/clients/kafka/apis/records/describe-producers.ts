@@ -8,7 +8,7 @@ import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
 import { namedTwice, errorByTopicName, topicIdOf } from "../topic-names.ts";
 
-type Answer = kafka.DescribeProducersResponse["topics"][number]["partitions"][number];
+type PartitionResult = kafka.DescribeProducersResponse["topics"][number]["partitions"][number];
 
 export const describeProducers = defineApi<kafka.DescribeProducersRequest, kafka.DescribeProducersResponse>({
   api: kafka.apis.describeProducers,
@@ -27,7 +27,7 @@ function handle(
     const topicId = topicIdOf(parts, name);
     return {
       name,
-      partitions: partitionIndexes.map((partitionIndex): Answer => {
+      partitions: partitionIndexes.map((partitionIndex): PartitionResult => {
         // A partition may have thousands of producers. Repeats of a partition are refused, because otherwise a small request could cause a response of
         // gigabytes.
         const described = seen.add(name, partitionIndex)

@@ -5,7 +5,7 @@ import type { FetchedPartition, FetchPartition } from "../../../../operations/re
 const LARGEST_EPOCH = 2_147_483_647;
 
 export type AskedTopic = kafka.FetchRequest["topics"][number];
-type AskedPartition = AskedTopic["partitions"][number];
+type RequestedPartition = AskedTopic["partitions"][number];
 
 /** A partition that a client fetches, with the high watermark and log start that the client was sent last. */
 export class WantedPartition implements FetchPartition {
@@ -20,14 +20,14 @@ export class WantedPartition implements FetchPartition {
   #sentHighWatermark = -1;
   #sentLogStart = -1;
 
-  constructor(topic: string, topicId: Uuid, asked: AskedPartition) {
+  constructor(topic: string, topicId: Uuid, requested: RequestedPartition) {
     this.topic = topic;
     this.topicId = topicId;
-    this.partition = asked.partition;
-    this.update(asked);
+    this.partition = requested.partition;
+    this.update(requested);
   }
 
-  update({ fetchOffset, partitionMaxBytes, currentLeaderEpoch, lastFetchedEpoch }: AskedPartition): void {
+  update({ fetchOffset, partitionMaxBytes, currentLeaderEpoch, lastFetchedEpoch }: RequestedPartition): void {
     this.fetchOffset = fetchOffset;
     this.maxBytes = partitionMaxBytes;
     this.leaderEpoch = currentLeaderEpoch;
@@ -50,6 +50,7 @@ export class WantedPartition implements FetchPartition {
 /** A fetch session (KIP-227). The broker remembers the partitions that a client fetches, so that each request need only contain changes. */
 export class FetchSession {
   readonly id: number;
+  /** Whether the client names topics by id rather than by name. */
   readonly byIds: boolean;
   readonly createdMs: number;
   lastUsedMs: number;
@@ -79,12 +80,12 @@ export class FetchSession {
   }
 
   update(topics: readonly AskedTopic[], forgotten: kafka.FetchRequest["forgottenTopicsData"], idOf: (topic: AskedTopic) => Uuid): void {
-    for (const asked of topics) {
-      const topic = this.byIds ? asked.topicId : asked.topic;
-      for (const each of asked.partitions) {
+    for (const requested of topics) {
+      const topic = this.byIds ? requested.topicId : requested.topic;
+      for (const each of requested.partitions) {
         const key = keyOf(topic, each.partition);
         const existing = this.#wanted.get(key);
-        if (existing === undefined) this.#wanted.set(key, new WantedPartition(topic, idOf(asked), each));
+        if (existing === undefined) this.#wanted.set(key, new WantedPartition(topic, idOf(requested), each));
         else existing.update(each);
       }
     }

@@ -11,16 +11,17 @@ const LARGEST_ID = 2_147_483_647;
 export class FetchSessions {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #slots: number;
+  readonly #sessionsMax: number;
   readonly #partitionsMax: number;
   /** The least recently used first. */
   readonly #sessions = new Map<number, FetchSession>();
   #partitions = 0;
 
+  /** @param options.slots limit on the number of sessions */
   constructor(options: { clock: Clock; random: Random; slots: number; partitionsMax?: number }) {
     this.#clock = options.clock;
     this.#random = options.random;
-    this.#slots = options.slots;
+    this.#sessionsMax = options.slots;
     this.#partitionsMax = options.partitionsMax ?? PARTITIONS_MAX;
   }
 
@@ -80,6 +81,6 @@ export class FetchSessions {
   }
 
   #hasRoom(partitions: number): boolean {
-    return this.#sessions.size < this.#slots && this.#partitions + partitions <= this.#partitionsMax;
+    return this.#sessions.size < this.#sessionsMax && this.#partitions + partitions <= this.#partitionsMax;
   }
 }

@@ -27,7 +27,7 @@ const RACK_NAME_MAX = 249;
 
 type Request = KafkaRequest<kafka.FetchRequest>;
 type Topic = kafka.FetchResponse["responses"][number];
-type Row = Topic["partitions"][number];
+type PartitionResponse = Topic["partitions"][number];
 
 /** The fields of a request that its response needs. They do not refer to the request's message, so that its memory can be released while the fetch waits. */
 interface RequestFields extends Pick<Request, "version" | "context"> {
@@ -40,7 +40,7 @@ interface FetchPlan {
   /** Null for a full fetch request. */
   readonly session: FetchSession | null;
   /** Whether a new session may be created when the response is built. */
-  readonly remember: boolean;
+  readonly mayCreateSession: boolean;
 }
 
 /** The Fetch API, with the fetch sessions that all connections of a broker share. */
@@ -79,6 +79,7 @@ function handle(sessions: FetchSessions, broker: KafkaParts, request: Request): 
       maxWaitMs,
       minBytes,
       maxBytes,
+      // Reading starts at the first partition of `plan.wanted`.
       begin: "first",
       rack,
       onWait: () => pending.releaseSlot(),
@@ -96,14 +97,14 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
   const { sessionId, sessionEpoch, topics, forgottenTopicsData } = body;
   const byIds = version >= FIRST_WITH_TOPIC_IDS;
   const idOf = ({ topic, topicId }: { topic: string; topicId: Uuid }): Uuid => (byIds ? topicId : topicIdOf(parts, topic));
-  const rememberable = topics.every(({ topic }) => topic.length <= TOPIC_NAME_MAX);
+  const namesFitSession = topics.every(({ topic }) => topic.length <= TOPIC_NAME_MAX);
   if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
     sessions.remove(sessionId);
-    const wanted = topics.flatMap((asked) => {
-      const topicId = idOf(asked);
-      return asked.partitions.map((each) => new WantedPartition(byIds ? topicId : asked.topic, topicId, each));
+    const wanted = topics.flatMap((requested) => {
+      const topicId = idOf(requested);
+      return requested.partitions.map((each) => new WantedPartition(byIds ? topicId : requested.topic, topicId, each));
     });
-    return { wanted, session: null, remember: sessionEpoch === INITIAL_EPOCH && rememberable };
+    return { wanted, session: null, mayCreateSession: sessionEpoch === INITIAL_EPOCH && namesFitSession };
   }
   const session = sessions.get(sessionId);
   if (session === undefined) return noSession(sessionId);
@@ -112,27 +113,27 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
     const text = `Fetch session ${sessionId} names topics by ${byIds ? "name" : "id"} and the request by ${byIds ? "id" : "name"}`;
     return new ProtocolError("FETCH_SESSION_TOPIC_ID_ERROR", text);
   }
-  if (!rememberable) {
+  if (!namesFitSession) {
     sessions.remove(sessionId);
     return noSession(sessionId);
   }
   if (!sessions.use(session, () => session.update(topics, forgottenTopicsData, idOf))) return noSession(sessionId);
   if (session.size === 0) {
     sessions.remove(sessionId);
-    return { wanted: [], session: null, remember: false };
+    return { wanted: [], session: null, mayCreateSession: false };
   }
   session.advance();
   const wanted = session.wanted();
   // The topic may have been deleted and created again, with a new id.
   if (!byIds) for (const each of wanted) each.topicId = topicIdOf(parts, each.topic);
-  return { wanted, session, remember: false };
+  return { wanted, session, mayCreateSession: false };
 }
 
 function respond(
   sessions: FetchSessions,
   { parts, metrics }: KafkaParts,
   { version, context, sessionEpoch }: RequestFields,
-  { wanted, session, remember }: FetchPlan,
+  { wanted, session, mayCreateSession }: FetchPlan,
   { partitions }: FetchAnswer,
 ): kafka.FetchResponse {
   if (session !== null && session.epoch !== epochAfter(sessionEpoch)) {
@@ -144,7 +145,7 @@ function respond(
   const byIds = version >= FIRST_WITH_TOPIC_IDS;
   const leaders = new CurrentLeaders(parts);
   const responses: Topic[] = [];
-  let rows: Row[] = [];
+  let rows: PartitionResponse[] = [];
   let topic: string | null = null;
   for (let i = 0; i < wanted.length; i++) {
     const [want, fetched] = [wanted[i], partitions[i]];
@@ -159,9 +160,9 @@ function respond(
       responses.push(byIds ? { topicId: want.topicId, partitions: rows } : { topic, partitions: rows });
     }
     if (result.error !== null) metrics.failed("Fetch", result.error.code);
-    rows.push(rowOf(parts, version, context, want, result, leaders));
+    rows.push(partitionResponseOf(parts, version, context, want, result, leaders));
   }
-  const sessionId = session?.id ?? (remember ? sessions.create(byIds, wanted) : 0);
+  const sessionId = session?.id ?? (mayCreateSession ? sessions.create(byIds, wanted) : 0);
   return { errorCode: 0, sessionId, responses, nodeEndpoints: leaders.endpoints(context) };
 }
 
@@ -176,14 +177,14 @@ function refuseZstd(version: number, { topic, partition }: WantedPartition, fetc
   return { ...fetched, error, highWatermark: -1, lastStableOffset: -1, logStartOffset: -1, records: [], bytes: 0 };
 }
 
-function rowOf(
+function partitionResponseOf(
   parts: BrokerParts,
   version: number,
   context: RequestContext,
   want: WantedPartition,
   result: FetchedPartition,
   leaders: CurrentLeaders,
-): Row {
+): PartitionResponse {
   const { highWatermark, lastStableOffset, logStartOffset, records, error, diverging, preferredReplica: preferredReadReplica } = result;
   const row = {
     partitionIndex: want.partition,
@@ -224,7 +225,7 @@ function refuseReplica({ metrics }: KafkaParts, version: number, { topics }: kaf
   const responses = topics.map(({ topic, topicId, partitions }) => ({
     topic,
     topicId,
-    partitions: partitions.map(({ partition: partitionIndex }): Row => {
+    partitions: partitions.map(({ partition: partitionIndex }): PartitionResponse => {
       return { partitionIndex, errorCode, highWatermark: -1, abortedTransactions: null, records: [] };
     }),
   }));
@@ -232,12 +233,12 @@ function refuseReplica({ metrics }: KafkaParts, version: number, { topics }: kaf
 }
 
 function noSession(id: number): ProtocolError {
-  return new ProtocolError("FETCH_SESSION_ID_NOT_FOUND", `There is no fetch session ${id}: begin another`);
+  return new ProtocolError("FETCH_SESSION_ID_NOT_FOUND", `There is no fetch session ${id}: start a new session`);
 }
 
-function wrongEpoch(id: number, asked: number, epoch: number): ProtocolError {
+function wrongEpoch(id: number, requested: number, epoch: number): ProtocolError {
   return new ProtocolError(
     "INVALID_FETCH_SESSION_EPOCH",
-    `Fetch session ${id} is at epoch ${epoch}, the request at ${asked}: begin another`,
+    `Fetch session ${id} is at epoch ${epoch}, but the request has epoch ${requested}: start a new session`,
   );
 }

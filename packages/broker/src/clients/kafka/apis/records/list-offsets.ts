@@ -15,7 +15,7 @@ const firstVersionByTimestamp: ReadonlyMap<number, number> = new Map([
   [-5, 9],
 ]);
 
-type Answer = kafka.ListOffsetsResponse["topics"][number]["partitions"][number];
+type PartitionResult = kafka.ListOffsetsResponse["topics"][number]["partitions"][number];
 
 export const listOffsets = defineApi<kafka.ListOffsetsRequest, kafka.ListOffsetsResponse>({
   api: kafka.apis.listOffsets,
@@ -30,23 +30,23 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.ListOffsetsRequest>,
 ): Promise<kafka.ListOffsetsResponse> {
   checkItemCount("ListOffsets", body.topics, ({ partitions }) => partitions);
-  const asked: pb.ListOffsetsPartition[] = [];
-  const [seen, twice] = [new PartitionSet(), new PartitionSet()];
+  const requested: pb.ListOffsetsPartition[] = [];
+  const [seen, repeated] = [new PartitionSet(), new PartitionSet()];
   for (const { name, partitions } of body.topics) {
     const topicId = uuidToBytes(topicIdOf(parts, name));
     for (const { partitionIndex: partition, timestamp, currentLeaderEpoch: leaderEpoch } of partitions) {
-      if (!seen.add(name, partition)) twice.add(name, partition);
-      asked.push({ topicId, partition, timestamp, leaderEpoch, atOffset: undefined });
+      if (!seen.add(name, partition)) repeated.add(name, partition);
+      requested.push({ topicId, partition, timestamp, leaderEpoch, atOffset: undefined });
     }
   }
-  const { partitions: found } = await operations.call("listOffsets", context, { partitions: asked, isolation: body.isolationLevel });
+  const { partitions: found } = await operations.call("listOffsets", context, { partitions: requested, isolation: body.isolationLevel });
   let at = 0;
   const topics = body.topics.map(({ name, partitions }) => ({
     name,
-    partitions: partitions.map(({ partitionIndex, timestamp }): Answer => {
+    partitions: partitions.map(({ partitionIndex, timestamp }): PartitionResult => {
       const result = found[at++];
-      assert(result !== undefined, `${found.length} offsets for ${asked.length} partitions`);
-      const refusal = twice.has(name, partitionIndex) ? namedTwice(name, partitionIndex) : unsupportedTimestampError(version, timestamp);
+      assert(result !== undefined, `${found.length} offsets for ${requested.length} partitions`);
+      const refusal = repeated.has(name, partitionIndex) ? namedTwice(name, partitionIndex) : unsupportedTimestampError(version, timestamp);
       const { offset, timestamp: foundMs, leaderEpoch, errorCode, errorMessage } = result;
       if (refusal === null && errorCode === 0) return { partitionIndex, errorCode, offset, timestamp: foundMs, leaderEpoch };
       metrics.failed("ListOffsets", refusal?.code ?? errorCode);
@@ -60,5 +60,5 @@ async function handle(
 
 function unsupportedTimestampError(version: number, timestamp: number): ProtocolError | null {
   if (timestamp >= 0 || version >= (firstVersionByTimestamp.get(timestamp) ?? Infinity)) return null;
-  return new ProtocolError("UNSUPPORTED_VERSION", `Version ${version} of ListOffsets knows no offset at ${timestamp}`);
+  return new ProtocolError("UNSUPPORTED_VERSION", `Version ${version} of ListOffsets does not support the special timestamp ${timestamp}`);
 }

@@ -6,9 +6,9 @@ import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { errorByTopicName, topicIdOf } from "../topic-names.ts";
 
-type Answer = kafka.OffsetForLeaderEpochResponse["topics"][number]["partitions"][number];
+type PartitionResult = kafka.OffsetForLeaderEpochResponse["topics"][number]["partitions"][number];
 
-/** Version 2 is supported for librdkafka, which uses no other. */
+/** Returns the offset at which a leader epoch ends, by which consumers detect log truncation. Version 2 is supported for librdkafka, which uses no other. */
 export const offsetForLeaderEpoch = defineApi<kafka.OffsetForLeaderEpochRequest, kafka.OffsetForLeaderEpochResponse>({
   api: kafka.apis.offsetForLeaderEpoch,
   versions: [2, 4],
@@ -24,7 +24,7 @@ function handle(
     const topicId = topicIdOf(parts, topic);
     return {
       topic,
-      partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch: epoch }): Answer => {
+      partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch: epoch }): PartitionResult => {
         const end = operations.call("epochEnd", context, { topicId, partition, leaderEpoch: currentLeaderEpoch, epoch });
         if (!(end instanceof ProtocolError)) return { errorCode: 0, partition, leaderEpoch: end.epoch, endOffset: end.endOffset };
         metrics.failed("OffsetForLeaderEpoch", end.code);

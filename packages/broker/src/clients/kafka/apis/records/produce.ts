@@ -20,7 +20,7 @@ const CODEC_BITS = 7;
 /** Offset within a batch of the byte that contains the codec. */
 const CODEC_AT = 22;
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 type Request = KafkaRequest<kafka.ProduceRequest>;
 
@@ -34,8 +34,8 @@ type AppendResults = ProducedPartition[] | Promise<ProducedPartition[]>;
 type TopicAnswer = kafka.ProduceResponse["responses"][number];
 type PartitionAnswer = TopicAnswer["partitionResponses"][number];
 
-/** Versions 0 to 2 are advertised only because librdkafka up to 2.11.0 does not compress otherwise (KAFKA-18659); requests of these versions are
- * refused. */
+/** Handles Kafka's Produce. Versions 0 to 2 are advertised only because librdkafka up to 2.11.0 does not compress otherwise (KAFKA-18659); requests of
+ * these versions are refused. */
 export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
   api: kafka.apis.produce,
   versions: [0, 12],
@@ -45,9 +45,9 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
     request.pending.itemCount = checkItemCount("Produce", request.body.topicData, ({ partitionData }) => partitionData);
     const { version, context, body } = request;
     const results = append(broker, request);
-    if (body.acks === 0) return withoutAnswer(broker, results);
-    const asked = body.topicData.map(({ name, partitionData }) => ({ name, indexes: partitionData.map(({ index }) => index) }));
-    return buildResponse(broker, version, context, asked, results);
+    if (body.acks === 0) return finishWithoutResponse(broker, results);
+    const requested = body.topicData.map(({ name, partitionData }) => ({ name, indexes: partitionData.map(({ index }) => index) }));
+    return buildResponse(broker, version, context, requested, results);
   },
 });
 
@@ -59,7 +59,7 @@ function append({ operations, parts }: KafkaParts, { version, context, body, pen
   for (const { name, partitionData } of body.topicData) {
     const topicId = topicIdOf(parts, name);
     for (const { index, records } of partitionData) {
-      const batch = records ?? NOTHING;
+      const batch = records ?? NO_BYTES;
       partitions.push({ topicId, topic: name, partition: index, records: batch, refusal: requestError ?? errorOfBatch(version, batch) });
     }
   }
@@ -71,7 +71,7 @@ async function buildResponse(
   { parts, metrics }: KafkaParts,
   version: number,
   context: RequestContext,
-  asked: readonly RequestedTopic[],
+  requested: readonly RequestedTopic[],
   produced: AppendResults,
 ): Promise<kafka.ProduceResponse> {
   const results = await produced;
@@ -79,7 +79,7 @@ async function buildResponse(
   const texts = new ErrorTexts();
   const responses: TopicAnswer[] = [];
   let at = 0;
-  for (const { name, indexes } of asked) {
+  for (const { name, indexes } of requested) {
     const partitionResponses: PartitionAnswer[] = [];
     for (const index of indexes) {
       const result = results[at++];
@@ -110,7 +110,7 @@ async function buildResponse(
 }
 
 /** With acks=0 there is no response: closing the connection is the only way to report an error. */
-async function withoutAnswer({ metrics }: KafkaParts, results: AppendResults): Promise<null> {
+async function finishWithoutResponse({ metrics }: KafkaParts, results: AppendResults): Promise<null> {
   let failure: ProtocolError | null = null;
   for (const result of await results) {
     const error = "error" in result ? result.error : await result.acknowledged;
@@ -126,7 +126,7 @@ function errorOfRequest(version: number): ProtocolError | null {
   if (version >= FIRST_WITH_BATCHES) return null;
   return new ProtocolError(
     "UNSUPPORTED_FOR_MESSAGE_FORMAT",
-    `Cannot append what a produce request of version ${version} carries: only the record batches of version ${FIRST_WITH_BATCHES} and later are accepted; use a client of Kafka 0.11 or later`,
+    `Cannot append the records of a produce request of version ${version}: only requests of version ${FIRST_WITH_BATCHES} and later carry record batches; use a client of Kafka 0.11 or later`,
     { notAppended: true },
   );
 }

@@ -26,7 +26,7 @@ export async function acknowledge(
   { parts, operations }: KafkaParts,
   { context, body: { groupId, memberId, isRenewAck, topics } }: Pick<KafkaRequest<kafka.ShareAcknowledgeRequest>, "context" | "body">,
 ): Promise<Acknowledged[]> {
-  const asked = topics.flatMap(({ topicId, partitions }) =>
+  const requested = topics.flatMap(({ topicId, partitions }) =>
     partitions
       .filter(({ acknowledgementBatches }) => acknowledgementBatches.length > 0)
       .map(({ partitionIndex: partition, acknowledgementBatches }) => {
@@ -34,9 +34,10 @@ export async function acknowledge(
         return { topicId, partition, outcomes };
       }),
   );
-  const valid = asked.flatMap(({ topicId, partition, outcomes }) =>
+  const valid = requested.flatMap(({ topicId, partition, outcomes }) =>
     outcomes instanceof ProtocolError ? [] : [{ topicId: uuidToBytes(topicId), partition, outcomes }],
   );
+  // `leaves` (release all records of the member) and `keepsAll` (renew all its locks) have no field in Kafka's request.
   const call = { group: groupId ?? "", memberId: memberId ?? "", partitions: valid, leaves: false, keepsAll: false };
   const { partitions: failed } =
     valid.length === 0 ? { partitions: [] } : await operations.call("shareAcknowledge", withTimeout(parts, context, TIMEOUT_MS), call);
@@ -46,7 +47,7 @@ export async function acknowledge(
       new ProtocolError(errorName(errorCode), errorMessage),
     ]),
   );
-  return asked.map(({ topicId, partition, outcomes }) => ({
+  return requested.map(({ topicId, partition, outcomes }) => ({
     topicId,
     partition,
     error: outcomes instanceof ProtocolError ? outcomes : (errors.get(placeOf(topicId, partition)) ?? null),
@@ -61,11 +62,11 @@ function outcomesOf(batches: readonly Batch[], mayRenew: boolean): pb.ShareOutco
     // A batch has either one type for all of its offsets, or one type for each offset.
     const hasSingleType = types.length === 1;
     if (firstOffset < next || lastOffset < firstOffset || (!hasSingleType && types.length !== lastOffset - firstOffset + 1))
-      return invalid(`${types.length} acknowledgements for the offsets ${firstOffset} to ${lastOffset}, after those before ${next}`);
+      return invalid(`${types.length} acknowledgements for the offsets ${firstOffset} to ${lastOffset}: batches must ascend without overlap (this one may start at ${next}), and have one type or one for each offset`);
     next = lastOffset + 1;
     for (const [at, type] of types.entries()) {
       const kind = kindsByType[type];
-      if (kind === undefined) return invalid(`an acknowledgement of type ${type}; there are 0 to ${kindsByType.length - 1}`);
+      if (kind === undefined) return invalid(`an acknowledgement of type ${type}; valid types are 0 to ${kindsByType.length - 1}`);
       if (kind === RENEW && !mayRenew) return invalid("acknowledgements that renew locks, but IsRenewAck is not set");
       const first = firstOffset + at;
       const previous = outcomes.at(-1);

@@ -4,7 +4,7 @@ import { LATEST } from "../../../../partition/reading/list-offsets.ts";
 import { placeOf } from "./place-of.ts";
 
 /** Finds the end offsets of partitions, also of those that other brokers lead. Partitions whose leader does not answer are left out.
- * @returns the offsets, keyed by {@link placeOf} */
+ * @returns the offsets, keyed by {@link topicPartitionKey} */
 export async function endsOf(parts: BrokerParts, partitions: readonly pb.TopicPartition[]): Promise<ReadonlyMap<string, number>> {
   const ends = new Map<string, number>();
   const byLeader = new Map<number, pb.TopicPartition[]>();

@@ -24,6 +24,7 @@ export async function answerAcknowledge(
     checkMember(parts, context, group, member);
     if (body.shareSessionEpoch === FIRST_EPOCH)
       throw new ProtocolError("INVALID_SHARE_SESSION_EPOCH", "ShareAcknowledge cannot open a share session: send a ShareFetch first");
+    // Both calls throw if the member has no session. `next` also checks and advances the epoch.
     if (body.shareSessionEpoch === LAST_EPOCH) sessions.get(group, member);
     else sessions.next({ group, member, epoch: body.shareSessionEpoch }, context.signal);
     const acknowledged = await acknowledge(broker, request);

@@ -12,7 +12,7 @@ import { shareError } from "./share-errors.ts";
 import { checkMember, endSession, lockMs } from "./share-members.ts";
 import { FIRST_EPOCH, LAST_EPOCH, type SharedPartition, type ShareSession, type ShareSessions } from "./share-sessions.ts";
 
-/** The longest delay of SHARE_SESSION_LIMIT_REACHED. It is delayed because clients retry at once. */
+/** The longest delay of a response with SHARE_SESSION_LIMIT_REACHED. Such a response is delayed because clients retry at once. */
 const REFUSED_WAIT_MAX_MS = 5_000;
 
 /** Handles ShareFetch: applies the acknowledgements in the request, then acquires further records for the member. */

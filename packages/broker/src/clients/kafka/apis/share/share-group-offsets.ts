@@ -30,7 +30,7 @@ async function describeGroup(
   { operations, parts }: KafkaParts,
   errors: ResponseErrors,
   context: KafkaRequest<unknown>["context"],
-  { groupId, topics: asked }: kafka.DescribeShareGroupOffsetsRequest["groups"][number],
+  { groupId, topics: requested }: kafka.DescribeShareGroupOffsetsRequest["groups"][number],
 ): Promise<DescribedGroup> {
   const topics = new Map<string, DescribedPartition[]>();
   const add = (name: string, partition: DescribedPartition): void => {
@@ -41,7 +41,7 @@ async function describeGroup(
   const wanted: pb.TopicPartition[] = [];
   // The topics that the client may not describe. The response must not reveal their ids.
   const hidden = new Set<string>();
-  for (const { topicName, partitions } of asked ?? []) {
+  for (const { topicName, partitions } of requested ?? []) {
     const refusal = refusalOf(parts, context, needs.describeShareOffsets, "topic", topicName);
     if (refusal !== null) hidden.add(topicName);
     const topic = parts.image.topicByName(topicName);
@@ -52,14 +52,14 @@ async function describeGroup(
     }
   }
   try {
-    const isAll = asked === null;
+    const wantsAllTopics = requested === null;
     const call = { group: groupId, partitions: wanted };
     const found =
-      isAll || wanted.length > 0 ? (await operations.call("describeShareOffsets", groupContext(parts, context), call)).partitions : [];
+      wantsAllTopics || wanted.length > 0 ? (await operations.call("describeShareOffsets", groupContext(parts, context), call)).partitions : [];
     const ends = await endsOf(parts, found);
     for (const offset of found) {
       const topic = parts.image.topic(uuidFromBytes(offset.topicId));
-      if (!topic || (isAll && offset.startOffset < 0)) continue;
+      if (!topic || (wantsAllTopics && offset.startOffset < 0)) continue;
       add(topic.name, {
         partitionIndex: offset.partition,
         startOffset: offset.startOffset,
@@ -98,7 +98,7 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
         return {
           partition,
           startOffset,
-          error: refusal ?? wrongOffset(startOffset) ?? (partitionExists ? null : unknownPartition(topicName, partition)),
+          error: refusal ?? negativeOffsetError(startOffset) ?? (partitionExists ? null : unknownPartition(topicName, partition)),
         };
       });
       return { topicName, topic, offsets };
@@ -107,10 +107,10 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
       offsets.flatMap(({ error, ...offset }) => (topic && error === null ? [{ topicId: topic.idBytes, ...offset }] : [])),
     );
     try {
-      // No partition of the request has passed the checks above, so the controllers are not asked.
-      const isRefused = wanted.length === 0 && topics.length > 0;
+      // If no partition of the request has passed the checks above, the controllers are not asked.
+      const isEveryPartitionRefused = wanted.length === 0 && topics.length > 0;
       const call = { group: groupId, partitions: wanted };
-      const answer = isRefused ? { partitions: [] } : await operations.call("alterShareOffsets", groupContext(parts, context), call);
+      const answer = isEveryPartitionRefused ? { partitions: [] } : await operations.call("alterShareOffsets", groupContext(parts, context), call);
       const outcomes = answer.partitions.values();
       return {
         ...noError,
@@ -166,6 +166,6 @@ function unknownPartition(topic: string, partition: number): ProtocolError {
   return new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `There is no partition ${partition} of topic "${topic}"`);
 }
 
-function wrongOffset(offset: number): ProtocolError | null {
+function negativeOffsetError(offset: number): ProtocolError | null {
   return offset >= 0 ? null : new ProtocolError("INVALID_REQUEST", `A share group cannot begin at offset ${offset}`);
 }

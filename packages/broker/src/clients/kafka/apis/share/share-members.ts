@@ -8,7 +8,8 @@ import type { ShareSessions } from "./share-sessions.ts";
 /** The longest member id. Members choose their own ids, which are UUIDs. */
 const MEMBER_ID_MAX = 36;
 
-/** @throws ProtocolError UNSUPPORTED_VERSION, GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
+/** Checks that the cluster supports share groups, that the client may read from this group, and that both ids are valid.
+ * @throws ProtocolError UNSUPPORTED_VERSION, GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
 export function checkMember(parts: BrokerParts, context: RequestContext, group: string, member: string): void {
   requireShareGroups(parts);
   requireRight(parts, context, needs.shareFetch, "group", group);
@@ -19,8 +20,8 @@ export function checkMember(parts: BrokerParts, context: RequestContext, group: 
     );
 }
 
-/** Closes a member's session and releases its records. As in Kafka, this counts as a failed delivery, because the program may be closing its consumer after an
- * exception. */
+/** Closes a member's session and releases its records. As in Kafka, this counts as a failed delivery, because the application may be closing its
+ * consumer after an exception. */
 export function endSession(sessions: ShareSessions, { shareGroups }: BrokerParts, group: string, member: string): void {
   sessions.close(group, member);
   shareGroups.leave(group, member, true);

@@ -14,7 +14,7 @@ export interface SharedPartition {
   readonly partition: number;
 }
 
-/** What a member of a share group fetches from this broker, so that its requests need only name changes (KIP-932). */
+/** A share session (KIP-932). The broker remembers the partitions that a member of a share group fetches, so that each request need only contain changes. */
 export class ShareSession {
   readonly group: string;
   readonly member: string;
@@ -51,7 +51,7 @@ export class ShareSession {
 
 /** The share sessions of a broker, one for each member of a share group. */
 export class ShareSessions {
-  readonly #slots: number;
+  readonly #sessionsMax: number;
   readonly #partitionsMax: number;
   readonly #onLost: (group: string, member: string) => void;
   readonly #sessions = new Map<string, ShareSession>();
@@ -60,7 +60,7 @@ export class ShareSessions {
   /** @param options.slots limit on the number of sessions
    * @param options.onLost called when a member disconnects without having closed its session */
   constructor(options: { slots: number; partitionsMax?: number; onLost: (group: string, member: string) => void }) {
-    this.#slots = options.slots;
+    this.#sessionsMax = options.slots;
     this.#partitionsMax = options.partitionsMax ?? PARTITIONS_MAX;
     this.#onLost = options.onLost;
   }
@@ -69,7 +69,7 @@ export class ShareSessions {
    * @throws ProtocolError SHARE_SESSION_LIMIT_REACHED */
   open(group: string, member: string, connection: AbortSignal, partitions: readonly SharedPartition[]): ShareSession {
     this.close(group, member);
-    if (this.#sessions.size >= this.#slots)
+    if (this.#sessions.size >= this.#sessionsMax)
       throw new ProtocolError(
         "SHARE_SESSION_LIMIT_REACHED",
         `This broker has ${this.#sessions.size} share sessions, which is its limit (group.share.max.share.sessions)`,
@@ -93,7 +93,7 @@ export class ShareSessions {
     if (session.epoch !== epoch)
       throw new ProtocolError(
         "INVALID_SHARE_SESSION_EPOCH",
-        `The share session of member "${member}" is at epoch ${session.epoch}, the request at ${epoch}: begin another`,
+        `The share session of member "${member}" is at epoch ${session.epoch}, but the request has epoch ${epoch}: start a new session`,
       );
     session.epoch = epochAfter(epoch);
     this.#change(session, added, forgotten);
@@ -105,7 +105,7 @@ export class ShareSessions {
   get(group: string, member: string): ShareSession {
     const session = this.#sessions.get(sessionKey(group, member));
     if (session) return session;
-    throw new ProtocolError("SHARE_SESSION_NOT_FOUND", `Member "${member}" of share group "${group}" has no session here: begin one`);
+    throw new ProtocolError("SHARE_SESSION_NOT_FOUND", `Member "${member}" of share group "${group}" has no session on this broker: start a new session`);
   }
 
   close(group: string, member: string): void {

@@ -27,8 +27,8 @@ async function handle(
   const results = new PartitionResults(broker, responseErrors);
   const partitions = withCheapErrors(count, () => validReassignments(body, results));
   try {
-    const asked = withTimeout(parts, context, body.timeoutMs);
-    if (partitions.length > 0) results.add((await operations.call("reassignPartitions", asked, { partitions, rate: 0 })).partitions);
+    const timedContext = withTimeout(parts, context, body.timeoutMs);
+    if (partitions.length > 0) results.add((await operations.call("reassignPartitions", timedContext, { partitions, rate: 0 })).partitions);
   } catch (error) {
     return { ...responseErrors.fromCaught(error), responses: [] };
   }

@@ -3,7 +3,7 @@ import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ResponseErrors, duplicates } from "../response-errors.ts";
 
-type Answer = kafka.CreatePartitionsResponse["results"][number];
+type TopicResult = kafka.CreatePartitionsResponse["results"][number];
 
 export const createPartitions = defineApi<kafka.CreatePartitionsRequest, kafka.CreatePartitionsResponse>({
   api: kafka.apis.createPartitions,
@@ -16,14 +16,14 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.CreatePartitionsRequest>,
 ): Promise<kafka.CreatePartitionsResponse> {
   const responseErrors = new ResponseErrors(broker, kafka.apis.createPartitions, version);
-  const twice = duplicates(body.topics.map(({ name }) => name));
-  const answers = new Map<string, Answer>();
+  const repeated = duplicates(body.topics.map(({ name }) => name));
+  const answers = new Map<string, TopicResult>();
   const wanted: pb.NewPartitions[] = [];
   for (const { name, count, assignments } of body.topics) {
-    const refusal = twice.has(name)
+    const refusal = repeated.has(name)
       ? new ProtocolError("INVALID_REQUEST", `Cannot add partitions to topic "${name}": the request names it more than once`)
       : count < 1
-        ? new ProtocolError("INVALID_PARTITIONS", `Cannot bring topic "${name}" to ${count} partitions: ask for more than it has`)
+        ? new ProtocolError("INVALID_PARTITIONS", `Cannot grow topic "${name}" to ${count} partitions: the new count must be higher than the current one`)
         : null;
     if (refusal !== null) answers.set(name, { name, ...responseErrors.fromError(refusal) });
     else wanted.push({ name, total: count, assignments: (assignments ?? []).map(({ brokerIds }) => ({ nodes: [...brokerIds] })) });

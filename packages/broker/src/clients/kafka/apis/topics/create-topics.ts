@@ -9,7 +9,7 @@ import { ResponseErrors, duplicates } from "../response-errors.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
 type RequestedTopic = kafka.CreateTopicsRequest["topics"][number];
-type Answer = kafka.CreateTopicsResponse["topics"][number];
+type TopicResult = kafka.CreateTopicsResponse["topics"][number];
 
 /** Limit on the topics in one request. The controllers create at most this many partitions at once. */
 const TOPICS_MAX = 10_000;
@@ -26,16 +26,16 @@ async function handle(
 ): Promise<kafka.CreateTopicsResponse> {
   checkItemCount("CreateTopics", body.topics, () => [], TOPICS_MAX);
   const responseErrors = new ResponseErrors(broker, kafka.apis.createTopics, version);
-  const twice = duplicates(body.topics.map(({ name }) => name));
-  const answers = new Map<string, Answer>();
-  const wanted: { asked: RequestedTopic; topic: pb.NewTopic }[] = [];
-  for (const asked of body.topics) {
+  const repeated = duplicates(body.topics.map(({ name }) => name));
+  const answers = new Map<string, TopicResult>();
+  const wanted: { requested: RequestedTopic; topic: pb.NewTopic }[] = [];
+  for (const requested of body.topics) {
     try {
-      if (twice.has(asked.name))
-        throw new ProtocolError("INVALID_REQUEST", `Cannot create topic "${asked.name}": the request names it more than once`);
-      wanted.push({ asked, topic: newTopic(asked) });
+      if (repeated.has(requested.name))
+        throw new ProtocolError("INVALID_REQUEST", `Cannot create topic "${requested.name}": the request names it more than once`);
+      wanted.push({ requested, topic: newTopic(requested) });
     } catch (error) {
-      answers.set(asked.name, { name: asked.name, ...responseErrors.fromCaught(error) });
+      answers.set(requested.name, { name: requested.name, ...responseErrors.fromCaught(error) });
     }
   }
   if (wanted.length > 0) {
@@ -45,11 +45,11 @@ async function handle(
         validateOnly: body.validateOnly,
       });
       topics.forEach((created, at) =>
-        answers.set(created.name, { name: created.name, ...answer(broker, context, responseErrors, created, wanted[at]?.topic) }),
+        answers.set(created.name, { name: created.name, ...topicResultOf(broker, context, responseErrors, created, wanted[at]?.topic) }),
       );
     } catch (error) {
       const outcome = responseErrors.fromCaught(error);
-      for (const { asked } of wanted) answers.set(asked.name, { name: asked.name, ...outcome });
+      for (const { requested } of wanted) answers.set(requested.name, { name: requested.name, ...outcome });
     }
   }
   return { topics: [...answers.values()] };
@@ -61,7 +61,7 @@ function newTopic({ name, numPartitions, replicationFactor, assignments, configs
   if (gap >= 0)
     throw new ProtocolError(
       "INVALID_REPLICA_ASSIGNMENT",
-      `Cannot create topic "${name}": its assignments must be of partitions 0 to ${sorted.length - 1}, each once, and partition ${gap} is missing`,
+      `Cannot create topic "${name}": its assignments must cover partitions 0 to ${sorted.length - 1} once each, but partition ${gap} is missing`,
     );
   return {
     name,
@@ -76,19 +76,20 @@ function newTopic({ name, numPartitions, replicationFactor, assignments, configs
   };
 }
 
-function answer(
+/** The result for one topic, with its settings if the client may describe them. */
+function topicResultOf(
   { parts }: KafkaParts,
   context: RequestContext,
   responseErrors: ResponseErrors,
   created: pb.CreatedTopic,
-  asked: pb.NewTopic | undefined,
-): Omit<Answer, "name"> {
+  requested: pb.NewTopic | undefined,
+): Omit<TopicResult, "name"> {
   const outcome = responseErrors.fromResult(created);
   if (created.errorCode !== 0) return outcome;
   const topicId = topicIdOf(created);
   if (!mayList(parts, context, needs.describeConfigs, "topic", created.name))
     return { ...outcome, topicId, topicConfigErrorCode: errors.TOPIC_AUTHORIZATION_FAILED.code, configs: null };
-  const topicOverrides = new Map(asked?.configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
+  const topicOverrides = new Map(requested?.configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
   return {
     ...outcome,
     topicId,

@@ -6,7 +6,7 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ResponseErrors, duplicates } from "../response-errors.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
-type Answer = kafka.DeleteTopicsResponse["responses"][number];
+type TopicResult = kafka.DeleteTopicsResponse["responses"][number];
 interface RequestedTopic {
   readonly name: string | null;
   readonly topicId: Uuid;
@@ -24,19 +24,20 @@ async function handle(
 ): Promise<kafka.DeleteTopicsResponse> {
   const responseErrors = new ResponseErrors(broker, kafka.apis.deleteTopics, version);
   const { image } = broker.parts;
-  const asked: readonly RequestedTopic[] = version >= 6 ? body.topics : body.topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID }));
+  // Versions before 6 identify topics only by name.
+  const requested: readonly RequestedTopic[] = version >= 6 ? body.topics : body.topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID }));
   // A client without the right to see a topic must not learn its name from its id.
   const nameOf = (topicId: Uuid): string | null => {
     const name = image.topic(topicId)?.name;
     return name !== undefined && mayList(broker.parts, context, needs.metadata, "topic", name) ? name : null;
   };
   const keyOf = ({ name, topicId }: RequestedTopic): string => name ?? nameOf(topicId) ?? `id ${topicId}`;
-  const twice = duplicates(asked.map(keyOf));
-  const responses: Answer[] = [];
+  const repeated = duplicates(requested.map(keyOf));
+  const responses: TopicResult[] = [];
   const named: string[] = [];
   const identified: { topicId: Uuid; name: string | null }[] = [];
-  for (const each of asked) {
-    const refusal = refusalOf(each, twice.has(keyOf(each)));
+  for (const each of requested) {
+    const refusal = validationErrorOf(each, repeated.has(keyOf(each)));
     if (refusal !== null) responses.push({ ...each, ...responseErrors.fromError(refusal) });
     else if (each.name !== null) named.push(each.name);
     // The name is looked up now, because it is unknown once the topic is deleted.
@@ -66,11 +67,11 @@ async function handle(
   return { responses };
 }
 
-function refusalOf({ name, topicId }: RequestedTopic, twice: boolean): ProtocolError | null {
+function validationErrorOf({ name, topicId }: RequestedTopic, isRepeated: boolean): ProtocolError | null {
   const text = name === null ? uuidToText(topicId) : `"${name}"`;
   if (name === null && topicId === NO_TOPIC_ID)
     return new ProtocolError("INVALID_REQUEST", "Cannot delete a topic that has neither name nor id");
   if (name !== null && topicId !== NO_TOPIC_ID)
     return new ProtocolError("INVALID_REQUEST", `Cannot delete topic ${text} by its name and an id at once: send one of them`);
-  return twice ? new ProtocolError("INVALID_REQUEST", `Cannot delete topic ${text}: the request names it more than once`) : null;
+  return isRepeated ? new ProtocolError("INVALID_REQUEST", `Cannot delete topic ${text}: the request names it more than once`) : null;
 }
