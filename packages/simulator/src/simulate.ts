@@ -43,9 +43,13 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   return new Simulation(options).run();
 }
 
+/** One run. Its client programs (the load) are: `programs`, which send and read; `workers`, the members of a consumer group; `processors`, which
+ * write a result for each record in transactions; `sharers`, the members of a share group; and the writers of a compacted table and of jobs for the
+ * share group. */
 class Simulation {
   readonly #options: SimulationOptions;
   readonly #scenario: Scenario;
+  /** The host whose virtual clock drives the whole run. */
   readonly #driver: MemoryHost;
   readonly #trace: Trace;
   readonly #recorder: Recorder;
@@ -136,11 +140,11 @@ class Simulation {
   async run(): Promise<SimulationReport> {
     const { clock } = this.#driver;
     let isOver = false;
-    const over = (): void => {
+    const markOver = (): void => {
       isOver = true;
     };
     const work = this.#runScenario();
-    work.then(over, over);
+    work.then(markOver, markOver);
     try {
       await clock.runUntil(() => {
         this.#stepLimit.count();
@@ -155,7 +159,7 @@ class Simulation {
     }
     const virtualMs = clock.monotonicMs();
     const { events } = this.#recorder;
-    const isGood = isOver && this.#findings.length === 0;
+    const hasPassed = isOver && this.#findings.length === 0;
     const figures = [this.#healing, this.#liveness, this.#metadataLag, this.#streams].flatMap((measured) => measured?.figures ?? []);
     for (const machine of [...this.#cluster.allMachines, ...this.#cluster.programMachines]) machine.kill();
     const sends = events.filter((event) => event.kind === "send");
@@ -172,7 +176,7 @@ class Simulation {
       frames: this.#trace.frames,
       lines: this.#trace.lines,
       history: this.#history,
-      figures: isGood ? [...figures, ...unavailability(events, this.#healing.healedMs)] : figures,
+      figures: hasPassed ? [...figures, ...unavailability(events, this.#healing.healedMs)] : figures,
       errors: new Map(this.#load.flatMap(({ errors }) => [...errors])),
     };
   }
@@ -203,7 +207,7 @@ class Simulation {
     await delay(clock, 500);
     await this.#faultSchedule.run();
     await this.#healing.heal();
-    // If the cluster could spare no node while faults were injected, the loss is tried again now that it has recovered.
+    // If no node could be spared while faults were injected, the planned permanent loss of a node is tried again now that the cluster has recovered.
     if (loss !== null && this.#cluster.remaining.length === this.#cluster.machines.length) {
       await this.#faultSchedule.loseNode(clock.monotonicMs(), clock.monotonicMs() + HEALED_WITHIN_MS);
       await this.#healing.heal();
@@ -238,11 +242,12 @@ class Simulation {
     const ends = logs.map((log) => this.#invariants.committed.get(log)?.highWatermark ?? 0);
     const isEven = (): boolean => {
       const { shares } = groups;
-      const held = shares.reduce((sum, share) => sum + share, 0);
-      return shares.length === this.#workers.length && held === logs.length && Math.max(...shares) - Math.min(...shares) <= 1;
+      // `shares` has the number of partitions of each worker.
+      const assigned = shares.reduce((sum, share) => sum + share, 0);
+      return shares.length === this.#workers.length && assigned === logs.length && Math.max(...shares) - Math.min(...shares) <= 1;
     };
-    const isCurrent = (): boolean => logs.every((log, at) => groups.next(log) >= (ends[at] ?? 0));
-    await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && isCurrent(), "the workers do not share the records");
+    const hasCaughtUp = (): boolean => logs.every((log, at) => groups.next(log) >= (ends[at] ?? 0));
+    await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && hasCaughtUp(), "the workers do not share the records");
   }
 
   /** Waits until the share group has finished the records that were there when the faults ended: first up to the offsets that retention, deletion or
@@ -297,6 +302,9 @@ class Simulation {
     this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS), mayLoseRecords));
   }
 
+  /** Checks J3: each record that the share group counts as finished was processed by a member, or removed from the log.
+   * @param drains the records of each partition, as read at the end of the run
+   * @param jobs the offsets of the committed records in the jobs topic */
   #checkSharers(drains: readonly Drain[], jobs: readonly number[]): void {
     const orders = drains.map(({ partition, records }) => ({
       name: this.#recorder.nameOf(partition),

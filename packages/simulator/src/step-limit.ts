@@ -2,7 +2,7 @@ import type { Clock } from "@ottla/host";
 import { Violation } from "./invariants/violation.ts";
 
 /** Limit on the events in one virtual second. An idle cluster needs a thousandth of this. */
-const STEPS_A_SECOND = 100_000;
+const MAX_STEPS_PER_SECOND = 100_000;
 
 /** Counts events and detects endless loops, in which many events follow each other while hardly any virtual time passes (L13 of docs/invariants.md). */
 export class StepLimit {
@@ -25,7 +25,7 @@ export class StepLimit {
       this.#second = second;
       this.#stepsBefore = this.steps;
     }
-    const ofSecond = this.steps - this.#stepsBefore;
-    if (ofSecond > STEPS_A_SECOND) throw new Violation("L13", `${ofSecond} events within second ${second}: there is an endless loop`);
+    const stepsInSecond = this.steps - this.#stepsBefore;
+    if (stepsInSecond > MAX_STEPS_PER_SECOND) throw new Violation("L13", `${stepsInSecond} events within second ${second}: there is an endless loop`);
   }
 }

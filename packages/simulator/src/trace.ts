@@ -13,7 +13,7 @@ export class Trace {
   readonly #clock: Clock;
   readonly #lines: string[] = [];
   readonly #hashing: boolean;
-  readonly #listening: boolean;
+  readonly #keepsLines: boolean;
   /** The two 32-bit halves of the hash. `#low` starts at the offset basis of FNV. */
   #low = 0x811c9dc5;
   #high = 0x9dc5811c;
@@ -22,7 +22,7 @@ export class Trace {
   constructor(clock: Clock, kept: Kept) {
     this.#clock = clock;
     this.#hashing = kept !== "nothing";
-    this.#listening = kept === "lines";
+    this.#keepsLines = kept === "lines";
   }
 
   /** 16 hexadecimal digits. */
@@ -34,13 +34,14 @@ export class Trace {
     return this.#lines;
   }
 
+  /** Records a frame that one simulated machine sends to another. */
   frame(from: string, to: string, service: string, frame: Frame): void {
     this.frames += 1;
     if (!this.#hashing) return;
-    this.#text(from);
-    this.#text(to);
-    this.#text(service);
-    this.#number(Math.round(this.#clock.monotonicMs() * 1000));
+    this.#hashText(from);
+    this.#hashText(to);
+    this.#hashText(service);
+    this.#hashNumber(Math.round(this.#clock.monotonicMs() * 1000));
     for (const part of frame) {
       this.#mix(part.byteLength);
       this.#mix(crc32c(part));
@@ -49,36 +50,36 @@ export class Trace {
 
   /** Records an event of the scenario, such as a fault. Its text is part of the hash. */
   note(text: string): void {
-    this.#number(Math.round(this.#clock.monotonicMs() * 1000));
-    this.#text(text);
-    this.#line("scenario", text);
+    this.#hashNumber(Math.round(this.#clock.monotonicMs() * 1000));
+    this.#hashText(text);
+    this.#addLine("scenario", text);
   }
 
   logger(who: string, fields: Record<string, unknown> = {}): Logger {
-    const at =
+    const logAt =
       (level: string) =>
       (more: object, message: string): void => {
-        if (this.#listening) this.#line(who, `${level} ${message} ${described({ ...fields, ...more })}`);
+        if (this.#keepsLines) this.#addLine(who, `${level} ${message} ${formatFields({ ...fields, ...more })}`);
       };
     return {
-      debug: at("debug"),
-      info: at("info"),
-      warn: at("warn"),
-      error: at("error"),
+      debug: logAt("debug"),
+      info: logAt("info"),
+      warn: logAt("warn"),
+      error: logAt("error"),
       child: (more) => this.logger(who, { ...fields, ...more }),
     };
   }
 
-  #line(who: string, text: string): void {
-    if (!this.#listening || this.#lines.length >= MAX_LINES) return;
+  #addLine(who: string, text: string): void {
+    if (!this.#keepsLines || this.#lines.length >= MAX_LINES) return;
     this.#lines.push(`${(this.#clock.monotonicMs() / 1000).toFixed(4).padStart(9)} ${who.padEnd(8)} ${text}`);
   }
 
-  #text(text: string): void {
+  #hashText(text: string): void {
     for (let at = 0; at < text.length; at += 1) this.#mix(text.charCodeAt(at));
   }
 
-  #number(value: number): void {
+  #hashNumber(value: number): void {
     this.#mix(value & 0xffff);
     this.#mix((value >>> 16) & 0xffff);
     this.#mix(Math.floor(value / 2 ** 32));
@@ -91,13 +92,13 @@ export class Trace {
   }
 }
 
-function described(fields: Record<string, unknown>): string {
+function formatFields(fields: Record<string, unknown>): string {
   return Object.entries(fields)
-    .map(([name, value]) => `${name}=${shown(value)}`)
+    .map(([name, value]) => `${name}=${formatValue(value)}`)
     .join(" ");
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value instanceof Error) return withCauses(value);
   return typeof value === "string" ? value : JSON.stringify(value);
 }

@@ -1,6 +1,8 @@
 import { json, type Ottla, topic } from "@ottla/client";
 import { type Clock, delay, type Random } from "@ottla/host";
 
+// The input topics of the simulated streams programs, and the writer that fills them with random records.
+
 /** The value of a record in the input. */
 export interface Event {
   readonly id: string;
@@ -20,7 +22,7 @@ export const users = topic("users", json<User>());
 /** Events in the order of their timestamps, each written twice. An event is written only after all earlier ones are stored. */
 export const readings = topic("readings", json<Event>());
 
-/** A record of the input, as the expected results are computed from it. */
+/** A record read back from an input topic. The expected results are computed from these. */
 export interface Row<V> {
   readonly key: string;
   readonly value: V;
@@ -49,7 +51,7 @@ const VERY_LATE_MS = 15_000;
 /** Each reading is written again after this time, or a little later. */
 export const REPEATED_AFTER_MS = 3_000;
 
-/** Writes the input: first all users, then events, and changes of users. */
+/** Writes the input: first all users, then random events and updates of users until it is stopped. */
 export class InputWriter {
   readonly #ottla: Ottla;
   readonly #clock: Clock;
@@ -82,17 +84,17 @@ export class InputWriter {
   async #write(): Promise<void> {
     const [clock, random] = [this.#clock, this.#random];
     const producer = this.#ottla.producer({ lingerMs: 2, deliveryTimeoutMs: 120_000 });
-    const sent = (sending: Promise<unknown>): void => void sending.catch((error: unknown) => this.#failed(error));
+    const countFailure = (sending: Promise<unknown>): void => void sending.catch((error: unknown) => this.#countError(error));
     for (let count = 0; !this.#stop.signal.aborted;) {
       for (let left = 1 + random.below(MAX_BURST); left > 0; left -= 1) {
         const user = `u${random.below(USERS)}`;
         const timestamp = clock.wallMs() - random.below(random.below(20) === 0 ? VERY_LATE_MS : LATE_MS);
         const value = { id: `e${(count += 1)}`, user, amount: random.below(100) };
-        sent(producer.send(random.below(3) === 0 ? purchases : clicks, { key: user, value, timestamp }));
+        countFailure(producer.send(random.below(3) === 0 ? purchases : clicks, { key: user, value, timestamp }));
       }
       const user = random.below(USERS + IDLE_USERS);
-      const isGone = user >= USERS && random.below(2) === 0;
-      if (random.below(4) === 0) sent(producer.send(users, { key: `u${user}`, value: isGone ? null : userOf(user, count) }));
+      const isDeleted = user >= USERS && random.below(2) === 0;
+      if (random.below(4) === 0) countFailure(producer.send(users, { key: `u${user}`, value: isDeleted ? null : userOf(user, count) }));
       await delay(clock, (BURST_EVERY_MS * (50 + random.below(100))) / 100);
     }
     await producer.close();
@@ -122,7 +124,7 @@ export class InputWriter {
           values.map((value) => ({ key: `${value.id} ${timestamp}`, value, timestamp })),
         );
       } catch (error) {
-        this.#failed(error);
+        this.#countError(error);
         break; // the records may still be stored, so later ones could come before them
       }
       await delay(clock, (BURST_EVERY_MS * (50 + random.below(100))) / 100);
@@ -130,7 +132,7 @@ export class InputWriter {
     await producer.close();
   }
 
-  #failed(error: unknown): void {
+  #countError(error: unknown): void {
     const text = `write the input: ${error instanceof Error ? error.message : String(error)}`;
     this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
   }

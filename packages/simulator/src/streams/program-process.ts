@@ -6,10 +6,10 @@ import { drawKeepUnsynced } from "../faults/fault.ts";
 import type { ProgramMachine } from "../machine/program-machine.ts";
 import type { Trace } from "../trace.ts";
 
-const STATE = "/state";
+const STATE_DIRECTORY = "/state";
 const RESTART_MS = 200;
-/** The greatest delay of frames between the process and the cluster, drawn at each start. The longer transactions take, the more of them are
- * interrupted. */
+/** The possible maximum network delays between the process and the cluster; one is chosen at each start. Delays make transactions longer, so that faults
+ * interrupt more of them. */
 const delaysMs = [0, 30, 100, 300];
 
 export interface ProgramProcessOptions {
@@ -36,6 +36,7 @@ export class ProgramProcess {
   #app: App | null = null;
   /** How many times the process has ended. */
   #endCount = 0;
+  /** Whether the state directory is deleted before the next start. */
   #losesDisk = false;
 
   constructor(options: ProgramProcessOptions) {
@@ -46,7 +47,7 @@ export class ProgramProcess {
   /** Describes the partitions that the process works on, for the text of a finding. */
   get state(): string {
     const { hostName } = this.#options.machine;
-    if (this.#app === null) return `${hostName} has not begun`;
+    if (this.#app === null) return `${hostName} has not started`;
     const { state, partitions } = this.#app.status;
     const lags = partitions.map(({ topic, partition, lag }) => `${topic}-${partition}${lag === 0 ? "" : ` (${lag} behind)`}`);
     return `${hostName} is ${state} with ${lags.join(", ") || "nothing"}`;
@@ -79,11 +80,11 @@ export class ProgramProcess {
       this.#endCount += 1;
       this.#app = null;
       machine.kill();
-      await this.#wait(this.#haveFaultsEnded ? RESTART_MS : this.#drawMs());
+      await this.#wait(this.#haveFaultsEnded ? RESTART_MS : this.#drawFaultMs());
     }
   }
 
-  /** Starts the program on its machine. Resolves when it has ended without a fault of the machine. */
+  /** Starts the program on its machine. Resolves when the program exits: after `close`, or with an error. */
   async #runProgram(): Promise<void> {
     const { machine, cluster, trace, random, program, commitMs, onEnded } = this.#options;
     // `#endCount` rises when this process is killed. Its results and errors after that are ignored.
@@ -93,11 +94,11 @@ export class ProgramProcess {
     cluster.delay(machine.hostName, delayMs);
     this.#note(`starts life ${endCount + 1}, ${delayMs} ms away`);
     try {
-      if (this.#losesDisk) await host.disk.removeDirectory(STATE);
+      if (this.#losesDisk) await host.disk.removeDirectory(STATE_DIRECTORY);
       this.#losesDisk = false;
       const { bootstrap } = cluster;
       const logger = trace.logger(machine.hostName);
-      const app = await run(program, { host, bootstrap, logger, id: "sums", stateDirectory: STATE, commitInterval: commitMs });
+      const app = await run(program, { host, bootstrap, logger, id: "sums", stateDirectory: STATE_DIRECTORY, commitInterval: commitMs });
       if (endCount !== this.#endCount) return;
       this.#app = app;
       await app.finished;
@@ -134,7 +135,7 @@ export class ProgramProcess {
         this.#note("is paused");
         machine.freeze();
         cluster.links.processFrozen(hostName);
-        await this.#wait(this.#drawMs());
+        await this.#wait(this.#drawFaultMs());
         machine.thaw();
         cluster.links.apply();
         return true;
@@ -142,7 +143,7 @@ export class ProgramProcess {
       case 6:
         this.#note("is cut off");
         cluster.cutOff(hostName, true);
-        await this.#wait(this.#drawMs());
+        await this.#wait(this.#drawFaultMs());
         cluster.cutOff(hostName, false);
         return true;
       default:
@@ -156,7 +157,7 @@ export class ProgramProcess {
   }
 
   /** Draws the duration of a fault. Most are short, and some are longer than most timeouts. */
-  #drawMs(): number {
+  #drawFaultMs(): number {
     const { random } = this.#options;
     return random.below(4) === 0 ? 3_000 + random.below(12_000) : 50 + random.below(3_000);
   }

@@ -29,8 +29,8 @@ export interface Result {
 interface Kind {
   /** Which set of stream operations may be applied to the source before the computation. */
   readonly from: keyof typeof stepsFor;
-  /** Whether it is computed from the readings; otherwise from the clicks. */
-  readonly isInOrder?: true;
+  /** Whether the input is the topic `readings`, whose records are in timestamp order; otherwise it is `clicks`. */
+  readonly usesReadings?: true;
   readonly comparesAllValues: boolean;
   make(source: Source, topic: string, random: Random, sources: Sources): Pick<Result, "text" | "part" | "expected">;
 }
@@ -40,12 +40,12 @@ interface Total {
   readonly sum: number;
 }
 
-const begin = (): Total => ({ count: 0, sum: 0 });
+const emptyTotal = (): Total => ({ count: 0, sum: 0 });
 const add = (total: Total, { amount }: Event): Total => ({ count: total.count + 1, sum: total.sum + amount });
-const totalOf = (rows: readonly Row<Event>[]): Total => rows.reduce((total, { value }) => add(total, value), begin());
+const totalOf = (rows: readonly Row<Event>[]): Total => rows.reduce((total, { value }) => add(total, value), emptyTotal());
 
-const nothing: Event = { id: "", user: "", amount: 0 };
-const latestOf = (rows: readonly Row<unknown>[]): number => rows.reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
+const emptyEvent: Event = { id: "", user: "", amount: 0 };
+const maxTimestampOf = (rows: readonly Row<unknown>[]): number => rows.reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
 
 /** The event with the greater id. It does not depend on the order of the events. */
 const last = (one: Event, other: Event): Event => (one.id > other.id ? one : other);
@@ -81,7 +81,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     comparesAllValues: false,
     make: ({ stream, rows }, topic) => ({
       text: "total",
-      part: stream.group().aggregate(begin, add, { name: topic }).to(topic),
+      part: stream.group().aggregate(emptyTotal, add, { name: topic }).to(topic),
       expected: (input) => valuesOf([...byKey(rows(input))].map(([key, own]) => [key, totalOf(own)])),
     }),
   },
@@ -91,8 +91,8 @@ const kinds: readonly [Kind, ...Kind[]] = [
     make({ stream, rows }, topic, random) {
       const windows = drawWindows(random, { grace });
       return {
-        text: `total in ${described(windows)}`,
-        part: stream.group().window(windows).aggregate(begin, add, { name: topic }).to(topic),
+        text: `total in ${describeWindows(windows)}`,
+        part: stream.group().window(windows).aggregate(emptyTotal, add, { name: topic }).to(topic),
         expected: (input) => valuesOf(windowsOf(rows(input), windows).map((window) => [window.key, totalOf(window.rows)])),
       };
     },
@@ -103,7 +103,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     make({ stream, rows }, topic, random) {
       const windows = drawWindows(random, { grace: random.below(3_000), emit: "on-close" });
       return {
-        text: `count in closed ${described(windows)}`,
+        text: `count in closed ${describeWindows(windows)}`,
         part: stream.group().window(windows).count({ name: topic }).to(topic),
         expected(input) {
           const closed = windowsOf(rows(input), windows).filter(({ isClosed }) => isClosed);
@@ -171,7 +171,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
       const sizeMs = 100 + random.below(1_500);
       return {
         text: `total in sliding windows of ${sizeMs} ms`,
-        part: stream.group().window(sliding(sizeMs, { grace })).aggregate(begin, add, { name: topic }).to(topic),
+        part: stream.group().window(sliding(sizeMs, { grace })).aggregate(emptyTotal, add, { name: topic }).to(topic),
         expected: (input) => valuesOf(slidingWindowsOf(rows(input), sizeMs).map((window) => [window.key, totalOf(window.rows)])),
       };
     },
@@ -181,13 +181,13 @@ const kinds: readonly [Kind, ...Kind[]] = [
     comparesAllValues: false,
     make({ stream, rows }, topic, _, { users }) {
       const pair = ({ id }: Event, user: User | null) => ({ id, visits: user?.visits ?? null });
-      const named = stream
+      const joined = stream
         .group()
         .reduce(last, { name: topic })
         .leftJoin(users, ({ user }) => user, pair, { name: `${topic}-users` });
       return {
         text: "last event, joined with its user",
-        part: named.to(topic),
+        part: joined.to(topic),
         expected(input) {
           const known = new Map(input.users.map(({ key, value }) => [key, value]));
           return valuesOf(lastOf(rows(input)).map(([key, event]) => [key, pair(event, known.get(event.user) ?? null)]));
@@ -206,7 +206,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
         .groupBy(({ user }) => user);
       return {
         text: "last events, total by user",
-        part: groups.aggregate(begin, add, subtract, { name: `${topic}-users` }).to(topic),
+        part: groups.aggregate(emptyTotal, add, subtract, { name: `${topic}-users` }).to(topic),
         expected(input) {
           const events = lastOf(rows(input)).map(([, value]) => ({ key: value.user, value, timestamp: 0, partition: 0 }));
           return valuesOf([...byKey(events)].map(([key, own]) => [key, totalOf(own)]));
@@ -216,30 +216,30 @@ const kinds: readonly [Kind, ...Kind[]] = [
   },
   {
     from: "order",
-    isInOrder: true,
+    usesReadings: true,
     comparesAllValues: false,
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
       const windows = drawWindows(random, {});
       return {
-        text: `${text}: total in ${described(windows)}, none late`,
-        part: stream.group().window(windows).aggregate(begin, add, { name: topic }).to(topic),
+        text: `${text}: total in ${describeWindows(windows)}, none late`,
+        part: stream.group().window(windows).aggregate(emptyTotal, add, { name: topic }).to(topic),
         expected: (input) => valuesOf(windowsOf(rows(input), windows).map((window) => [window.key, totalOf(window.rows)])),
       };
     },
   },
   {
     from: "order",
-    isInOrder: true,
+    usesReadings: true,
     comparesAllValues: true,
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
       const windows = drawWindows(random, { emit: "on-close" });
       return {
-        text: `${text}: count in closed ${described(windows)}, none late`,
+        text: `${text}: count in closed ${describeWindows(windows)}, none late`,
         part: stream.group().window(windows).count({ name: topic }).to(topic),
         expected(input) {
-          const closed = windowsOf(rows(input), windows, latestOf(input.readings)).filter(({ isClosed }) => isClosed);
+          const closed = windowsOf(rows(input), windows, maxTimestampOf(input.readings)).filter(({ isClosed }) => isClosed);
           return valuesOf(closed.map((window) => [window.key, window.rows.length]));
         },
       };
@@ -247,7 +247,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
   },
   {
     from: "order",
-    isInOrder: true,
+    usesReadings: true,
     comparesAllValues: false,
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
@@ -258,18 +258,18 @@ const kinds: readonly [Kind, ...Kind[]] = [
         .window(windows)
         .count({ name: `${topic}-first` });
       return {
-        text: `${text}: closed ${described(windows)}, these counted by their counts in ${described(later)}, none late`,
+        text: `${text}: closed ${describeWindows(windows)}, these counted by their counts in ${describeWindows(later)}, none late`,
         part: streamOf(counts).groupBy(keyOf).window(later).count({ name: topic }).to(topic),
         expected(input) {
-          const closed = windowsOf(rows(input), windows, latestOf(input.readings)).filter(({ isClosed }) => isClosed);
+          const closed = windowsOf(rows(input), windows, maxTimestampOf(input.readings)).filter(({ isClosed }) => isClosed);
           // The results of the closed windows, as records for the second count. Each has its window's last millisecond as timestamp.
-          const told = closed.map(({ rows: { length }, end }) => ({
+          const emitted = closed.map(({ rows: { length }, end }) => ({
             key: keyOf(length),
-            value: nothing,
+            value: emptyEvent,
             timestamp: end - 1,
             partition: 0,
           }));
-          const inOrder = told.sort((one, other) => one.timestamp - other.timestamp);
+          const inOrder = emitted.sort((one, other) => one.timestamp - other.timestamp);
           return valuesOf(windowsOf(inOrder, later).map((window) => [window.key, window.rows.length]));
         },
       };
@@ -277,7 +277,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
   },
   {
     from: "order",
-    isInOrder: true,
+    usesReadings: true,
     comparesAllValues: true,
     make(source, topic, random) {
       const within = 100 + random.below(1_000);
@@ -300,7 +300,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
   },
   {
     from: "order",
-    isInOrder: true,
+    usesReadings: true,
     comparesAllValues: true,
     make(source, topic) {
       const { stream, rows, text } = keyedInOrder(source, "id", ({ id }) => id);
@@ -327,12 +327,12 @@ const kinds: readonly [Kind, ...Kind[]] = [
 
 const MAX_RESULTS = 3;
 
-/** Draws the results that a program computes from the sources. */
+/** Builds a random streams program: chooses one to three computations on the sources, each with its output topic and its expected result. */
 export function drawResults(sources: Sources, random: Random): Result[] {
   return Array.from({ length: 1 + random.below(MAX_RESULTS) }, (_, at) => {
     const topic = `result-${at + 1}`;
-    const { from, isInOrder = false, comparesAllValues, make } = kinds[random.below(kinds.length)] ?? kinds[0];
-    const source = drawSource(isInOrder ? sources.readings : sources.clicks, sources, random, stepsFor[from]);
+    const { from, usesReadings = false, comparesAllValues, make } = kinds[random.below(kinds.length)] ?? kinds[0];
+    const source = drawSource(usesReadings ? sources.readings : sources.clicks, sources, random, stepsFor[from]);
     const { text, ...rest } = make(source, topic, random, sources);
     return { topic, comparesAllValues, text: `${source.text}: ${text}`, ...rest };
   });
@@ -344,6 +344,6 @@ function drawWindows(random: Random, options: TimeWindowOptions): TimeWindows {
   return isTumbling ? tumbling(everyMs, options) : hopping(2 * everyMs + random.below(1_000), { ...options, every: everyMs });
 }
 
-function described({ sizeMs, everyMs, graceMs }: TimeWindows): string {
+function describeWindows({ sizeMs, everyMs, graceMs }: TimeWindows): string {
   return `windows of ${sizeMs} ms every ${everyMs} ms, grace ${graceMs} ms`;
 }

@@ -37,18 +37,18 @@ const inOrder: Readonly<Record<string, Step>> = {
   filter(source, random) {
     const divisor = 2 + random.below(4);
     const keep = ({ amount }: Event): boolean => amount % divisor !== 0;
-    return then(source, `filter ${divisor}`, source.stream.filter(keep), (rows) => rows.filter(({ value }) => keep(value)));
+    return withStep(source, `filter ${divisor}`, source.stream.filter(keep), (rows) => rows.filter(({ value }) => keep(value)));
   },
   map(source, random) {
     const more = random.below(10);
     const change = (event: Event): Event => ({ ...event, amount: event.amount + more });
-    return then(source, `map +${more}`, source.stream.map(change), (rows) => each(rows, change));
+    return withStep(source, `map +${more}`, source.stream.map(change), (rows) => mapValues(rows, change));
   },
   flatMap(source, random) {
-    const most = 2 + random.below(2);
+    const modulus = 2 + random.below(2);
     const change = (event: Event): Event[] =>
-      Array.from({ length: event.amount % most }, (_, at) => ({ ...event, id: `${event.id}.${at}` }));
-    return then(source, `flatMap ${most}`, source.stream.flatMap(change), (rows) =>
+      Array.from({ length: event.amount % modulus }, (_, at) => ({ ...event, id: `${event.id}.${at}` }));
+    return withStep(source, `flatMap ${modulus}`, source.stream.flatMap(change), (rows) =>
       rows.flatMap((row) => change(row.value).map((value) => ({ ...row, value }))),
     );
   },
@@ -60,12 +60,12 @@ const byUser: Readonly<Record<string, Step>> = {
   mapAsync(source) {
     const change = (event: Event): Event => ({ ...event, amount: event.amount + 1 });
     const changed = source.stream.mapAsync((event) => Promise.resolve(change(event)));
-    return then(source, "mapAsync", changed, (rows) => each(rows, change));
+    return withStep(source, "mapAsync", changed, (rows) => mapValues(rows, change));
   },
   join(source, _, sources) {
     const pair = (event: Event, { factor }: User): Event => ({ ...event, amount: event.amount * factor });
     const joined = source.stream.join(sources.users, ({ user }) => user, pair);
-    return then(source, "join users", joined, (rows, input) => {
+    return withStep(source, "join users", joined, (rows, input) => {
       const known = new Map(input.users.map(({ key, value }) => [key, value]));
       return rows.flatMap((row) => {
         const user = known.get(row.value.user) ?? null;
@@ -75,20 +75,22 @@ const byUser: Readonly<Record<string, Step>> = {
   },
   merge(source, _, { purchases }) {
     const merged = source.stream.merge(purchases.stream);
-    return then(source, "merge purchases", merged, (rows, input) => [...rows, ...purchases.rows(input)]);
+    return withStep(source, "merge purchases", merged, (rows, input) => [...rows, ...purchases.rows(input)]);
   },
 };
 
+/** All steps, including one that changes the key. */
 const all: Readonly<Record<string, Step>> = {
   ...byUser,
   keyBy(source, random) {
     const groups = 2 + random.below(6);
     const keyOf = ({ amount }: Event): string => `group ${amount % groups}`;
-    return then(source, `keyBy ${groups}`, source.stream.keyBy(keyOf), (rows) => rows.map((row) => ({ ...row, key: keyOf(row.value) })));
+    return withStep(source, `keyBy ${groups}`, source.stream.keyBy(keyOf), (rows) => rows.map((row) => ({ ...row, key: keyOf(row.value) })));
   },
 };
 
-/** The steps to draw from. `order` is for results that depend on which records are late. */
+/** The steps to choose from, by what a computation needs: any key, the user as key, or the original order (if its result depends on which records
+ * are late). */
 export const stepsFor = { "any key": Object.values(all), users: Object.values(byUser), order: Object.values(inOrder) };
 
 const MAX_STEPS = 3;
@@ -103,14 +105,17 @@ export function drawSource(from: Source, sources: Sources, random: Random, steps
 
 /** Gives records another key. The streams program writes them to a topic of its own and reads them from there in the order of their timestamps. */
 export function keyedInOrder(source: Source, text: string, keyOf: (event: Event) => string): Source {
-  return then(source, `keyBy ${text}`, source.stream.keyBy(keyOf), (rows, { partitions }) =>
+  return withStep(source, `keyBy ${text}`, source.stream.keyBy(keyOf), (rows, { partitions }) =>
     rows
       .map((row) => ({ ...row, key: keyOf(row.value), partition: partitionOfKey(Buffer.from(keyOf(row.value)), partitions) }))
       .sort((one, other) => one.timestamp - other.timestamp),
   );
 }
 
-function then(
+/** Appends a step to a source.
+ * @param changed the stream after the step
+ * @param change applies the same step to the expected records */
+function withStep(
   source: Source,
   text: string,
   changed: Stream<Event>,
@@ -119,6 +124,6 @@ function then(
   return { text: `${source.text}, ${text}`, stream: changed, rows: (input) => change(source.rows(input), input) };
 }
 
-function each(rows: readonly Row<Event>[], change: (event: Event) => Event): Row<Event>[] {
+function mapValues(rows: readonly Row<Event>[], change: (event: Event) => Event): Row<Event>[] {
   return rows.map((row) => ({ ...row, value: change(row.value) }));
 }

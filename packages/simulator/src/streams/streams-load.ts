@@ -26,14 +26,15 @@ export interface StreamsLoadOptions {
   readonly trace: Trace;
 }
 
-/** Runs a random program of `@ottla/streams` in several processes, and compares its results with those of a plain loop over the whole input (E1). */
+/** Runs a random program of `@ottla/streams` in several processes, and compares its results with those of a plain loop over the whole input.
+ * E1 (the results are correct) and E2 (the program does not exit with an error) are invariants of docs/invariants.md. */
 export class StreamsLoad {
   readonly figures: Figure[] = [];
   readonly #options: StreamsLoadOptions;
   readonly #results: readonly Result[];
   readonly #writer: InputWriter;
   /** A finding for each time that the program has exited with an error (E2). */
-  readonly #endings: SimulationReport["findings"][number][] = [];
+  readonly #exitFindings: SimulationReport["findings"][number][] = [];
   #processes: readonly ProgramProcess[] = [];
   #partitions = 0;
 
@@ -52,7 +53,7 @@ export class StreamsLoad {
   async start(): Promise<void> {
     const { cluster, random } = this.#options;
     this.#partitions = 2 + random.below(2);
-    await this.#connected(async (ottla) => {
+    await this.#withClient(async (ottla) => {
       const names = [clicks, purchases, users, readings, ...this.#results.map(({ topic }) => ({ name: topic }))].map(({ name }) => name);
       await ottla.admin().createTopics(names.map((name) => ({ name, partitions: this.#partitions, configs: topicSettings })));
     });
@@ -67,7 +68,7 @@ export class StreamsLoad {
           random: random.fork(),
           program: this.#results.map(({ part }) => part),
           onEnded: (error) =>
-            void this.#endings.push({ kind: "E2", text: `the program ended at ${machine.hostName}: ${messageOf(error)}` }),
+            void this.#exitFindings.push({ kind: "E2", text: `the program ended at ${machine.hostName}: ${messageOf(error)}` }),
         }),
     );
   }
@@ -86,7 +87,7 @@ export class StreamsLoad {
    * @returns the differences that are left after that */
   async finish(): Promise<SimulationReport["findings"]> {
     const { clock } = this.#options;
-    return this.#connected(async (ottla) => {
+    return this.#withClient(async (ottla) => {
       const input = await readInput(ottla, this.#partitions);
       const beganMs = clock.monotonicMs();
       const limitMs = COMPLETE_WITHIN_MS;
@@ -97,8 +98,8 @@ export class StreamsLoad {
       this.figures.push({ target: "E1 all results once the input has ended", limitMs, ms: clock.monotonicMs() - beganMs });
       await Promise.all(this.#processes.map((process) => process.stop()));
       const left = await this.#compare(ottla, input);
-      const shown = left.slice(0, MAX_FINDINGS).map((text, at) => (at === 0 ? `${text}; when time was up, ${states}` : text));
-      return [...this.#endings, ...shown.map((text) => ({ kind: "E1", text }))];
+      const shown = left.slice(0, MAX_FINDINGS).map((text, at) => (at === 0 ? `${text}; at the time limit, ${states}` : text));
+      return [...this.#exitFindings, ...shown.map((text) => ({ kind: "E1", text }))];
     });
   }
 
@@ -110,7 +111,7 @@ export class StreamsLoad {
     return this.#results.flatMap((result) => differences(result, result.expected(input), found.get(result.topic) ?? new Map()));
   }
 
-  async #connected<T>(work: (ottla: Ottla) => Promise<T>): Promise<T> {
+  async #withClient<T>(work: (ottla: Ottla) => Promise<T>): Promise<T> {
     const ottla = connect(this.#options.cluster, this.#options.trace, "judge-of-streams");
     try {
       return await work(ottla);
@@ -133,6 +134,6 @@ function differences({ topic, text, comparesAllValues }: Result, expected: Value
   const shown = (values: readonly string[] = []): string => (comparesAllValues ? values.toSorted().join(", ") : (values.at(-1) ?? "null"));
   return [...new Set([...expected.keys(), ...found.keys()])].flatMap((key) => {
     const [wanted, actual] = [shown(expected.get(key)), shown(found.get(key))];
-    return wanted === actual ? [] : [`${topic} has for ${key}: ${actual}; a plain loop gives: ${wanted} (${text})`];
+    return wanted === actual ? [] : [`${topic}, key ${key}: found ${actual}; expected ${wanted} (${text})`];
   });
 }

@@ -34,7 +34,7 @@ export interface Aggregation<A, V, K> {
 export function returned<A>(result: A, step: string): A {
   if (result !== undefined) return synchronous(result, step);
   throw new TypeError(
-    "The function that makes the next result returned nothing: it has to return the result, also if it has changed the former one",
+    "The aggregation function returned nothing: it must return the result, even if it has modified the previous result in place",
   );
 }
 
@@ -52,7 +52,7 @@ export interface ResultParts<A, K> {
   readonly values: Codec<A>;
 }
 
-/** What all aggregations of a stream have in common, windowed or not. */
+/** The definition of a stream aggregation, windowed or not: its input, its store, and how results are computed. */
 export interface Result<A, V, K> extends ResultParts<A, K>, Aggregation<A, V, K> {
   /** The topic for records that are too late for their windows. If it is missing, late records are dropped. */
   readonly late?: TopicUse;
@@ -75,6 +75,7 @@ export function reducing<V>(combine: (all: V, value: V) => V, values: Codec<V>):
 }
 
 /** Builds the definition of an aggregation from the user's options, and repartitions its input.
+ * @param kind the name of the method, such as `count`
  * @param aggregation how results are computed from records */
 export function resultOf<A, V, K, G extends object>(
   kind: string,

@@ -33,17 +33,17 @@ export class Calendar {
 
   /** The beginning of the day, week or month that contains a moment. */
   startOf(ms: number): number {
-    this.#find(ms);
+    this.#cacheBounds(ms);
     return this.#start;
   }
 
   /** The exclusive end of the day, week or month that contains a moment. */
   endOf(ms: number): number {
-    this.#find(ms);
+    this.#cacheBounds(ms);
     return this.#end;
   }
 
-  #find(ms: number): void {
+  #cacheBounds(ms: number): void {
     if (ms >= this.#start && ms < this.#end) return;
     const [first, next] = this.#daysAround(this.#dayOf(ms));
     [this.#start, this.#end] = [this.#beginOf(first), this.#beginOf(next)];
@@ -65,9 +65,9 @@ export class Calendar {
   #beginOf(day: number): number {
     const midnight = day * DAY_MS;
     // Local midnight by the UTC offset in force before it, and by the one after it. The two differ only if the clocks change around that midnight.
-    const [one, other] = [midnight - this.#offsetAt(midnight - AHEAD_MS), midnight - this.#offsetAt(midnight + BEHIND_MS)];
-    const earlier = Math.min(one, other);
-    return this.#dayOf(earlier) >= day ? earlier : Math.max(one, other);
+    const [byOffsetBefore, byOffsetAfter] = [midnight - this.#offsetAt(midnight - AHEAD_MS), midnight - this.#offsetAt(midnight + BEHIND_MS)];
+    const earlier = Math.min(byOffsetBefore, byOffsetAfter);
+    return this.#dayOf(earlier) >= day ? earlier : Math.max(byOffsetBefore, byOffsetAfter);
   }
 
   #dayOf(ms: number): number {

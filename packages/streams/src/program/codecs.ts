@@ -5,7 +5,7 @@ import type { Change, Windowed } from "./record.ts";
 import { dateText, readDate } from "./dates.ts";
 
 /** The start and the end of a window are written as two 32-bit numbers each, the higher one first. */
-const START_BYTES = 8;
+const TIME_BYTES = 8;
 const HIGH_WORD_FACTOR = 2 ** 32;
 
 /** The default codec of state: JSON. It rejects a Map or a Set, which JSON writes as {}: the program would seem to work, and lose that state on restart. */
@@ -15,16 +15,17 @@ export function stateCodec<T>(): Codec<T> {
     ...text,
     encode(value) {
       const encoded = text.encode(value);
-      if (typeof value === "object" && asBuffer(encoded).includes("{}")) refuseCollections(value);
+      // Searching the value is needed only if its JSON contains an empty object.
+      if (typeof value === "object" && asBuffer(encoded).includes("{}")) throwIfMapOrSet(value);
       return encoded;
     },
   };
 }
 
-function refuseCollections(value: unknown): void {
+function throwIfMapOrSet(value: unknown): void {
   if (value instanceof Map || value instanceof Set)
-    throw new TypeError(`JSON cannot store a ${value.constructor.name}: use an object or an array as state, or give a codec`);
-  if (typeof value === "object" && value !== null) Object.values(value).forEach(refuseCollections);
+    throw new TypeError(`JSON cannot store a ${value.constructor.name}: use an object or an array as state, or pass a codec`);
+  if (typeof value === "object" && value !== null) Object.values(value).forEach(throwIfMapOrSet);
 }
 
 /** The codec of a table's changes in internal topics. */
@@ -50,9 +51,9 @@ export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
     decode(bytes) {
       const view = asBuffer(bytes);
       return {
-        key: keys.decode(bytes.subarray(2 * START_BYTES)),
+        key: keys.decode(bytes.subarray(2 * TIME_BYTES)),
         start: readTime(view, 0),
-        end: readTime(view, START_BYTES),
+        end: readTime(view, TIME_BYTES),
       };
     },
   };
@@ -62,12 +63,12 @@ export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
 export function windowedText<K>(keys: Codec<K>): Codec<Windowed<K>> {
   const text = json<{ key: string | { base64: string }; start: string; end: string }>();
   const isText = (keys as Codec<unknown>) === string();
-  const written = (key: unknown): string =>
+  const keyJson = (key: unknown): string =>
     JSON.stringify(isText && typeof key === "string" ? key.toWellFormed() : shown(keys.encode(key as K)));
   return {
     name: `windowed ${keys.name}`,
     // Gives the same bytes as `text.encode({ key, start, end })`, in half the time.
-    encode: writesText(({ key, start, end }) => `{"key":${written(key)},"start":"${isoOf(start)}","end":"${isoOf(end)}"}`),
+    encode: writesText(({ key, start, end }) => `{"key":${keyJson(key)},"start":"${isoOf(start)}","end":"${isoOf(end)}"}`),
     decode(bytes) {
       const { key, start, end } = text.decode(bytes);
       const encoded = typeof key === "string" ? Buffer.from(key) : Buffer.from(key.base64, "base64");
@@ -84,7 +85,7 @@ export function shown(bytes: Uint8Array): string | { base64: string } {
 
 /** The first bytes of all keys that {@link windowedKey} writes for windows that begin at this time. */
 export function startBytes(ms: number): Buffer {
-  const bytes = Buffer.allocUnsafe(START_BYTES);
+  const bytes = Buffer.allocUnsafe(TIME_BYTES);
   bytes.writeUInt32BE(Math.floor(ms / HIGH_WORD_FACTOR), 0);
   bytes.writeUInt32BE(ms % HIGH_WORD_FACTOR, 4);
   return bytes;
@@ -110,4 +111,5 @@ function cached(write: (ms: number) => string): (ms: number) => string {
 }
 
 const isoOf = cached(dateText);
+/** The {@link startBytes} of a time as Latin-1 text, one character for each byte. */
 const timeText = cached((ms) => textOf(startBytes(ms)));

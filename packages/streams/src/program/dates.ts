@@ -1,4 +1,4 @@
-/* oxlint-disable no-restricted-globals -- these convert times that they are given; what time it is comes from Host's clock */
+/* oxlint-disable no-restricted-globals -- these functions only convert given times; the current time comes from Host's clock */
 
 /** Writes a time in ISO 8601, such as `2026-12-20T10:00:00.000Z`. */
 export function dateText(ms: number): string {

@@ -2,7 +2,7 @@ import { planOf, type Plan, type Program } from "./plan.ts";
 import type { Step } from "./step.ts";
 import { TIMES } from "../state/step-time.ts";
 
-/** Describes a program in text: its stages, and the steps of each with their topics, stores and inputs. */
+/** Describes a program in text: its stages (sub-topologies), and the steps of each with their topics, stores and inputs. */
 export function describeProgram(program: Program): string {
   const plan = planOf(program);
   return plan.stages

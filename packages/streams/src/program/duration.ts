@@ -5,7 +5,7 @@ export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
 const unitsMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 
-/** Parses a time span with a unit, or milliseconds without one.
+/** Parses a time span with a unit, such as "10s", into milliseconds.
  * @returns NaN for any other text */
 export function msIn(text: string): number {
   const [, count, unit = "ms"] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];

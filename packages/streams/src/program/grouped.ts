@@ -55,7 +55,7 @@ export class Grouped<V, K> extends Computable<V, K, K> {
   }
 }
 
-/** Records by key and window. */
+/** The records of a stream, grouped by key and window. */
 export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
   readonly #windows: TimeWindows | CalendarWindows | SlidingWindows;
 
@@ -74,7 +74,7 @@ export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
   }
 }
 
-/** Records by key and session. */
+/** The records of a stream, grouped by key and session window. */
 export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
   readonly #windows: SessionWindows;
 
@@ -105,6 +105,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
   }
 }
 
+/** The `late` field of an aggregation: the topic for late records, if the windows have one. */
 function lateRecords<V, K>(
   { keys, values }: GroupParts<V, K>,
   { lateTopic }: Pick<TimeWindows, "lateTopic">,
@@ -112,6 +113,7 @@ function lateRecords<V, K>(
   return lateTopic === null ? {} : { late: { name: lateTopic, key: keys, value: values, isInternal: false } };
 }
 
+/** Builds an aggregation from the user's `begin` and `add`. */
 function adding<A, V, K>(begin: () => A, add: (all: A, value: V, record: StreamRecord<V, K>) => A) {
   return {
     next: (all: A | null, record: StreamRecord<V, K>): A =>

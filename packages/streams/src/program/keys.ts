@@ -12,7 +12,7 @@ export function checkKeys(one: Keyed, other: Keyed): void {
   if (one.keys.name === other.keys.name) return;
   throw new OptionError(
     "key",
-    `Cannot join "${one.name}" with "${other.name}": the keys of one are written as ${one.keys.name}, those of the other as ${other.keys.name}, so equal keys do not meet; give both the same codec`,
+    `Cannot join "${one.name}" with "${other.name}": their keys are encoded as ${one.keys.name} and as ${other.keys.name}, so equal keys would not match; give both the same codec`,
   );
 }
 
@@ -20,6 +20,6 @@ export function checkKeys(one: Keyed, other: Keyed): void {
  * @throws TypeError if it is undefined, or a promise */
 export function chosenKey<K>(key: K | null | undefined, step: string): K | null {
   synchronous(key, step);
-  if (key === undefined) throw new TypeError("The function that gives the key gave none; return null to leave a record out");
+  if (key === undefined) throw new TypeError("The key function returned undefined; return null to leave a record out");
   return key;
 }

@@ -3,18 +3,18 @@ import type { StreamRecord } from "./record.ts";
 import type { Step, Worker } from "./step.ts";
 
 /** The kinds of steps that can drop records. A loop with such a step counts as intended, for example to retry failed records later. */
-const LEAVES_OUT = /^(filter|branch .*|flatMap|process)$/;
+const DROPPING_KINDS = /^(filter|branch .*|flatMap|process)$/;
 /** A record that is still in a loop after this many simulated rounds is assumed to loop forever. */
 const MAX_ROUNDS = 10_000;
-/** Each task simulates the loops for only its first records, this many, because each simulation may take {@link MAX_ROUNDS}. */
+/** Each task simulates the loops only for this many of its first records, because one simulation may take {@link MAX_ROUNDS} rounds. */
 const MAX_SIMULATED_RECORDS = 100;
 
 /** The steps of a loop, from one that reads a topic to one that writes to the same topic. */
 export type Loop = readonly Step[];
 
 export interface Loops {
-  /** The loops whose steps only convert records, keyed by their first step. A record leaves such a loop only if its value becomes null; {@link refuseEndless}
-   * checks that by simulation. */
+  /** The loops whose steps only convert records, keyed by their first step. A record leaves such a loop only if its value becomes null;
+   * {@link withEndlessLoopCheck} checks that by simulation. */
   readonly convertingLoops: ReadonlyMap<Step, readonly Loop[]>;
   /** The topics of other loops that may be endless. The program logs a warning for each. */
   readonly topics: readonly string[];
@@ -28,30 +28,31 @@ export function findLoops(steps: readonly Step[]): Loops {
   for (const writer of steps) {
     const { writes } = writer;
     if (writes === null || writes.isInternal) continue;
+    // A step of kind `late` stands for the topic to which a window step writes its late records.
     const isLate = writer.kind === "late";
     const end = isLate ? writer.inputs[0] : writer; // the window step itself writes late records, see `addLateTopic`
     for (const reader of readersOf(writes.name, steps)) {
       if (end === undefined) continue;
       // If every step on a path passes each record on with its value unchanged, no record can leave the loop.
-      if (findPath(reader, end, steps, (step) => step.convert !== null && step.kind !== "map") !== null) refuse(writes.name, isLate);
+      if (findPath(reader, end, steps, (step) => step.convert !== null && step.kind !== "map") !== null) throwEndlessLoop(writes.name, isLate);
       // A loop with `map` can end: the function may return null, and streams leave out records with that value.
       const loop = isLate ? null : findPath(reader, end, steps, (step) => step.convert !== null);
       if (loop !== null) convertingLoops.set(reader, [...(convertingLoops.get(reader) ?? []), loop]);
-      else if (findPath(reader, end, steps, (step) => isLate || !LEAVES_OUT.test(step.kind)) !== null) topics.add(writes.name);
+      else if (findPath(reader, end, steps, (step) => isLate || !DROPPING_KINDS.test(step.kind)) !== null) topics.add(writes.name);
     }
   }
   return { convertingLoops, topics: [...topics] };
 }
 
-function refuse(topic: string, isLate: boolean): never {
+function throwEndlessLoop(topic: string, isLate: boolean): never {
   if (isLate)
     throw new OptionError(
       "lateTopic",
-      `Cannot keep late records in "${topic}", from which they come: they would be late again without end`,
+      `Cannot write late records to "${topic}", the topic that they are read from: they would be late again and loop forever`,
     );
   throw new OptionError(
     "program",
-    `Cannot write the records of "${topic}" to "${topic}": each would come back without end. Write to another topic, or leave out on the way what is done, as with filter`,
+    `Cannot write the records of "${topic}" to "${topic}": each would loop forever. Write to another topic, or drop finished records before writing, for example with filter`,
   );
 }
 
@@ -79,7 +80,7 @@ function findPath(from: Step, to: Step, all: readonly Step[], passes: (step: Ste
 /** The steps that get the records of a step. */
 function nextOf(step: Step, all: readonly Step[]): Step[] {
   const { writes } = step;
-  // For an internal topic, `beyond` is the step that reads it.
+  // For an internal topic, `topicPeer` is the step that reads it.
   if (writes !== null) return writes.isInternal ? [step.beyond].filter((beyond) => beyond !== null) : readersOf(writes.name, all);
   // When a stream is joined with a table, only records of the stream give output, and not changes of the table.
   const isTableLookup = ({ inputs, table }: Step): boolean => table === null && (inputs[1]?.table ?? null) !== null;
@@ -94,10 +95,10 @@ export function refuseEndless(loops: readonly Loop[], worker: Worker): Worker {
     take(record, input) {
       if (simulationsLeft > 0 && record.value !== null) {
         simulationsLeft--;
-        const endless = loops.find((loop) => !leaves(record, loop));
+        const endless = loops.find((loop) => !leavesLoop(record, loop));
         if (endless !== undefined)
           throw new Error(
-            `What the program makes of it is written to "${endless[0]?.reads?.name}" again, and comes back without end. Write to another topic, or leave out on the way what is done, as with filter`,
+            `The output for this record is written back to "${endless[0]?.reads?.name}", and would loop forever. Write to another topic, or drop finished records before writing, for example with filter`,
           );
       }
       worker.take(record, input);
@@ -106,7 +107,7 @@ export function refuseEndless(loops: readonly Loop[], worker: Worker): Worker {
 }
 
 /** Whether a record leaves a loop: whether its value becomes null after some rounds. */
-function leaves(record: StreamRecord, loop: Loop): boolean {
+function leavesLoop(record: StreamRecord, loop: Loop): boolean {
   let next = record;
   let written: { readonly key: Uint8Array | null; readonly value: Uint8Array } | null = null;
   try {

@@ -63,7 +63,7 @@ export function planOf(program: Program): Plan {
 /** Finds all steps that are connected to `ends`, directly or through internal topics. */
 function connectedSteps(ends: readonly Step[]): Step[] {
   const found = new Set(ends);
-  // `beyond` is the step at the other end of an internal topic. The loop also visits the steps that it adds.
+  // `topicPeer` is the step at the other end of an internal topic. The loop also visits the steps that it adds.
   for (const step of found) for (const other of [...step.inputs, ...step.outputs, step.beyond]) if (other !== null) found.add(other);
   return [...found].sort((one, other) => one.order - other.order);
 }

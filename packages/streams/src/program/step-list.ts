@@ -9,7 +9,7 @@ export interface ListedStep {
   readonly stage: number;
   /** The list indexes of the step's inputs. */
   readonly from?: readonly number[];
-  /** The topic that it reads, by its full name. */
+  /** The full name of the topic that the step reads. */
   readonly reads?: string;
   /** The topic of the global table that it looks values up in. */
   readonly looksIn?: string;
@@ -26,6 +26,7 @@ export function listSteps({ stages, topicNames }: Plan, id: string): ListedStep[
   const nameOf = (topic: TopicUse): string => (topic.isInternal ? `${id}-${topicNames.get(topic)}` : topic.name);
   return steps.map(({ step: { kind, inputs, reads, writes, looksIn, stores }, stage }) => {
     const from = inputs.flatMap((input) => indexes.get(input) ?? []);
+    // Stores that hold only a step's stream time are not listed.
     const names = stores.flatMap(({ name, meaning }) => (meaning === TIMES ? [] : [name]));
     return {
       kind,

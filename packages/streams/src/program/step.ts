@@ -33,7 +33,7 @@ export interface StepTimeOptions {
   readonly waitsForAll?: boolean;
 }
 
-/** What a step can use while it runs in a task. */
+/** The services that a task offers to a running step. A task runs a group of connected steps for one partition. */
 export interface StepContext extends Stores {
   /** The partition number that the task reads of each of its topics. */
   readonly partition: number;
@@ -48,8 +48,10 @@ export interface StepContext extends Stores {
   /** Writes a record to a topic.
    * @param partition by default the partition of the record's key */
   send(topic: TopicUse, record: StreamRecord, partition?: number): void;
+  /** Counts a record that the step has dropped. */
   dropped(why: DropReason): void;
-  /** Opens the stream time of this step.
+  /** Opens the stream time of this step: its event-time clock, which advances with the timestamps of records.
+   * @param definition the store in which the stream time is kept
    * @param onAdvance called between records whenever the stream time has advanced */
   openTime(definition: StoreDefinition<number, string>, onAdvance: () => Promise<void>, options?: StepTimeOptions): StepTime;
   /** The stream times of other steps of the task. Available once all steps are open. */
@@ -67,7 +69,8 @@ export interface StepContext extends Stores {
 
 /** The running instance of a step in one task. */
 export interface Worker {
-  /** @param input which of the step's inputs the record comes from */
+  /** Processes one record.
+   * @param input which of the step's inputs the record comes from */
   take(record: StreamRecord, input: number): void;
 }
 
@@ -90,6 +93,7 @@ export interface StepOptions {
   readonly after?: Step;
   /** Computes the step's output. Only for stateless steps with exactly one output for each record. */
   readonly convert?: ((record: StreamRecord) => StreamRecord) | undefined;
+  /** Creates the running instance of the step for one task. */
   open(context: StepContext): Worker;
 }
 

@@ -1,7 +1,7 @@
 import { OptionError } from "@ottla/client";
 import type { StoreDefinition } from "../state/store.ts";
 
-/** The call in which a user can name a store, for the error message; chosen by the prefix of the store's `meaning`. */
+/** The call in which a user can name a store, for the error message; chosen by the prefix of the store's `meaning`, a text that describes its content. */
 const namingHints: readonly (readonly [meaning: string, hint: string])[] = [
   ["matches by foreign key", 'join(table, key, pair, { name: "…" })'],
   ["records to join", 'join(stream, pair, { within: "…", name: "…" })'],
@@ -23,8 +23,9 @@ export function checkStoreNames(stores: Iterable<StoreDefinition>): void {
   if (first === undefined) return;
   const { name, meaning } = first;
   if (meaning === "table")
-    throw new OptionError("program", `Two tables read "${name}": make one with table() and use it for both; map gives it other values`);
-  const hint = namingHints.find(([begin]) => meaning.startsWith(begin))?.[1];
-  const own = meaning.startsWith("records to join") ? name.replace(/-left$/, "") : name;
-  throw new OptionError("name", `Two parts of the program are named "${own}": give one a name of its own, as in ${hint}`);
+    throw new OptionError("program", `Two tables read "${name}": create one with table() and use it for both; use map to convert its values`);
+  const hint = namingHints.find(([prefix]) => meaning.startsWith(prefix))?.[1];
+  // A stream join stores its left side under the join's name plus `-left`.
+  const userGivenName = meaning.startsWith("records to join") ? name.replace(/-left$/, "") : name;
+  throw new OptionError("name", `Two parts of the program are named "${userGivenName}": give one a name of its own, as in ${hint}`);
 }

@@ -46,7 +46,7 @@ interface StreamParts<V, K> {
   readonly keys: Codec<K>;
   readonly values: Codec<V>;
   /** Whether the records were re-keyed and not repartitioned yet, so that records with the same key may be in different partitions. */
-  readonly isScattered: boolean;
+  readonly needsRepartition: boolean;
 }
 
 /** The records of a topic, or the output of a step. Each method returns a new stream and leaves this one as it is. */
@@ -60,7 +60,7 @@ export class Stream<V, K = string> {
   }
 
   filter(keep: (value: V, record: StreamRecord<V, K>) => boolean): Stream<V, K> {
-    return this.#then("filter", this.parts.values, (record, { forward }) => {
+    return this.#appendEach("filter", this.parts.values, (record, { forward }) => {
       if (synchronous(keep(record.value, record), "filter")) forward(record);
     });
   }
@@ -73,12 +73,12 @@ export class Stream<V, K = string> {
       if (isThenable(value)) throw new TypeError("map does not wait for promises: use mapAsync");
       return withValue(record, value);
     };
-    return this.#with("map", codec, ({ forward }) => ({ take: (record) => forward(convert(record)) }), convert);
+    return this.#append("map", codec, ({ forward }) => ({ take: (record) => forward(convert(record)) }), convert);
   }
 
   /** Turns each record into any number of records. */
   flatMap<W>(change: (value: V, record: StreamRecord<V, K>) => Iterable<W>, codec: Codec<W> = json()): Stream<W, K> {
-    return this.#then("flatMap", codec, (record, { forward }) => {
+    return this.#appendEach("flatMap", codec, (record, { forward }) => {
       for (const value of severalOf(change(record.value, record), "flatMap")) forward(withValue(record, value));
     });
   }
@@ -92,9 +92,9 @@ export class Stream<V, K = string> {
   ): Stream<W, K> {
     warnOfUnknown("mapAsync", others, ["concurrency", "timeout", "codec"]);
     if (!Number.isInteger(concurrency) || concurrency < 1)
-      throw new OptionError("concurrency", `Cannot use concurrency: ${concurrency}: it must be a whole number from 1`);
+      throw new OptionError("concurrency", `Cannot use concurrency: ${concurrency}: it must be a whole number, at least 1`);
     const timeoutMs = toMs("timeout", timeout, 1);
-    return this.#with("mapAsync", codec, (context) => mapAsync(context, { keys: this.parts.keys, change, concurrency, timeoutMs }));
+    return this.#append("mapAsync", codec, (context) => mapAsync(context, { keys: this.parts.keys, change, concurrency, timeoutMs }));
   }
 
   /** Calls a function for each record, for example to log it, and passes the record on unchanged. */
@@ -105,7 +105,7 @@ export class Stream<V, K = string> {
         forward(record);
       },
     });
-    return this.#with("peek", this.parts.values, open, unchanged);
+    return this.#append("peek", this.parts.values, open, unchanged);
   }
 
   /** The records of both streams. */
@@ -117,7 +117,7 @@ export class Stream<V, K = string> {
       convert: unchanged,
       open: ({ forward }) => ({ take: forward }),
     });
-    return new Stream({ ...this.parts, step, isScattered: this.parts.isScattered || other.parts.isScattered });
+    return new Stream({ ...this.parts, step, needsRepartition: this.parts.needsRepartition || other.parts.needsRepartition });
   }
 
   /** Splits the stream: each record goes to the first branch whose condition it meets, or to `rest` if it meets none. Avoid branch names that are integers,
@@ -130,7 +130,7 @@ export class Stream<V, K = string> {
       names.find((name) => synchronous(conditions[name](record.value, record), "branch")) ?? "rest";
     const branches = [...names, "rest" as const].map((name) => [
       name,
-      this.#then(`branch ${name}`, this.parts.values, (record, { forward }) => {
+      this.#appendEach(`branch ${name}`, this.parts.values, (record, { forward }) => {
         if (chosen(record) === name) forward(record);
       }),
     ]);
@@ -147,7 +147,7 @@ export class Stream<V, K = string> {
     };
     const open = ({ forward }: StepContext): Worker => ({ take: (record) => forward(convert(record)) });
     const step = new Step({ kind: "keyBy", inputs: [this.parts.step], convert, open });
-    return new Stream({ ...this.parts, step, keys, isScattered: true });
+    return new Stream({ ...this.parts, step, keys, needsRepartition: true });
   }
 
   /** Groups records by key, to count them or to compute something from their values. */
@@ -220,10 +220,10 @@ export class Stream<V, K = string> {
     return this;
   }
 
-  /** @param alone for each side, whether its records are also emitted without a match */
-  #join(kind: string, other: unknown, options: readonly unknown[], alone: { left: boolean; right: boolean }): Stream<unknown, unknown> {
-    const isOuter = alone.left;
-    if (other instanceof Stream) return this.#joinStream(kind, other, options[0] as Pair, options[1] as JoinWithin | undefined, alone);
+  /** @param emitsUnmatched for each side, whether its records are also emitted without a match */
+  #join(kind: string, other: unknown, options: readonly unknown[], emitsUnmatched: { left: boolean; right: boolean }): Stream<unknown, unknown> {
+    const isOuter = emitsUnmatched.left;
+    if (other instanceof Stream) return this.#joinStream(kind, other, options[0] as Pair, options[1] as JoinWithin | undefined, emitsUnmatched);
     if (other instanceof GlobalTable) {
       const [key, pair] = options as [KeyOf, Pair];
       const step = globalTableJoin({ kind, input: this.parts.step, table: other, isOuter, key, pair });
@@ -244,12 +244,12 @@ export class Stream<V, K = string> {
     other: Stream<unknown, unknown>,
     pair: Pair,
     options: JoinWithin | undefined,
-    alone: { left: boolean; right: boolean },
+    emitsUnmatched: { left: boolean; right: boolean },
   ): Stream<unknown, unknown> {
     if (options?.within === undefined)
       throw new OptionError(
         "within",
-        `Cannot join "${this.parts.name}" with the stream "${other.parts.name}" without a time: say how far apart two records may be, as in join(other, pair, { within: "5s" })`,
+        `Cannot join "${this.parts.name}" with the stream "${other.parts.name}" without the option within: specify how far apart in time two records may be, as in join(other, pair, { within: "5s" })`,
       );
     warnOfUnknown(kind, options, ["within", "grace", "name"]);
     const { name = `${this.parts.name}-with-${other.parts.name}`, within, grace = 0 } = options;
@@ -263,33 +263,33 @@ export class Stream<V, K = string> {
       withinMs: toMs("within", within),
       graceMs: toMs("grace", grace),
       sides: [
-        { ...left, alone: alone.left },
-        { ...right, alone: alone.right },
+        { ...left, alone: emitsUnmatched.left },
+        { ...right, alone: emitsUnmatched.right },
       ],
     });
-    return new Stream<unknown, unknown>({ name, step, keys: left.keys, values: json(), isScattered: false });
+    return new Stream<unknown, unknown>({ name, step, keys: left.keys, values: json(), needsRepartition: false });
   }
 
   /** Returns a stream in which all records of a key are in one partition. Re-keyed records are sent through an internal topic for that. */
   #repartitioned(name: string): Stream<V, K> {
     const { parts } = this;
-    if (!parts.isScattered) return this;
+    if (!parts.needsRepartition) return this;
     const topic = { name, key: parts.keys, value: parts.values, isInternal: true };
     const after = writeTo(parts.step, topic);
     return new Stream({
       ...parts,
       step: new Step({ kind: "from", reads: topic, after, convert: unchanged, open: passValues }),
-      isScattered: false,
+      needsRepartition: false,
     });
   }
 
   /** Appends a step that calls `each` for every record. */
-  #then<W>(kind: string, values: Codec<W>, each: (record: StreamRecord<V, K>, context: StepContext) => void): Stream<W, K> {
-    return this.#with(kind, values, (context) => ({ take: (record: StreamRecord<V, K>) => each(record, context) }));
+  #appendEach<W>(kind: string, values: Codec<W>, each: (record: StreamRecord<V, K>, context: StepContext) => void): Stream<W, K> {
+    return this.#append(kind, values, (context) => ({ take: (record: StreamRecord<V, K>) => each(record, context) }));
   }
 
   /** Appends a step whose worker `open` creates for each task. */
-  #with<W>(kind: string, values: Codec<W>, open: (context: StepContext) => Worker, convert?: Step["convert"]): Stream<W, K> {
+  #append<W>(kind: string, values: Codec<W>, open: (context: StepContext) => Worker, convert?: Step["convert"]): Stream<W, K> {
     return new Stream({ ...this.parts, step: new Step({ kind, inputs: [this.parts.step], convert: convert ?? undefined, open }), values });
   }
 }
@@ -315,7 +315,7 @@ export function stream(
   const { time } = options;
   const timeOf = time && ((record: StreamRecord): number => synchronous(time(record.value, record), "stream"));
   const step = new Step({ kind: "stream", reads: { ...topic, isInternal: false }, timeOf, convert: unchanged, open: passValues });
-  return new Stream({ name: topic.name, step, keys: topic.key, values: topic.value, isScattered: false });
+  return new Stream({ name: topic.name, step, keys: topic.key, values: topic.value, needsRepartition: false });
 }
 
 function changesOf({ parts: { name, step: input, keys, topicKeys = keys, values } }: Table<unknown, unknown>): Stream<unknown, unknown> {
@@ -329,9 +329,10 @@ function changesOf({ parts: { name, step: input, keys, topicKeys = keys, values 
       },
     }),
   });
-  return new Stream({ name, step, keys: topicKeys, values, isScattered: false });
+  return new Stream({ name, step, keys: topicKeys, values, needsRepartition: false });
 }
 
+/** The worker of a source step: forwards records, and drops those with a null value. */
 function passValues({ forward, dropped }: StepContext): Worker {
   return { take: (record) => (record.value === null ? dropped("no value") : forward(record)) };
 }

@@ -13,6 +13,6 @@ export function synchronous<T>(result: T, step: string): T {
 export function severalOf<T>(result: Iterable<T>, step: string): Iterable<T> {
   if (typeof Object(synchronous(result, step))[Symbol.iterator] === "function") return result;
   throw new TypeError(
-    `${step} needs a list from its function, [] for nothing. It does not wait for one that is async: use mapAsync before it`,
+    `${step} needs its function to return a list, or [] for no records. The function must not be async: use mapAsync in an earlier step`,
   );
 }

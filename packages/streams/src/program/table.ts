@@ -18,7 +18,7 @@ export interface Lookup<V, K> {
   get(key: K, atMs?: number): V | null;
 }
 
-/** What a table consists of. Every function that makes a table returns this. */
+/** The internals of a {@link Table}: the step that emits its changes, its codecs, and the ways to read its values. */
 export interface TableParts<V, K> {
   /** The base for the default names of stores and internal topics. */
   readonly name: string;
@@ -45,7 +45,7 @@ export interface TableParts<V, K> {
   readonly former?: readonly FormerValues[];
 }
 
-/** What a join has to know of a table with time windows. */
+/** Describes a table with time windows, for joins with it. */
 export interface WindowedTable {
   /** Defines the store of its stream time. */
   readonly times: StoreDefinition<number, string>;
@@ -85,7 +85,8 @@ export class Table<V, K = string> {
     return this.#computed("filter", this.parts.values, (value, key) => (synchronous(keep(value, key), "filter") ? value : null));
   }
 
-  /** @param codec the codec of the new values, for topics; JSON by default */
+  /** Changes each value; the key stays.
+   * @param codec the codec of the new values, for topics; JSON by default */
   map<W>(change: (value: V, key: K) => W, codec: Codec<W> = json()): Table<W, K> {
     return this.#computed("map", codec, change);
   }
@@ -93,7 +94,7 @@ export class Table<V, K = string> {
   /** Pairs the values of the two tables for each key that both have. The tables must have the same keys and be co-partitioned. */
   join<W, R>(other: Table<W, K>, pair: (value: V, other: W) => R): Table<R, K>;
   /** Joins by a foreign key: pairs each value with the one that the other table has under the key that `key` returns, such as an order with its customer. The result has the keys
-   * of this table, and changes with both. If a value of the other table changes, so do all results with it, in one transaction. */
+   * of this table, and changes with both. If a value of the other table changes, all results that use it are updated in one transaction. */
   join<W, N, R>(
     other: Table<W, N>,
     key: (value: V, key: K) => N | null,
@@ -142,7 +143,7 @@ export class Table<V, K = string> {
     return new Table(computedTable(kind, this.parts, values, change));
   }
 
-  #join(kind: string, other: unknown, [first, second, named]: readonly unknown[], isOuter: boolean): Table<unknown, K> {
+  #join(kind: string, other: unknown, [first, second, options]: readonly unknown[], isOuter: boolean): Table<unknown, K> {
     // join(other, pair) joins by the tables' own keys; join(other, key, pair, options) joins by a foreign key.
     if (second === undefined) {
       const pair = first as Pair;
@@ -156,9 +157,9 @@ export class Table<V, K = string> {
     if (parts.groupKeys !== undefined)
       throw new OptionError(
         "other",
-        `Cannot join "${this.parts.name}" by a foreign key with "${parts.name}": its results belong to windows; bring them under the key first, with groupBy`,
+        `Cannot join "${this.parts.name}" by a foreign key with "${parts.name}": its keys are windowed; first re-key its results with groupBy`,
       );
-    const { name = `${this.parts.name}-by-${parts.name}` } = (named as ForeignJoinOptions | undefined) ?? {};
+    const { name = `${this.parts.name}-by-${parts.name}` } = (options as ForeignJoinOptions | undefined) ?? {};
     const [key, pair] = [first as (value: V, key: K) => unknown, second as Pair];
     return new Table(foreignJoin({ kind, name, table: this.parts, other: parts, isOuter, key, pair }));
   }
@@ -180,12 +181,12 @@ export function table(
   second?: Codec<unknown> | TopicTableOptions<unknown>,
   third?: TopicTableOptions<unknown>,
 ): Table<unknown, unknown> {
-  const isNamed = typeof from === "string";
-  const options = (isNamed ? third : (second as TopicTableOptions<unknown>)) ?? {};
-  warnOfUnknown("table", options, isNamed ? ["key", "read"] : ["read"]);
+  const isTopicName = typeof from === "string";
+  const options = (isTopicName ? third : (second as TopicTableOptions<unknown>)) ?? {};
+  warnOfUnknown("table", options, isTopicName ? ["key", "read"] : ["read"]);
   const { key = string(), read = "first" } = options;
-  const { name, ...codecs } = isNamed ? topicOf(from, second as Codec<unknown>, { key }) : from;
-  const kept = keptTable({
+  const { name, ...codecs } = isTopicName ? topicOf(from, second as Codec<unknown>, { key }) : from;
+  const stored = keptTable({
     kind: "table",
     reads: { name, ...codecs, isInternal: false },
     isReadFirst: read === "first",
@@ -193,7 +194,7 @@ export function table(
     store: { name, meaning: "table", ...codecs },
     nextIn: () => latest,
   });
-  return new Table(read === "first" ? kept : withFormerValues(kept));
+  return new Table(read === "first" ? stored : withFormerValues(stored));
 }
 
 function latest<V>(_: V | null, { value }: StreamRecord<V | null>): V | null {

@@ -14,10 +14,11 @@ export function warnOfUnknown(what: string, options: object | undefined, known: 
   else logger.warn({ options: unknown }, text);
 }
 
+/** The name of an unknown option, followed by the most similar known one or, if none is similar, by all of them. */
 function withNearest(name: string, known: readonly string[]): string {
   const distance = (other: string): number => editDistance(name.slice(0, 100).toLowerCase(), other.toLowerCase());
   const [nearest = ""] = known.toSorted((one, other) => distance(one) - distance(other));
   return distance(nearest) <= Math.max(2, nearest.length * 0.4)
     ? `${name} (did you mean ${nearest}?)`
-    : `${name} (there are ${known.join(", ")})`;
+    : `${name} (valid options: ${known.join(", ")})`;
 }

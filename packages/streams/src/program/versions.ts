@@ -7,12 +7,14 @@ export interface ProgramNames {
   /** The topics that the program reads, without internal ones. */
   readonly reads: readonly string[];
   readonly writes: readonly string[];
-  /** The stores of its aggregations and other stateful steps. Tables read from topics do not count, because an unrelated program may read the same ones. */
+  /** The names of the stores of its aggregations and other stateful steps. Tables read from topics do not count, because an unrelated program may
+   * read the same ones. */
   readonly remembers: readonly string[];
 }
 
 export function namesOf({ stages }: Plan): ProgramNames {
   const steps = stages.flatMap((stage) => stage.steps);
+  // `meaning` describes the content of a store. Tables read from topics, their histories, and stores of stream time are left out.
   const results = stages.flatMap(({ stores }) => stores.filter(({ meaning }) => !["table", "former values", TIMES].includes(meaning)));
   return {
     reads: externalTopicNames(steps.map(({ reads }) => reads)),

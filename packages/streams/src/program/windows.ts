@@ -17,6 +17,7 @@ export interface TimeWindowOptions extends WindowOptions {
   readonly retention?: Duration;
 }
 
+/** The settings of all kinds of windows, parsed from {@link WindowOptions}. */
 interface AnyWindows {
   readonly graceMs: number;
   readonly onClose: boolean;
@@ -24,25 +25,25 @@ interface AnyWindows {
 }
 
 /** Windows whose results are kept for queries after they have closed. */
-interface KeptWindows extends AnyWindows {
+interface RetainedWindows extends AnyWindows {
   readonly retentionMs: number;
 }
 
 /** Windows of one size, which begin at multiples of `everyMs` since the Unix epoch. */
-export interface TimeWindows extends KeptWindows {
+export interface TimeWindows extends RetainedWindows {
   readonly kind: "time";
   readonly sizeMs: number;
   readonly everyMs: number;
 }
 
 /** Windows for the days, weeks or months of a calendar. */
-export interface CalendarWindows extends KeptWindows {
+export interface CalendarWindows extends RetainedWindows {
   readonly kind: "calendar";
   readonly calendar: Calendar;
 }
 
-/** Windows of one size, both ends included, for each set of records that fits into one. */
-export interface SlidingWindows extends KeptWindows {
+/** Windows of one size, both ends included. There is one window for each distinct set of records that lie within `sizeMs` of each other. */
+export interface SlidingWindows extends RetainedWindows {
   readonly kind: "sliding";
   readonly sizeMs: number;
 }
@@ -56,7 +57,7 @@ export interface SessionWindows extends AnyWindows {
 /** Windows that do not begin at fixed times: there is one for each set of records of a key that are no further apart than the size. Each record changes all windows that it is in,
  * so this is for keys with few records at a time. */
 export function sliding(size: Duration, options: TimeWindowOptions = {}): SlidingWindows {
-  return { kind: "sliding", sizeMs: toMs("size", size, 1), ...keptSettingsOf(options) };
+  return { kind: "sliding", sizeMs: toMs("size", size, 1), ...settingsWithRetentionOf(options) };
 }
 
 /** Windows that do not overlap: each record is in exactly one. They begin at multiples of their size since 1970 in UTC; for the days and weeks of a time zone
@@ -74,18 +75,18 @@ export function hopping(size: Duration, { every, ...options }: TimeWindowOptions
       "every",
       `Cannot use every: ${JSON.stringify(every)}: records between two windows of ${JSON.stringify(size)} would be lost`,
     );
-  return { kind: "time", sizeMs, everyMs, ...keptSettingsOf(options) };
+  return { kind: "time", sizeMs, everyMs, ...settingsWithRetentionOf(options) };
 }
 
 /** A window for each day, week or month, from midnight to midnight. Weeks begin on Monday. Where clocks are set forward or back, a day has 23 or 25 hours.
- * @param o.timeZone the time zone, such as `Europe/Berlin`; `UTC` by default */
+ * @param options.timeZone the time zone, such as `Europe/Berlin`; `UTC` by default */
 export function calendar(
   unit: CalendarUnit,
   { timeZone = "UTC", ...options }: TimeWindowOptions & { readonly timeZone?: string } = {},
 ): CalendarWindows {
   if (!["day", "week", "month"].includes(unit))
     throw new OptionError("unit", `Cannot use unit: ${JSON.stringify(unit)}: it must be "day", "week" or "month"`);
-  return { kind: "calendar", calendar: new Calendar(unit, timeZone), ...keptSettingsOf(options) };
+  return { kind: "calendar", calendar: new Calendar(unit, timeZone), ...settingsWithRetentionOf(options) };
 }
 
 /** Windows without a fixed size: a session contains the records of a key that follow each other with less than `gap` between them. Its result can be queried
@@ -94,11 +95,11 @@ export function sessions(gap: Duration, options: WindowOptions = {}): SessionWin
   return { kind: "session", gapMs: toMs("gap", gap, 1), ...settingsOf(options) };
 }
 
-function keptSettingsOf({ retention = "1d", ...options }: TimeWindowOptions): KeptWindows {
+function settingsWithRetentionOf({ retention = "1d", ...options }: TimeWindowOptions): RetainedWindows {
   return { ...settingsOf(options, ["retention"]), retentionMs: toMs("retention", retention) };
 }
 
-function settingsOf({ grace = 0, emit = "on-update", lateTopic, ...others }: WindowOptions, more: readonly string[] = []): AnyWindows {
-  warnOfUnknown("A window", others, ["grace", "emit", "lateTopic", ...more]);
+function settingsOf({ grace = 0, emit = "on-update", lateTopic, ...others }: WindowOptions, extraOptionNames: readonly string[] = []): AnyWindows {
+  warnOfUnknown("A window", others, ["grace", "emit", "lateTopic", ...extraOptionNames]);
   return { graceMs: toMs("grace", grace), onClose: emit === "on-close", lateTopic: lateTopic ?? null };
 }

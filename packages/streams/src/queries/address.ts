@@ -14,7 +14,7 @@ export function parseListen(listen: number | string): Address {
   if (parts !== null && port <= 65_535) return { host: parts[1] ?? parts[2] ?? LOOPBACK, port };
   throw new OptionError(
     "listen",
-    `Cannot use listen: ${JSON.stringify(listen)}: it must be a port from 0 to 65535, where 0 takes a free one, or host:port, such as "10.0.0.7:8081"`,
+    `Cannot use listen: ${JSON.stringify(listen)}: it must be a port from 0 to 65535, where 0 picks a free port, or host:port, such as "10.0.0.7:8081"`,
   );
 }
 

@@ -18,17 +18,17 @@ export interface PageOptions {
   readonly program: string;
   readonly tables: ReadonlyMap<string, NamedTable>;
   readonly nowMs: number;
-  read(table: NamedTable, question: Question): AsyncIterable<Entry>;
+  read(table: NamedTable, query: Question): AsyncIterable<Entry>;
 }
 
 /** Serves the public HTTP query API for web pages and services: `GET /stores` lists the tables, `GET /stores/NAME?key=DE` reads one.
  * @throws HttpError */
 export async function answerPage({ method }: IncomingMessage, url: URL, options: PageOptions): Promise<Answer> {
   if (method !== "GET" && method !== "HEAD")
-    throw new HttpError(405, "Only GET is allowed: tables change with the records of their topics");
+    throw new HttpError(405, "Only GET is allowed: a table changes only through the records of its topics");
   const { program, tables } = options;
   const [, root, name, ...more] = url.pathname.split("/");
-  if (root !== "stores" || more.length > 0) throw new HttpError(404, `No ${url.pathname} here; there are /stores and /stores/NAME`);
+  if (root !== "stores" || more.length > 0) throw new HttpError(404, `Unknown path ${url.pathname}; the paths are /stores and /stores/NAME`);
   if (name === undefined || name === "") {
     const stores = Array.from(tables.values(), ({ name, table: { parts } }) => ({ name, windows: parts.windowsOf !== undefined }));
     return { type: "application/json", body: [JSON.stringify({ program, stores }), "\n"] };
@@ -36,21 +36,21 @@ export async function answerPage({ method }: IncomingMessage, url: URL, options:
   const table = tables.get(name);
   if (table === undefined) throw new HttpError(404, `The program has no store "${name}"; it has ${[...tables.keys()].join(", ")}`);
   try {
-    return await results(table, url.searchParams, options);
+    return await readResults(table, url.searchParams, options);
   } catch (error) {
     if (error instanceof OptionError) throw new HttpError(400, error.message);
     throw error instanceof ElsewhereError ? new HttpError(503, error.message) : error;
   }
 }
 
-async function results(named: NamedTable, parameters: URLSearchParams, { nowMs, read }: PageOptions): Promise<Answer> {
+async function readResults(named: NamedTable, parameters: URLSearchParams, { nowMs, read }: PageOptions): Promise<Answer> {
   const { table } = named;
-  const { limit, ...question } = questionOf(table, parameters, nowMs);
+  const { limit, ...query } = parseQuery(table, parameters, nowMs);
   const found: string[] = [];
   let characters = 0;
   let isComplete = true;
-  for await (const entry of read(named, question)) {
-    const text = JSON.stringify({ ...shownKey(table, entry[0]), value: entry[1] }, asJson);
+  for await (const entry of read(named, query)) {
+    const text = JSON.stringify({ ...keyFields(table, entry[0]), value: entry[1] }, asJson);
     characters += text.length;
     isComplete = found.length < limit && (found.length === 0 || characters <= MAX_CHARACTERS);
     if (!isComplete) break;
@@ -59,17 +59,18 @@ async function results(named: NamedTable, parameters: URLSearchParams, { nowMs, 
   return { type: "application/json", body: [`{"results":[${found.join(",\n")}],"complete":${isComplete}}\n`] };
 }
 
-/** @throws OptionError */
-function questionOf({ parts }: AnyTable, parameters: URLSearchParams, nowMs: number): Question & { readonly limit: number } {
+/** Parses the URL parameters into a query.
+ * @throws OptionError */
+function parseQuery({ parts }: AnyTable, parameters: URLSearchParams, nowMs: number): Question & { readonly limit: number } {
   const hasWindows = parts.windowsOf !== undefined;
   const allowedParameters = ["key", "keyBase64", "limit", ...(hasWindows ? ["from", "to"] : [])];
   for (const name of parameters.keys())
     if (!allowedParameters.includes(name))
-      throw new OptionError(name, `Cannot use the parameter ${name}: this store has ${allowedParameters.join(", ")}`);
+      throw new OptionError(name, `Cannot use the parameter ${name}: this store accepts ${allowedParameters.join(", ")}`);
   const limit = Number(parameters.get("limit") ?? DEFAULT_LIMIT);
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new OptionError("limit", `Cannot use limit: ${parameters.get("limit")}: it must be a whole number from 1 to ${MAX_LIMIT}`);
-  const time = (name: string, otherwise: When): number => timeOf(name, whenOf(name, parameters.get(name)) ?? otherwise, nowMs);
+  const time = (name: string, otherwise: When): number => timeOf(name, parseTime(name, parameters.get(name)) ?? otherwise, nowMs);
   const times = hasWindows ? { fromMs: time("from", "-1h"), toMs: time("to", nowMs) } : ANY_TIME;
   // Without `to`, a `from` in the future is not an error: a client whose clock is ahead may ask for the results since its last request.
   if (parameters.has("to") && times.fromMs > times.toMs)
@@ -80,7 +81,8 @@ function questionOf({ parts }: AnyTable, parameters: URLSearchParams, nowMs: num
   return { ...times, limit, key: keyOf(parts, parameters) };
 }
 
-/** @throws OptionError if the codec of the table's keys cannot read the parameter */
+/** Encodes the parameter `key` or `keyBase64` as the store does; null if neither is given.
+ * @throws OptionError if the codec of the table's keys cannot read the parameter */
 function keyOf({ keys, topicKeys = keys, groupKeys }: AnyTable["parts"], parameters: URLSearchParams): Uint8Array | null {
   const [text, base64] = [parameters.get("key"), parameters.get("keyBase64")];
   if (text === null && base64 === null) return null;
@@ -90,17 +92,17 @@ function keyOf({ keys, topicKeys = keys, groupKeys }: AnyTable["parts"], paramet
   // In a URL, a + that is not escaped means a space.
   const bytes = text === null ? Buffer.from((base64 ?? "").replaceAll(" ", "+"), "base64") : Buffer.from(text);
   // In a table with windows, results are found by the key without its window.
-  const [given, stored] = groupKeys === undefined ? [topicKeys, keys] : [groupKeys, groupKeys];
+  const [requestCodec, storeCodec] = groupKeys === undefined ? [topicKeys, keys] : [groupKeys, groupKeys];
   try {
     // Decode and re-encode, so that a JSON key gets its stored bytes regardless of the spaces and escapes in the request.
-    return stored.encode(given.decode(bytes));
+    return storeCodec.encode(requestCodec.decode(bytes));
   } catch (error) {
-    throw new OptionError("key", `Cannot read the key ${JSON.stringify(text ?? base64)} as ${given.name}: ${messageOf(error)}`);
+    throw new OptionError("key", `Cannot read the key ${JSON.stringify(text ?? base64)} as ${requestCodec.name}: ${messageOf(error)}`);
   }
 }
 
 /** Parses a time parameter: a span such as `-10m`, milliseconds since the Unix epoch, or a date in ISO 8601. */
-function whenOf(name: string, text: string | null): When | null {
+function parseTime(name: string, text: string | null): When | null {
   if (text === null || text.startsWith("-")) return text as When | null;
   const ms = /^\d+$/.test(text) ? Number(text) : readDate(text);
   if (!Number.isNaN(ms)) return ms;
@@ -111,7 +113,7 @@ function whenOf(name: string, text: string | null): When | null {
 }
 
 /** The key fields of a result in the response: the key as it is written to topics, plus `start` and `end` for a windowed result. */
-function shownKey({ parts: { keys, topicKeys = keys } }: AnyTable, key: unknown): object {
+function keyFields({ parts: { keys, topicKeys = keys } }: AnyTable, key: unknown): object {
   return topicKeys === keys ? { key: shown(keys.encode(key)) } : (JSON.parse(Buffer.from(topicKeys.encode(key)).toString()) as object);
 }
 

@@ -9,7 +9,7 @@ import type { NamedTable } from "./tables.ts";
 import { decodeKey, decodeQuestion, encodeEntry, encodeError, type ProcessQuestion } from "./wire.ts";
 
 /** Enough for a key of 1 MB, even if JSON escapes all of its bytes. */
-const MAX_QUESTION_BYTES = 8 * 1024 * 1024;
+const MAX_QUERY_BYTES = 8 * 1024 * 1024;
 /** Entries are sent in pieces of about this size. */
 const CHUNK_CHARACTERS = 64 * 1024;
 
@@ -19,32 +19,32 @@ export interface AnswerOptions {
   readonly local: LocalPart;
 }
 
-/** Answers a table query that another process of the program has sent with `askProcess`.
+/** Answers a table query that another process of the program has sent with `queryProcess`.
  * @throws HttpError 409 if the sender runs another program or version, 503 if this process does not have all requested partitions */
 export async function answerProcess(request: IncomingMessage, { program, tables, local }: AnswerOptions): Promise<Answer> {
-  if (request.method !== "POST") throw new HttpError(405, "This path is for other processes of the program; ask GET /stores instead");
-  const query = await readQuestion(request);
-  if (query.program !== program) throw new HttpError(409, `It runs "${program}" and not "${query.program}"`);
+  if (request.method !== "POST") throw new HttpError(405, "This path is for other processes of the program; use GET /stores instead");
+  const query = await readQuery(request);
+  if (query.program !== program) throw new HttpError(409, `This process runs "${program}" and not "${query.program}"`);
   const table = tables.get(query.table);
-  // While a new version of the program is rolled out, one name can stand for two tables with different contents.
+  // While a new version of the program is rolled out, one name can stand for two tables with different contents. `meaning` describes the contents.
   if (table?.meaning !== query.meaning)
     throw new HttpError(
       409,
-      `It runs another version of the program, in which "${query.table}" is ${table === undefined ? "nothing" : `"${table.meaning}"`} and not "${query.meaning}"`,
+      `This process runs another version of the program, in which "${query.table}" is ${table === undefined ? "missing" : `"${table.meaning}"`} and not "${query.meaning}"`,
     );
   const storesByPartition = local.storesOf(table.stage);
   const stores = query.partitions.flatMap((partition) => storesByPartition.get(partition) ?? []);
-  if (stores.length < query.partitions.length) throw new HttpError(503, "It does not have the partition, or not yet");
+  if (stores.length < query.partitions.length) throw new HttpError(503, "This process does not own the partition, or has not opened it yet");
   return { type: "application/x-ndjson", body: lines(table, stores, { ...query, key: decodeKey(query) }) };
 }
 
 /** Yields the entries that match the query as chunks of text, one line for each entry.
  * @param partitions the stores of each partition */
-async function* lines({ table }: NamedTable, partitions: readonly Stores[], question: Question): AsyncGenerator<string> {
+async function* lines({ table }: NamedTable, partitions: readonly Stores[], query: Question): AsyncGenerator<string> {
   let chunk = "";
   try {
     for (const stores of partitions)
-      for await (const entry of entriesOf(table, stores, question)) {
+      for await (const entry of entriesOf(table, stores, query)) {
         chunk += encodeEntry(table, entry);
         if (chunk.length < CHUNK_CHARACTERS) continue;
         yield chunk;
@@ -57,11 +57,11 @@ async function* lines({ table }: NamedTable, partitions: readonly Stores[], ques
   if (chunk !== "") yield chunk;
 }
 
-async function readQuestion(request: IncomingMessage): Promise<ProcessQuestion> {
+async function readQuery(request: IncomingMessage): Promise<ProcessQuestion> {
   // Without a content-length this compares with NaN, and refuses the request too. The program's processes always send one.
-  if (!(Number(request.headers["content-length"]) <= MAX_QUESTION_BYTES))
-    throw new HttpError(413, `A question may have ${MAX_QUESTION_BYTES} bytes, and says in content-length how many it has`);
-  const question = decodeQuestion(await text(request));
-  if (question === null) throw new HttpError(400, "This path is for other processes of the program; ask GET /stores instead");
-  return question;
+  if (!(Number(request.headers["content-length"]) <= MAX_QUERY_BYTES))
+    throw new HttpError(413, `A query needs a content-length header, and may have at most ${MAX_QUERY_BYTES} bytes`);
+  const query = decodeQuestion(await text(request));
+  if (query === null) throw new HttpError(400, "This path is for other processes of the program; use GET /stores instead");
+  return query;
 }

@@ -16,39 +16,39 @@ export interface AskOptions {
 /** Sends a table query to another process of the program over HTTP.
  * @returns the lines of the response, as they arrive
  * @throws RefusedError if a retry would not help; other errors if the process is unreachable, times out, or does not have the partitions */
-export async function* askProcess(address: string, question: string, { clock, agent, signal }: AskOptions): AsyncGenerator<string> {
-  const headers = { "content-type": "application/json", "content-length": Buffer.byteLength(question) };
+export async function* askProcess(address: string, query: string, { clock, agent, signal }: AskOptions): AsyncGenerator<string> {
+  const headers = { "content-type": "application/json", "content-length": Buffer.byteLength(query) };
   const httpRequest = request(`http://${address}${PROCESS_PATH}`, { method: "POST", agent, headers });
   /** Awaits data from the other process with a timeout of {@link MAX_SILENCE_MS}. Time that the caller spends consuming lines does not count. */
   const awaitWithTimeout = async <T>(arriving: Promise<T>): Promise<T> => {
-    const silence = deadline(clock, MAX_SILENCE_MS, `The answer of ${address}`, signal);
+    const timeout = deadline(clock, MAX_SILENCE_MS, `The response from ${address}`, signal);
     const stop = (): void => void httpRequest.destroy();
-    if (silence.signal.aborted) stop();
-    else silence.signal.addEventListener("abort", stop, { once: true });
+    if (timeout.signal.aborted) stop();
+    else timeout.signal.addEventListener("abort", stop, { once: true });
     try {
       return await arriving;
     } catch (error) {
-      throw silence.signal.aborted ? silence.signal.reason : error;
+      throw timeout.signal.aborted ? timeout.signal.reason : error;
     } finally {
-      silence.cancel();
+      timeout.cancel();
     }
   };
   try {
     const responding = new Promise<IncomingMessage>((resolve, reject) => httpRequest.once("response", resolve).on("error", reject));
-    httpRequest.end(question);
+    httpRequest.end(query);
     const response = await awaitWithTimeout(responding);
-    const isAnswer = response.statusCode === 200 && response.headers["content-type"]?.startsWith("application/x-ndjson") === true;
+    const hasEntries = response.statusCode === 200 && response.headers["content-type"]?.startsWith("application/x-ndjson") === true;
     const chunks: AsyncIterator<string, undefined> = response.setEncoding("utf8")[Symbol.asyncIterator]();
     let partialLine = "";
     for (let next = await awaitWithTimeout(chunks.next()); next.done !== true; next = await awaitWithTimeout(chunks.next())) {
       const lines = `${partialLine}${next.value}`.split("\n");
       partialLine = lines.pop() ?? "";
       if (partialLine.length > MAX_LINE_CHARACTERS)
-        throw new RefusedError(`the answer of ${address} has a line of more than ${MAX_LINE_CHARACTERS} characters`);
-      if (isAnswer) yield* lines;
+        throw new RefusedError(`the response from ${address} has a line of more than ${MAX_LINE_CHARACTERS} characters`);
+      if (hasEntries) yield* lines;
       else throw errorOf(address, response.statusCode, lines[0]);
     }
-    if (!isAnswer) throw errorOf(address, response.statusCode, partialLine);
+    if (!hasEntries) throw errorOf(address, response.statusCode, partialLine);
   } finally {
     httpRequest.destroy();
   }
@@ -58,6 +58,6 @@ export async function* askProcess(address: string, question: string, { clock, ag
  * @param line the first line of the response, which is `{"error":"…"}` if it comes from a process of a program */
 function errorOf(address: string, status = 500, line = ""): Error {
   const message = /^\{"error":(".*")\}$/.exec(line)?.[1];
-  if (message === undefined) return new Error(`what answers at ${address} is no process of the program`);
+  if (message === undefined) return new Error(`the server at ${address} is not a process of the program`);
   return new (status < 500 ? RefusedError : Error)(`the process at ${address} answers: ${JSON.parse(message)}`);
 }

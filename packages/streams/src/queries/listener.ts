@@ -7,17 +7,17 @@ import { formatAddress, isLoopback } from "@ottla/protocol";
 
 const MAX_CONNECTIONS = 1_000;
 /** The idle timeout: a connection without traffic in either direction for this long is closed, because its client has stopped reading. */
-const MAX_SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 /** The idle timeout of a response to another process of the program. It is long because user code there may spend time on each entry of a large table. */
-const MAX_PAUSE_MS = 86_400_000;
+const PROCESS_IDLE_TIMEOUT_MS = 86_400_000;
 
 /** The errors of Node's HTTP parser that have a status of their own. All others are answered with 400. */
 const parserErrors: Readonly<Record<string, readonly [status: number, message: string]>> = {
-  ERR_HTTP_REQUEST_TIMEOUT: [408, "The request did not arrive in time: send it whole, within 10 s"],
-  HPE_CHUNK_EXTENSIONS_OVERFLOW: [413, "The request has too long chunk extensions: send it without them"],
-  HPE_HEADER_OVERFLOW: [431, "The path and the headers are too long: together they may have 16 KB"],
+  ERR_HTTP_REQUEST_TIMEOUT: [408, "The request did not arrive in time: send all of it within 10 s"],
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: [413, "The chunk extensions of the request are too long: send it without them"],
+  HPE_HEADER_OVERFLOW: [431, "The path and the headers are too long: the limit for both together is 16 KB"],
 };
-const NOT_ESCAPED =
+const UNESCAPED_PATH_MESSAGE =
   "Cannot read the path: letters such as ö, and spaces, have to be escaped in it, such as key=K%C3%B6ln for Köln; curl does that with -G --data-urlencode key=Köln";
 
 export interface Answer {
@@ -51,7 +51,7 @@ export class Listener {
   readonly #server: Server;
   readonly #listening: Listening;
   readonly #responses = new Set<ServerResponse>();
-  #handler: Handler = () => Promise.reject(new HttpError(503, "The program is starting: ask again"));
+  #handler: Handler = () => Promise.reject(new HttpError(503, "The program is starting: try again"));
 
   private constructor(server: Server, listening: Listening, { host }: Address, hostName: string) {
     this.#server = server;
@@ -61,7 +61,7 @@ export class Listener {
     server.on("request", (request, response) => {
       this.#responses.add(response);
       response.once("close", () => this.#responses.delete(response));
-      this.#respond(request, response).catch(() => response.destroy()); // the client notices that the answer is not complete
+      this.#respond(request, response).catch(() => response.destroy()); // the client notices that the response is incomplete
     });
     server.on("clientError", (error, socket) => {
       // If a response is already being sent on this connection, the client would read the error response as part of it.
@@ -72,17 +72,17 @@ export class Listener {
   }
 
   /** @param hostName the name of this machine, for a listener on all its addresses
-   * @throws OptionError naming the address: in use, or not of this machine */
+   * @throws OptionError if the address is in use, or does not belong to this machine */
   static async open(at: Address, hostName: string): Promise<Listener> {
     const server = createServer({ requestTimeout: 10_000, headersTimeout: 10_000, maxHeaderSize: 16 * 1024, keepAlive: true });
     server.maxConnections = MAX_CONNECTIONS;
-    server.timeout = MAX_SILENCE_MS;
+    server.timeout = IDLE_TIMEOUT_MS;
     try {
       return new Listener(server, await listenAt(server, at), at, hostName);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       const why =
-        code === "EADDRINUSE" ? "the port is in use; each process on a machine needs its own, and 0 takes a free one" : (code ?? message);
+        code === "EADDRINUSE" ? "the port is in use; each process on a machine needs its own, and 0 picks a free port" : (code ?? message);
       throw new OptionError("listen", `Cannot listen on ${formatAddress(at)}: ${why}`);
     }
   }
@@ -98,9 +98,9 @@ export class Listener {
   }
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const gone = new AbortController();
-    response.once("close", () => gone.abort(new Error("the connection was closed")));
-    const { status = 200, type, body }: Answer = await this.#answer(request, gone.signal).catch(failed);
+    const closed = new AbortController();
+    response.once("close", () => closed.abort(new Error("the connection was closed")));
+    const { status = 200, type, body }: Answer = await this.#handle(request, closed.signal).catch(errorResponse);
     response.writeHead(status, {
       "content-type": `${type}; charset=utf-8`,
       "x-content-type-options": "nosniff",
@@ -109,17 +109,17 @@ export class Listener {
       ...(status === 503 ? { "retry-after": "1" } : {}),
       ...(isFromSameHost(request) ? { "access-control-allow-origin": request.headers.origin } : {}),
     });
-    if (type === "application/x-ndjson") response.setTimeout(MAX_PAUSE_MS);
+    if (type === "application/x-ndjson") response.setTimeout(PROCESS_IDLE_TIMEOUT_MS);
     await pipeline(Readable.from(body), response);
   }
 
-  async #answer(request: IncomingMessage, signal: AbortSignal): Promise<Answer> {
+  async #handle(request: IncomingMessage, signal: AbortSignal): Promise<Answer> {
     const { host = "" } = request.headers;
     // DNS rebinding: a page from the internet can point its own host name at 127.0.0.1, and its browser would let it read the answer.
     if (this.isLocal && !isLoopback(hostOf(`http://${host}`)))
       throw new HttpError(
         403,
-        `This listener is for programs on its own machine, and not for "${host}": ask it as localhost, or open another address with the option listen`,
+        `This listener accepts only local requests, not requests for the host "${host}": connect to localhost, or open another address with the option listen`,
       );
     const path = request.url ?? "/";
     if (!URL.canParse(path, "http://ottla")) throw new HttpError(400, `Cannot read the path ${path}`);
@@ -127,7 +127,7 @@ export class Listener {
   }
 }
 
-function failed(error: unknown): Answer {
+function errorResponse(error: unknown): Answer {
   const status = error instanceof HttpError ? error.status : 500;
   return { status, type: "application/json", body: [`${JSON.stringify({ error: messageOf(error) })}\n`] };
 }
@@ -144,7 +144,7 @@ function hostOf(url: string): string {
 /** Builds the raw HTTP response to a request that Node's HTTP parser has rejected; no `ServerResponse` exists in that case. */
 export function answerUnreadable({ code = "", message }: NodeJS.ErrnoException): string {
   const isPath = code === "HPE_INVALID_URL" || code === "HPE_INVALID_CONSTANT";
-  const [status, text] = parserErrors[code] ?? [400, isPath ? NOT_ESCAPED : `Cannot read the request as HTTP: ${message}`];
+  const [status, text] = parserErrors[code] ?? [400, isPath ? UNESCAPED_PATH_MESSAGE : `Cannot read the request as HTTP: ${message}`];
   const body = `${JSON.stringify({ error: text })}\n`;
   const headers = ["content-type: application/json; charset=utf-8", `content-length: ${Buffer.byteLength(body)}`, "connection: close"];
   return [`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...headers, "", body].join("\r\n");

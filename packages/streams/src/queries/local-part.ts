@@ -7,7 +7,7 @@ import type { NamedTable } from "./tables.ts";
 
 /** The view that queries have of the tasks that run in this process. */
 export interface LocalPart {
-  /** The topics that a stage reads. */
+  /** The topics that a stage (sub-topology) reads. */
   topicsOf(stage: Stage): readonly StageTopic[];
   /** The state of a stage as of the last commit, by partition. */
   storesOf(stage: Stage): ReadonlyMap<number, Stores>;
@@ -22,19 +22,19 @@ export interface StageTopic {
 
 /** Reads a table in this process only.
  * @throws ElsewhereError if another process has the key, or may have it */
-export async function* readHere(table: NamedTable, question: Question, local: LocalPart): AsyncGenerator<Entry> {
+export async function* readHere(table: NamedTable, query: Question, local: LocalPart): AsyncGenerator<Entry> {
   const stores = local.storesOf(table.stage);
   let isFound = false;
   for (const partitionStores of stores.values())
-    for await (const entry of entriesOf(table.table, partitionStores, question)) {
+    for await (const entry of entriesOf(table.table, partitionStores, query)) {
       isFound = true;
       yield entry;
     }
-  if (isFound || question.key === null) return;
+  if (isFound || query.key === null) return;
   // The key was not found here. That proves its absence only if this process has every partition in which the key can be.
   const topics = local.topicsOf(table.stage);
   const others = isPartitionedByKey(table, topics) ? [] : Array.from({ length: partitionCount(topics) }, (_, partition) => partition);
-  const missing = [partitionOf(question.key, topics), ...others].find((partition) => !stores.has(partition));
+  const missing = [partitionOf(query.key, topics), ...others].find((partition) => !stores.has(partition));
   if (missing !== undefined) throw new ElsewhereError(table.name, missing);
 }
 
@@ -42,8 +42,8 @@ export async function* readHere(table: NamedTable, question: Question, local: Lo
  * another partitioner, and a table computed from a stream of windowed results is partitioned by the keys without their windows. */
 export function isPartitionedByKey({ table: { parts }, stage }: NamedTable, topics: readonly StageTopic[]): boolean {
   const { keys, groupKeys = keys } = parts;
-  const isWrittenAlike = [...stage.reads.values()].flat().every(({ reads }) => reads?.key.name === groupKeys.name);
-  return isWrittenAlike && topics.every(({ isInternal }) => isInternal);
+  const hasSameKeyCodec = [...stage.reads.values()].flat().every(({ reads }) => reads?.key.name === groupKeys.name);
+  return hasSameKeyCodec && topics.every(({ isInternal }) => isInternal);
 }
 
 /** The partition that the default partitioner chooses for a key. */

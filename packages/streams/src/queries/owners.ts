@@ -32,7 +32,7 @@ export class Owners {
     this.#group ??= this.#admin.describeGroups([this.#program], { signal });
     const members = (await this.#group).flatMap((group) => group.members);
     const owner = members.find(({ assigned }) => assigned.some((each) => each.topic === topic && each.partition === partition));
-    if (owner === undefined) throw new Error("no process has it at present");
+    if (owner === undefined) throw new Error("no process owns the partition at present");
     const address = addressIn(owner.clientId);
     if (address === null)
       throw new RefusedError(`the process on ${owner.clientHost} does not listen: start it with the option listen, too`);

@@ -49,21 +49,22 @@ export class Queries implements AsyncDisposable {
     if (listener?.isLocal === false)
       logger.warn(
         { program },
-        `The option listen opens ${listener.address} to the network WITHOUT ENCRYPTION OR AUTHENTICATION: whoever reaches it can read what the program knows; keep it inside a network you trust, or give a port alone`,
+        `The option listen opens ${listener.address} to the network WITHOUT ENCRYPTION OR AUTHENTICATION: anyone who can connect can read the program's tables; keep it inside a network you trust, or give only a port, which listens on this machine alone`,
       );
-    const answering = { program, tables: this.#tables, local };
+    const handlerOptions = { program, tables: this.#tables, local };
     listener?.serve((request, url, signal) =>
       url.pathname === PROCESS_PATH
-        ? answerProcess(request, answering)
-        : answerPage(request, url, { ...answering, nowMs: clock.wallMs(), read: (table, question) => this.#read(table, question, signal) }),
+        ? answerProcess(request, handlerOptions)
+        : answerPage(request, url, { ...handlerOptions, nowMs: clock.wallMs(), read: (table, query) => this.#read(table, query, signal) }),
     );
   }
 
-  /** @throws TypeError for a table that the program does not have */
+  /** Creates the read-only view that `App.store` returns.
+   * @throws TypeError for a table that the program does not have */
   view(table: AnyTable): TableView<unknown, unknown> | WindowView<unknown, unknown> {
     const named = [...this.#tables.values()].find((each) => each.table.parts.step === table.parts.step);
-    if (named === undefined) throw new TypeError("Cannot read a table that the program does not have: give it to run, too");
-    const read = (question: Question): AsyncGenerator<Entry> => this.#read(named, question, this.#closing.signal);
+    if (named === undefined) throw new TypeError("Cannot read a table that is not part of the program: include it in the program passed to run()");
+    const read = (query: Question): AsyncGenerator<Entry> => this.#read(named, query, this.#closing.signal);
     if (table.parts.windowsOf === undefined) return new TableView(table, read);
     return new WindowView(table as Table<unknown, Windowed<unknown>>, read as Read<unknown, Windowed<unknown>>, () =>
       this.#options.clock.wallMs(),
@@ -76,10 +77,10 @@ export class Queries implements AsyncDisposable {
     this.#agent.destroy();
   }
 
-  #read(table: NamedTable, question: Question, signal: AbortSignal): AsyncGenerator<Entry> {
+  #read(table: NamedTable, query: Question, signal: AbortSignal): AsyncGenerator<Entry> {
     const { clock, local, listener, settings } = this.#options;
-    if (listener === null) return readHere(table, question, local);
+    if (listener === null) return readHere(table, query, local);
     const { id: program, requestTimeoutMs: timeoutMs } = settings;
-    return readAnywhere(table, question, { program, timeoutMs, clock, local, owners: this.#owners, agent: this.#agent, signal });
+    return readAnywhere(table, query, { program, timeoutMs, clock, local, owners: this.#owners, agent: this.#agent, signal });
   }
 }

@@ -23,26 +23,26 @@ export interface ReadOptions extends AskOptions {
 
 /** Runs a query on all partitions of a table that may have matching entries, in this process and in others.
  * @throws ElsewhereError if the owner of a partition cannot be reached in time, or loses the partition while it responds */
-export async function* readAnywhere(table: NamedTable, question: Question, options: ReadOptions): AsyncGenerator<Entry> {
+export async function* readAnywhere(table: NamedTable, query: Question, options: ReadOptions): AsyncGenerator<Entry> {
   const topics = options.local.topicsOf(table.stage);
   const otherPartitions = new Set(Array.from({ length: partitionCount(topics) }, (_, partition) => partition));
-  if (question.key !== null) {
+  if (query.key !== null) {
     // A key is looked up in its default partition first, and in the others only if it is not there and may have been partitioned in another way.
-    const defaultPartition = partitionOf(question.key, topics);
+    const defaultPartition = partitionOf(query.key, topics);
     otherPartitions.delete(defaultPartition);
     let isFound = false;
-    for await (const entry of readPartitions(table, new Set([defaultPartition]), question, options)) {
+    for await (const entry of readPartitions(table, new Set([defaultPartition]), query, options)) {
       isFound = true;
       yield entry;
     }
     if (isFound || isPartitionedByKey(table, topics)) return;
   }
-  yield* readPartitions(table, otherPartitions, question, options);
+  yield* readPartitions(table, otherPartitions, query, options);
 }
 
 /** Reads some partitions of a table.
  * @param missing the partitions to read; each is removed from the set once it has been read */
-async function* readPartitions(table: NamedTable, missing: Set<number>, question: Question, options: ReadOptions): AsyncGenerator<Entry> {
+async function* readPartitions(table: NamedTable, missing: Set<number>, query: Question, options: ReadOptions): AsyncGenerator<Entry> {
   const { program, clock, local, owners, timeoutMs, signal } = options;
   let [deadlineMs, retryMs] = [clock.monotonicMs() + timeoutMs, FIRST_RETRY_MS];
   // Each round takes the first partition that is still missing.
@@ -50,7 +50,7 @@ async function* readPartitions(table: NamedTable, missing: Set<number>, question
     const stores = local.storesOf(table.stage).get(partition);
     if (stores !== undefined) {
       missing.delete(partition);
-      yield* entriesOf(table.table, stores, question);
+      yield* entriesOf(table.table, stores, query);
       deadlineMs = clock.monotonicMs() + timeoutMs; // the time that the caller took for these entries does not count
       continue;
     }
@@ -59,7 +59,7 @@ async function* readPartitions(table: NamedTable, missing: Set<number>, question
       const owner = await owners.find(local.topicsOf(table.stage), partition, signal);
       const requested = [...missing].filter((each) => owner.partitions.has(each));
       let buffered: Entry[] = [];
-      for await (const line of askProcess(owner.address, encodeQuestion(program, table, requested, question), options)) {
+      for await (const line of askProcess(owner.address, encodeQuestion(program, table, requested, query), options)) {
         buffered.push(decodeEntry(table.table, line));
         if (buffered.length < MAX_BUFFERED_ENTRIES) continue;
         hasYielded = true;
@@ -71,7 +71,7 @@ async function* readPartitions(table: NamedTable, missing: Set<number>, question
       [deadlineMs, retryMs] = [clock.monotonicMs() + timeoutMs, FIRST_RETRY_MS];
     } catch (cause) {
       signal.throwIfAborted();
-      // The first refusal may come from a process that the group no longer assigns the partition to. After `forget`, the second one is final.
+      // A refusal on the first attempt may come from a former owner of the partition. On a retry the owner was looked up again, so a refusal is final.
       const isRefused = cause instanceof RefusedError && retryMs > FIRST_RETRY_MS;
       if (hasYielded || isRefused || clock.monotonicMs() >= deadlineMs) throw new ElsewhereError(table.name, partition, cause);
       owners.forget();

@@ -6,12 +6,13 @@ import { ANY_TIME, type Entry, type Question } from "./entries.ts";
 
 /** Finds entries of a table, as of the last commit.
  * @throws ElsewhereError */
-export type Read<V, K> = (question: Question) => AsyncIterable<Entry<V, K>>;
+export type Read<V, K> = (query: Question) => AsyncIterable<Entry<V, K>>;
 
 /** A time: milliseconds since the Unix epoch, or a time span before now, such as "-10m". */
 export type When = number | `-${Extract<Duration, string>}`;
 
-/** @throws OptionError */
+/** Converts a {@link When} to milliseconds since the Unix epoch.
+ * @throws OptionError */
 export function timeOf(option: string, when: When, nowMs: number): number {
   if (typeof when === "number") return when;
   const ms = when.startsWith("-") ? nowMs - msIn(when.slice(1)) : NaN;
@@ -64,8 +65,8 @@ export class WindowView<V, K> {
    * @throws ElsewhereError if another process owns the key and cannot be queried */
   async get(key: K, { from = "-1h", to = this.#nowMs() }: { readonly from?: When; readonly to?: When } = {}): Promise<WindowResult<V>[]> {
     const results: WindowResult<V>[] = [];
-    const question = { key: this.#table.parts.groupKeys?.encode(key) ?? null, ...this.#times(from, to) };
-    for await (const [{ start, end }, value] of this.#read(question)) results.push({ start, end, value });
+    const query = { key: this.#table.parts.groupKeys?.encode(key) ?? null, ...this.#times(from, to) };
+    for await (const [{ start, end }, value] of this.#read(query)) results.push({ start, end, value });
     return results;
   }
 

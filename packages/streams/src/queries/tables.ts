@@ -5,12 +5,12 @@ import { contentOf } from "../state/store.ts";
 
 export type AnyTable = Table<unknown, unknown>;
 
-/** A table with the name by which queries ask for it. This name is the same in every process of the program. */
+/** A table with the name that queries use for it. This name is the same in every process of the program. */
 export interface NamedTable {
   readonly name: string;
   readonly table: AnyTable;
   readonly stage: Stage;
-  /** Describes what the table contains. In a process that runs another version of the program, another table may have the name. */
+  /** Describes what the table contains. Processes compare this text, because another version of the program may use the same name for a different table. */
   readonly meaning: string;
 }
 

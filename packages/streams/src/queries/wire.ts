@@ -14,6 +14,7 @@ export const PROCESS_PATH = "/processes/1";
 export interface ProcessQuestion {
   readonly program: string;
   readonly table: string;
+  /** Describes what the table contains, so that the receiver can detect another version of the program. */
   readonly meaning: string;
   readonly partitions: readonly number[];
   readonly key: string | null;
@@ -21,10 +22,10 @@ export interface ProcessQuestion {
   readonly toMs: number;
 }
 
-export function encodeQuestion(program: string, { name, meaning }: NamedTable, partitions: readonly number[], question: Question): string {
-  const { key, ...times } = question;
-  const query: ProcessQuestion = { ...times, program, table: name, meaning, partitions, key: key && textOf(key) };
-  return JSON.stringify(query);
+export function encodeQuestion(program: string, { name, meaning }: NamedTable, partitions: readonly number[], query: Question): string {
+  const { key, ...times } = query;
+  const request: ProcessQuestion = { ...times, program, table: name, meaning, partitions, key: key && textOf(key) };
+  return JSON.stringify(request);
 }
 
 /** @returns null if the text is not a valid query */

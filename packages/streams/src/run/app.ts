@@ -117,7 +117,8 @@ export class App implements AsyncDisposable {
     return this.#queries.view(table);
   }
 
-  /** @internal */
+  /** Starts processing. Resolves once this process has joined the group.
+   * @internal */
   async begin(signal: AbortSignal | undefined): Promise<void> {
     const running = this.#run();
     // An error that ends the program before the first join rejects this call, and so `run`; a later one rejects `finished`.
@@ -139,15 +140,15 @@ export class App implements AsyncDisposable {
     await this.close();
   }
 
-  /** What queries can read in this process. */
+  /** Gives queries access to the topics and the committed state of the tasks in this process. */
   #local(): LocalPart {
     return {
       topicsOf: (stage) => [...this.#layout.inputs].flatMap(([topic, input]) => (input.stage === stage ? [{ ...input, name: topic }] : [])),
       storesOf: (stage) =>
         new Map(
-          this.#session.tasks.flatMap(({ task: { stage: own, partition } }) => {
-            const store: Stores["store"] = (of) => new Store(of, this.#parts.state.committedEntries({ store: of.name, partition }));
-            return own === stage ? [[partition, { store }]] : [];
+          this.#session.tasks.flatMap(({ task: { stage: taskStage, partition } }) => {
+            const store: Stores["store"] = (definition) => new Store(definition, this.#parts.state.committedEntries({ store: definition.name, partition }));
+            return taskStage === stage ? [[partition, { store }]] : [];
           }),
         ),
     };
@@ -205,13 +206,13 @@ export class App implements AsyncDisposable {
   async #repairState(error: unknown): Promise<void> {
     const { host, logger, settings, state } = this.#parts;
     if (error instanceof DamagedStateError) {
-      warnUser(logger, settings.id, {}, `${error.message}. All of it is restored from the cluster`);
+      warnUser(logger, settings.id, {}, `${error.message}. The whole state is restored from the cluster`);
       await state.rebuild();
     }
-    const needsName = isNameTaken(error, settings.instanceId);
-    if (needsName) await state.rename(newProcessName(host));
-    const why = needsName ? ", under a new name: another process has a copy of its state directory" : "";
-    logger.warn({ program: settings.id, error: messageOf(error) }, `the program goes on from its last transaction${why}`);
+    const needsNewName = isNameTaken(error, settings.instanceId);
+    if (needsNewName) await state.rename(newProcessName(host));
+    const why = needsNewName ? ", under a new name: another process has a copy of its state directory" : "";
+    logger.warn({ program: settings.id, error: messageOf(error) }, `the program resumes from its last transaction${why}`);
   }
 
   /** Refreshes the topic layout. Retries while the cluster is unavailable, or a deleted input topic has not been recreated yet. */
@@ -230,7 +231,8 @@ export class App implements AsyncDisposable {
       }
   }
 
-  /** @returns null if no internal topic or changelog is missing, or if the cluster does not respond in time: the next session then fails in the same way, and
+  /** Checks whether an internal topic or changelog was deleted.
+   * @returns null if no internal topic or changelog is missing, or if the cluster does not respond in time: the next session then fails in the same way, and
    * this check runs again */
   async #findLostTopic(): Promise<LostTopicError | null> {
     const { ottla, settings } = this.#parts;

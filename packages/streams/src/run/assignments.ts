@@ -23,7 +23,7 @@ export interface AssignmentsOptions {
   readonly consumer: Consumer<unknown>;
   /** Aborts when the session ends. */
   readonly signal: AbortSignal;
-  /** Updates the position of an empty input, see {@link Input.position}. */
+  /** Moves the position of an empty input to that of the consumer, past offsets without records such as transaction markers. */
   passGaps(input: Input): Promise<void>;
   /** Makes the transaction in progress end soon, and waits for it. */
   finishTransaction(): Promise<void>;
@@ -75,7 +75,7 @@ export class Assignments {
     const { tasks, paused, id, fail } = this.#options;
     tasks.revoke(partitions);
     paused.resume();
-    fail(new GroupError("UNKNOWN_MEMBER_ID", id, "The group took partitions from this process"));
+    fail(new GroupError("UNKNOWN_MEMBER_ID", id, "The group has reassigned partitions of this process"));
   }
 
   /** Opens a task once the start offsets of its inputs are known. Fetching the committed offsets may have to wait for a transaction of the task's previous
@@ -123,13 +123,13 @@ export class Assignments {
         else
           logger.error(
             { program: id, topic },
-            `the topic "${topic}" was deleted; the program reads it again once it is there: ottla topic create ${topic}`,
+            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ottla topic create ${topic}`,
           );
       }
   }
 }
 
-/** Whether the start of each input is known: either its position is (a negative one means not yet), or its first records have arrived. */
+/** Whether the start offset of each input is known: the input has a position (negative means unknown), or its first records have arrived. */
 function hasStartOffsets({ inputs }: OpenableTask): boolean {
   return inputs.every(({ input }) => input.position >= 0 || !input.isEmpty);
 }

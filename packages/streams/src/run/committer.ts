@@ -13,7 +13,8 @@ import type { Task } from "./task.ts";
 
 /** After this many records, processing yields to the event loop so that network I/O can run. */
 const SLICE_RECORDS = 1_000;
-/** How long to wait before checking again whether records have arrived for inputs that are behind (see `Input.isBehind`). */
+/** How long to wait before checking again whether records have arrived for inputs that are behind: their buffer is empty, but more records are to be
+ * fetched. */
 const RECHECK_MS = 2;
 /** How many calls to send output may be in flight. */
 const MAX_SENDS_IN_FLIGHT = 16;
@@ -35,7 +36,7 @@ export interface CommitterOptions {
   readonly idle: IdleTime;
   readonly oldRecords: OldRecords;
   readonly time: Pick<SharedTime, "advance">;
-  /** Moves an empty input past offsets without records, such as the ends of transactions. */
+  /** Moves an empty input past offsets without records, such as transaction markers. */
   passGaps(input: Input): Promise<void>;
   /** Resumes reading partitions that were paused, if enough of their records were processed. */
   resumeReading(): void;
@@ -50,7 +51,7 @@ interface SentChanges {
   readonly end: Promise<number>;
 }
 
-/** Runs tasks in transactions. Each contains the output of the tasks, the changes of their state and their offsets. */
+/** Runs the tasks of a streams program in transactions. Each transaction contains the output of the tasks, their state changes and their input offsets. */
 export class Committer {
   /** Whether the transaction in progress should end soon, because the group or the caller of `close` waits for it. */
   isHurried = false;
@@ -68,16 +69,16 @@ export class Committer {
   }
 
   /** Runs one transaction: processes records for the commit interval, or until none are left, and commits.
-   * @param waits whether processing pauses while an input is behind, because its unfetched records may have earlier timestamps
+   * @param waitsForInputs whether processing pauses while an input is behind, because its unfetched records may have earlier timestamps
    * @returns the committed offsets
    * @throws ProcessError; errors of the cluster. The tasks then have uncommitted changes and cannot be used any more */
-  async commit(tasks: readonly RunningTask[], waits: boolean): Promise<readonly TopicPartitionOffset[]> {
+  async commit(tasks: readonly RunningTask[], waitsForInputs: boolean): Promise<readonly TopicPartitionOffset[]> {
     const { clock, delivery, state } = this.#options;
     const logged: SentChanges[] = [];
     let offsets: readonly (TopicPartitionOffset & { readonly input: Input })[] = [];
     let workedUntilMs = 0;
     await delivery.commit(async (send, sendChanges) => {
-      const advanced = await this.#work(send, tasks, waits);
+      const advanced = await this.#work(send, tasks, waitsForInputs);
       // The result of a closed window is emitted only once, so the broker must acknowledge it before the state records it as emitted.
       if (!delivery.isAtomic) await Promise.all(this.#sending);
       for (const { task } of tasks) logged.push(...this.#sendToChangelogs(sendChanges, task));
@@ -101,19 +102,19 @@ export class Committer {
 
   /** Processes records and sends the output.
    * @returns the tasks whose stream time has advanced */
-  async #work(send: Send, tasks: readonly RunningTask[], waits: boolean): Promise<ReadonlySet<RunningTask>> {
+  async #work(send: Send, tasks: readonly RunningTask[], waitsForInputs: boolean): Promise<ReadonlySet<RunningTask>> {
     const { clock, commitMs } = this.#options;
     const untilMs = clock.monotonicMs() + Math.max(commitMs, this.#workMs);
     const isFull = (): boolean => tasks.reduce((sum, { task }) => sum + task.changedBytes, 0) >= MAX_CHANGED_BYTES;
     // `count` is the number of records that the last round has processed or, if there were none, of inputs that it has waited for.
     for (let count = 1; count > 0 && !this.isHurried && !isFull() && clock.monotonicMs() < untilMs;) {
       this.#options.oldRecords.update(tasks);
-      count = processInTimeOrder(tasks, SLICE_RECORDS, waits);
+      count = processInTimeOrder(tasks, SLICE_RECORDS, waitsForInputs);
       for (const { task } of tasks) await task.finishCalls();
       await this.#send(send);
       this.#options.resumeReading(); // otherwise this loop could wait for records of a paused partition
       await new Promise<void>((resolve) => clock.soon(resolve));
-      if (count === 0 && waits) count = await this.#waitForInputsBehind(tasks);
+      if (count === 0 && waitsForInputs) count = await this.#waitForInputsBehind(tasks);
     }
     const idle = this.#options.idle.advance(tasks);
     this.#options.time.advance(tasks);
@@ -182,21 +183,21 @@ export class Committer {
   }
 }
 
-/** Processes up to `most` records of all tasks in timestamp order. Partitions are fetched at different speeds. Without this order, the faster partitions would
- * advance the stream time of later stages, which would then drop records of the slower ones as late.
+/** Processes up to `maxRecords` records of all tasks in timestamp order. Partitions are fetched at different speeds. Without this order, the faster
+ * partitions would advance the stream time of later stages, which would then drop records of the slower ones as late.
  * @returns how many records it has processed */
-function processInTimeOrder(tasks: readonly RunningTask[], most: number, waits: boolean): number {
-  if (waits && tasks.some(({ isBehind }) => isBehind)) return 0;
+function processInTimeOrder(tasks: readonly RunningTask[], maxRecords: number, waitsForInputs: boolean): number {
+  if (waitsForInputs && tasks.some(({ isBehind }) => isBehind)) return 0;
   const queue: QueuedTask[] = [];
   for (const task of tasks) if (!task.isAhead) enqueue(queue, { task, nextMs: task.nextMs });
   let count = 0;
-  while (count < most) {
+  while (count < maxRecords) {
     const first = queue.shift();
     if (first === undefined) break;
     const { task } = first;
     // The task with the earliest record runs until its next record is later than that of the next task in the queue.
-    count += task.work(most - count, queue[0]?.nextMs ?? Infinity);
-    if (waits && task.isBehind) break;
+    count += task.work(maxRecords - count, queue[0]?.nextMs ?? Infinity);
+    if (waitsForInputs && task.isBehind) break;
     first.nextMs = task.nextMs;
     enqueue(queue, first);
   }

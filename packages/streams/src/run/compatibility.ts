@@ -37,13 +37,13 @@ export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layou
   await checkOffsets({ ottla, layout, id, isNew });
   warnOfChangedSteps(recorded, plan, id, logger);
 
-  const present = new Map([
+  const current = new Map([
     ...stores.map((store) => [store.name, contentOf(store)] as const),
     [FORMAT_KEY, FORMAT],
     ...Array.from(layout.ownTopics, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const),
     ...Array.from(layout.readTopics, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
   ]);
-  const added = [...present].flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
+  const added = [...current].flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
   if (added.length === 0) return;
   await using producer = ottla.producer();
   await producer.sendAll(entries, added);
@@ -65,14 +65,15 @@ function checkStores(stores: readonly StoreDefinition[], recorded: ReadonlyMap<s
   if (changed.length > 0)
     throw new OptionError(
       "program",
-      `Cannot continue program "${id}", which has changed: ${changed.join("; ")}. Give what has changed a new name, as in count({ name: "…" }): it then begins with the next records. Or give the program a new id, which computes everything anew`,
+      `Cannot continue program "${id}", which has changed: ${changed.join("; ")}. Give each changed step a new name, as in count({ name: "…" }): it then starts empty, with the next records. Or give the program a new id to recompute everything`,
     );
   for (const { name, follows = [] } of stores) {
+    // `follows` lists the upstream stores whose whole history this store needs. A new store cannot be added if one of them already has state.
     const followed = recorded.has(name) ? undefined : follows.find((store) => recorded.has(store));
     if (followed !== undefined)
       throw new OptionError(
         "program",
-        `Cannot add "${name}" to program "${id}", which has run without it: it needs all changes of "${followed}" from the first one on. Give the program a new id to compute everything anew`,
+        `Cannot add "${name}" to program "${id}", which has run without it: it needs all changes of "${followed}" from the beginning. Give the program a new id to recompute everything`,
       );
   }
 }

@@ -6,14 +6,14 @@ import { dateText } from "../program/dates.ts";
 
 /** The warnings about dropped records, and how often each may be repeated. Records without a value are dropped silently, because streams have no deletions. */
 const warnings: Partial<Record<DropReason, { readonly text: string; readonly everyMs: number }>> = {
-  late: { text: "records came after the end of their windows and were dropped; with a longer grace they count", everyMs: 60_000 },
+  late: { text: "records arrived after their windows had closed and were dropped; set a longer grace to include them", everyMs: 60_000 },
   "no time": {
-    text: "records without a time were left out: the function time has to return milliseconds since the Unix epoch, 0 or more",
+    text: "records without a valid time were dropped: the function in the option time must return milliseconds since the Unix epoch, 0 or more",
     everyMs: 60_000,
   },
   // One warning is enough: many programs drop records on purpose by giving them null as key.
   "no key": {
-    text: "records without a key were left out where equal keys are brought together; keyBy or groupBy gives them one",
+    text: "records without a key were dropped by a step that needs one; set a key with keyBy or groupBy",
     everyMs: Infinity,
   },
 };
@@ -54,7 +54,7 @@ export class DroppedRecords {
   /** Logs the error of a failed record. Does not count the record; {@link add} does.
    * @param deadLetterTopic the topic that gets a copy of the record; null if none does */
   failed({ message }: ProcessError, deadLetterTopic: string | null = null): void {
-    const text = deadLetterTopic === null ? "a record failed and is left out" : `a record failed and is now in "${deadLetterTopic}"`;
+    const text = deadLetterTopic === null ? "a record failed and was skipped" : `a record failed and was sent to "${deadLetterTopic}"`;
     this.#warn("failed", { error: message }, text, message);
   }
 
@@ -64,7 +64,7 @@ export class DroppedRecords {
     this.#hasWarnedOfFuture = true;
     const { program, logger } = this.#options;
     const time = dateText(Math.min(timeMs, LAST_DATE_MS));
-    const text = `the time of a record is ${time}, which is in the future: earlier ones are late from now on, for windows and for joins within a time. Times are milliseconds since the Unix epoch; once they are right, run the program under a new id to compute everything anew`;
+    const text = `the time of a record is ${time}, which is in the future: from now on, windows and stream joins treat records with earlier times as late. Times must be milliseconds since the Unix epoch; after correcting them, run the program under a new id to recompute everything`;
     warnUser(logger, program, { time }, text);
   }
 
@@ -84,6 +84,6 @@ export class DroppedRecords {
     if (this.#printed.has(why)) return;
     this.#printed.add(why);
     const first = `Program "${program}": ${text}${reason && `: ${reason}`}`;
-    logger.error({}, `${first}. Further ones are only counted, in app.status.dropped; with the option logger they are logged, too`);
+    logger.error({}, `${first}. Further such records are only counted, in app.status.dropped; set the option logger to log them too`);
   }
 }

@@ -10,8 +10,8 @@ export class ElsewhereError extends Error {
   constructor(table: string, partition: number, cause?: unknown) {
     super(
       cause === undefined
-        ? `Cannot read this key of "${table}" here: it may be in partition ${partition}, which another process of the program has. With the option listen, processes ask each other`
-        : `Cannot read partition ${partition} of "${table}", which another process of the program has: ${messageOf(cause)}`,
+        ? `Cannot read this key of "${table}" here: it may be in partition ${partition}, which another process of the program owns. Set the option listen, so that processes can query each other`
+        : `Cannot read partition ${partition} of "${table}", which another process of the program owns: ${messageOf(cause)}`,
       { cause },
     );
     this.partition = partition;
@@ -25,7 +25,7 @@ export class LostTopicError extends Error {
 
   constructor(topic: string, id: string) {
     super(
-      `The topic "${topic}" of program "${id}" was deleted, and with it what its results depend on. Run the program under a new id to compute them anew; to go on without what was lost, delete "${id}-program" and start it again`,
+      `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data. Run the program under a new id to recompute them; to continue without the lost data, delete "${id}-program" and restart the program`,
     );
     this.topic = topic;
   }

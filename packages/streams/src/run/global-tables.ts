@@ -5,7 +5,7 @@ import { ProcessError } from "./errors.ts";
 
 type AnyTable = GlobalTable<unknown, unknown>;
 
-/** Keeps the values of global tables up to date, by reading their topics. */
+/** Keeps the values of global tables up to date, by reading their topics. Each process holds a global table completely, in memory. */
 export class GlobalTables {
   readonly values: GlobalValues;
   /** Rejects when a value cannot be decoded, or its topic cannot be read. */
@@ -27,16 +27,16 @@ export class GlobalTables {
 
   async #read(ottla: Ottla, table: AnyTable): Promise<void> {
     const { name } = table.topic;
-    await using first = ottla.consumer({ assign: [name], offsetReset: "earliest", until: "end" });
-    await this.#take(table, first);
-    const rest = await Promise.all(
-      (await first.assignment()).map(async (partition) => ({ ...partition, offset: Math.max(0, await first.position(partition)) })),
+    await using initial = ottla.consumer({ assign: [name], offsetReset: "earliest", until: "end" });
+    await this.#applyAll(table, initial);
+    const nextOffsets = await Promise.all(
+      (await initial.assignment()).map(async (partition) => ({ ...partition, offset: Math.max(0, await initial.position(partition)) })),
     );
     // The table is kept up to date by a second consumer, which reads until the client is closed.
-    this.#take(table, ottla.consumer({ assign: rest, offsetReset: "earliest" })).catch(this.#fail);
+    this.#applyAll(table, ottla.consumer({ assign: nextOffsets, offsetReset: "earliest" })).catch(this.#fail);
   }
 
-  async #take(table: AnyTable, consumer: Consumer<ReceivedRecord>): Promise<void> {
+  async #applyAll(table: AnyTable, consumer: Consumer<ReceivedRecord>): Promise<void> {
     for await (const { records } of consumer.batches()) for (const record of records) this.#set(table, record);
   }
 

@@ -4,7 +4,7 @@ import { LostTopicError, MissingTopicError } from "./errors.ts";
 
 /** The topics of a running program. The full name of an internal topic is prefixed with the program's id; the names in {@link Plan.topicNames} are not. */
 export interface Layout {
-  /** All topics that the program reads, by their full names. */
+  /** All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. */
   readonly inputs: ReadonlyMap<
     string,
     { readonly stage: Stage; readonly name: string; readonly partitions: number; readonly isInternal: boolean }
@@ -71,7 +71,7 @@ export async function layOut(admin: Admin, { stages, topicNames, globalTables }:
       needed.push({ name: prefixed(name), partitions, configs: internalTopicConfigs });
     }
     for (const { name } of stage.stores) needed.push({ name: `${prefixed(name)}-changelog`, partitions, configs: changelogConfigs });
-    for (const topic of await createOwn(admin, needed)) ownTopics.set(topic.name, topic.id);
+    for (const topic of await createOwnTopics(admin, needed)) ownTopics.set(topic.name, topic.id);
     for (const store of stage.stores) {
       const name = `${prefixed(store.name)}-changelog`;
       changelogs.set(store.name, { name, id: ownTopics.get(name) ?? "" });
@@ -101,7 +101,7 @@ function partitionsOf(stage: Stage, counts: ReadonlyMap<string, number>): number
   if (smaller !== undefined && stage.stores.length > 0)
     throw new OptionError(
       "program",
-      `Cannot process "${largest.name}" and "${smaller.name}" together: they have ${largest.partitions} and ${smaller.partitions} partitions, so equal keys do not meet. Add partitions before there are records (ottla topic alter), or bring one over with keyBy`,
+      `Cannot process "${largest.name}" and "${smaller.name}" together: they have ${largest.partitions} and ${smaller.partitions} partitions, so equal keys would be in different partitions. Add partitions while the topic is empty (ottla topic alter), or repartition one of them with keyBy`,
     );
   return largest.partitions;
 }
@@ -114,13 +114,14 @@ async function describeExisting(admin: Admin, names: ReadonlySet<string>, global
   return await admin.describeTopics([...names]);
 }
 
+/** An internal topic or changelog that the program creates. */
 interface OwnTopic {
   readonly name: string;
   readonly partitions: number;
   readonly configs: Readonly<Record<string, string>>;
 }
 
-async function createOwn(admin: Admin, topics: readonly OwnTopic[]): Promise<readonly CreatedTopic[]> {
+async function createOwnTopics(admin: Admin, topics: readonly OwnTopic[]): Promise<readonly CreatedTopic[]> {
   if (topics.length === 0) return [];
   const created = await admin.createTopics(topics, { ifNotExists: true });
   for (const [at, { name, partitions }] of created.entries()) {
@@ -128,7 +129,7 @@ async function createOwn(admin: Admin, topics: readonly OwnTopic[]): Promise<rea
     if (partitions === wanted) continue;
     throw new OptionError(
       "id",
-      `Cannot use the topic "${name}" of this program: it has ${partitions} partitions, and the program's input now has ${wanted}. Its results are for the former partitions: run it under a new id to compute them anew`,
+      `Cannot use the topic "${name}" of this program: it has ${partitions} partitions, and the program's input now has ${wanted}. The existing results depend on the former partition count: run the program under a new id to recompute them`,
     );
   }
   return created;

@@ -25,7 +25,7 @@ export async function checkOffsets({ ottla, layout, id, isNew }: OffsetsOptions)
   const topics = Array.from(layout.inputs.keys(), (name) => `--topic ${name}`).join(" ");
   throw new OptionError(
     "id",
-    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes. Run it under a new id to compute everything anew, or continue from the time of its last state change: ottla group reset-offsets ${id} ${topics} --to-datetime ${when}`,
+    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes. Run it under a new id to recompute everything, or continue from the time of its last state change: ottla group reset-offsets ${id} ${topics} --to-datetime ${when}`,
   );
 }
 

@@ -16,8 +16,8 @@ export interface RunOptions extends Pick<OttlaOptions, "bootstrap" | "host" | "l
   readonly guarantee?: "exactly-once" | "at-least-once";
   readonly onError?: OnError;
   /** Where processes keep the state of the program. By default `~/.local/state/ottla-streams` (or below `XDG_STATE_HOME`), `~/Library/Application Support/ottla-streams` on macOS
-   * and `%LOCALAPPDATA%\ottla-streams` on Windows; where that cannot be written, a directory for temporary files. What is lost or damaged is restored from the cluster, which takes
-   * time. */
+   * and `%LOCALAPPDATA%\ottla-streams` on Windows; if that is not writable, a temporary directory. Lost or damaged state is restored from the
+   * cluster, which takes time. */
   readonly stateDirectory?: string | undefined;
   /** How many other processes keep a copy of the state of each task, so that one of them can take the task over at once. 0 by default: a state of some hundred MB is restored from
    * the cluster within seconds, and each copy takes as much disk and traffic as the original. */
@@ -78,7 +78,8 @@ export interface RunSettings {
   readonly standbys: number;
 }
 
-/** @throws OptionError */
+/** Validates the options of `run`, and fills in the defaults.
+ * @throws OptionError */
 export function runSettings({
   id,
   guarantee = "exactly-once",
@@ -93,7 +94,7 @@ export function runSettings({
   if (typeof id !== "string" || !/^[a-zA-Z0-9._-]{1,150}$/.test(id))
     throw new OptionError(
       "id",
-      `Cannot use id: ${JSON.stringify(id)}: it must be 1 to 150 letters, digits, dots, dashes and underscores, because it begins the names of topics`,
+      `Cannot use id: ${JSON.stringify(id)}: it must be 1 to 150 letters, digits, dots, dashes and underscores, because it is the prefix of topic names`,
     );
   if (guarantee !== "exactly-once" && guarantee !== "at-least-once")
     throw new OptionError("guarantee", `Cannot use guarantee: ${JSON.stringify(guarantee)}: it must be "exactly-once" or "at-least-once"`);
@@ -106,7 +107,7 @@ export function runSettings({
   if (commitMs > MAX_COMMIT_MS)
     throw new OptionError(
       "commitInterval",
-      `Cannot use commitInterval: ${JSON.stringify(commitInterval)}: the longest is 4m, because the cluster ends transactions that last too long`,
+      `Cannot use commitInterval: ${JSON.stringify(commitInterval)}: the maximum is 4m, because the cluster aborts transactions that last too long`,
     );
   if (!Number.isInteger(standbys) || standbys < 0 || standbys > MAX_STANDBYS)
     throw new OptionError(

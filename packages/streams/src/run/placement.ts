@@ -3,7 +3,7 @@ import { murmur2 } from "@ottla/protocol";
 import type { Stage } from "../program/plan.ts";
 import type { Layout } from "./layout.ts";
 
-/** Identifies a task: it runs a stage for the partition with this number of each topic that the stage reads. */
+/** Identifies a task: a stage (sub-topology) and a partition number. The task processes that partition of each topic that the stage reads. */
 export interface TaskPlace {
   readonly stage: Stage;
   readonly partition: number;
@@ -20,13 +20,13 @@ interface OwnedTask extends TaskPlace {
  * description.
  * @param me the instance id of this process
  * @param copies how many copies each task has
- * @param has whether this process already has a copy of a task. Such a copy is kept while the task has no owner */
+ * @param hasCopy whether this process already has a copy of a task. Such a copy is kept while the task has no owner */
 export function standbysOf(
   me: string,
   members: readonly Owner[],
   { inputs }: Pick<Layout, "inputs">,
   copies: number,
-  has: (task: TaskPlace) => boolean,
+  hasCopy: (task: TaskPlace) => boolean,
 ): TaskPlace[] {
   const tasks = ownedTasks(members, inputs);
   const loads = new Map<Owner | null, number>();
@@ -34,14 +34,15 @@ export function standbysOf(
   return tasks.filter((task) => {
     const { stage, partition, owner } = task;
     if (stage.stores.length === 0) return false;
-    if (owner === null) return has(task);
-    // To balance the load, the group moves tasks to processes that have copies of them. So processes with fewer tasks get copies first.
-    const hasFewer = (member: Owner): boolean => (loads.get(member) ?? 0) + 2 <= (loads.get(owner) ?? 0);
+    if (owner === null) return hasCopy(task);
+    // To balance the load, the group moves tasks to processes that have copies of them. So processes with at least two tasks fewer than the owner
+    // get copies first.
+    const hasFewerTasks = (member: Owner): boolean => (loads.get(member) ?? 0) + 2 <= (loads.get(owner) ?? 0);
     // Rendezvous hashing decides among the equally suitable members, so that few copies move when members join or leave.
     const hash = ({ instanceId }: Owner): number => murmur2(Buffer.from(`${instanceId} ${stage.stores[0]?.name} ${partition}`));
     return members
       .filter((member) => member !== owner)
-      .sort((one, other) => Number(hasFewer(other)) - Number(hasFewer(one)) || hash(one) - hash(other))
+      .sort((one, other) => Number(hasFewerTasks(other)) - Number(hasFewerTasks(one)) || hash(one) - hash(other))
       .slice(0, copies)
       .some(({ instanceId }) => instanceId === me);
   });

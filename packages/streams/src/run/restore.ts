@@ -8,13 +8,13 @@ const RETRY_MS = 20;
 
 /** Restores one store partition: applies its changelog up to the end. Called after the committed offsets of the task were fetched, so that the changelog has all changes that
  * belong to these offsets. */
-export async function restore(o: {
+export async function restore(options: {
   readonly ottla: Ottla;
   readonly clock: Clock;
   readonly copy: StoreCopy;
   readonly signal: AbortSignal;
 }): Promise<void> {
-  const { ottla, clock, copy, signal } = o;
+  const { ottla, clock, copy, signal } = options;
   const { source } = copy;
   const [end] = await ottla.admin().listOffsets([{ ...source, at: "latest" }], { signal });
   await copy.begin(end?.offset ?? 0);
@@ -25,19 +25,19 @@ export async function restore(o: {
     copy.offset = await consumer.position(source);
     if (copy.offset < copy.end) await delay(clock, RETRY_MS, signal);
   }
-  await copy.take([], copy.offset);
+  await copy.take([], copy.offset); // stores the final position
 }
 
-/** Calls `take` for each batch in order, while the next batch is already being fetched and decoded. */
-export async function takeAll<T>(batches: AsyncIterable<T>, take: (batch: T) => Promise<void>): Promise<void> {
-  let taken = Promise.resolve();
+/** Calls `apply` for each batch in order, while the next batch is already being fetched and decoded. */
+export async function takeAll<T>(batches: AsyncIterable<T>, apply: (batch: T) => Promise<void>): Promise<void> {
+  let applied = Promise.resolve();
   try {
     for await (const batch of batches) {
-      await taken;
-      taken = take(batch);
-      taken.catch(() => {}); // the error is thrown where the promise is awaited
+      await applied;
+      applied = apply(batch);
+      applied.catch(() => {}); // the error is thrown where the promise is awaited
     }
   } finally {
-    await taken;
+    await applied;
   }
 }

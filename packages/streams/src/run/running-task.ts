@@ -12,7 +12,7 @@ export interface TaskInput {
   readonly isInternal: boolean;
 }
 
-/** A task with its inputs. Chooses from which of them the next record is taken. */
+/** A task with the buffers of its input partitions. Feeds the task their records in timestamp order. */
 export class RunningTask {
   readonly task: Task;
   readonly inputs: readonly TaskInput[];
@@ -28,7 +28,7 @@ export class RunningTask {
     this.#heads = inputs.map((input) => new Head(task, input));
   }
 
-  /** The inputs that are behind, see {@link Input.isBehind}. */
+  /** The inputs that are behind: their buffer is empty, but more records are expected; see {@link Input.isBehind}. */
   get behind(): readonly Input[] {
     return this.inputs.flatMap(({ input }) => (input.isBehind ? [input] : []));
   }
@@ -52,12 +52,12 @@ export class RunningTask {
     return this.#heads.map((head) => [head.from, head.reachedMs]);
   }
 
-  /** Processes up to `most` records with times up to `untilMs`, the earliest first.
+  /** Processes up to `maxRecords` records with times up to `untilMs`, the earliest first.
    * @returns how many it has processed
    * @throws ProcessError */
-  work(most: number, untilMs: number): number {
+  work(maxRecords: number, untilMs: number): number {
     let count = 0;
-    for (; count < most; count++) {
+    for (; count < maxRecords; count++) {
       const next = this.#next();
       if (next === undefined || next.ms > untilMs) break;
       next.process();

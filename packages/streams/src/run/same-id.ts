@@ -7,7 +7,7 @@ import { membersOf } from "./members.ts";
 import { warnUser } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "./program-topic.ts";
 
-/** Key prefix of the startup notes (see {@link Note}) in the {@link programTopic}. */
+/** Key prefix of the notes in the {@link programTopic}. A note is the record that a process writes at startup to say which program it runs. */
 const PROCESS_PREFIX = "@process/";
 /** How long to wait for a different program with the same id to end. It may be the previous version, which is shutting down, or has died and is still a member
  * of the group. */
@@ -63,10 +63,10 @@ export async function checkSameId(options: SameIdOptions): Promise<void> {
       logger,
       id,
       { process: other.name },
-      `a program runs under this id that ${actionOf(other.program)}, and this one ${actionOf(own)}. If these are not two versions of one program, give each an id of its own`,
+      `a running program with the same id ${actionOf(other.program)}, but this one ${actionOf(own)}. If these are not two versions of one program, give each an id of its own`,
     );
   startedHere.set(name, true);
-  await removeOld(
+  await removeOldNotes(
     options,
     notes.filter(({ writtenMs }) => writtenMs < clock.wallMs() - NOTE_RETENTION_MS),
   );
@@ -82,16 +82,16 @@ async function waitForEnd(options: SameIdOptions, own: ProgramNames, others: rea
   while (signal?.aborted !== true) {
     const [other] = await findRunning(options, others, seen);
     if (other === undefined) return;
-    const what = `another program runs under this id, which ${actionOf(other.program)}`;
+    const what = `another running program has this id and ${actionOf(other.program)}`;
     const waitedMs = clock.monotonicMs() - sinceMs;
     if (waitedMs >= MAX_WAIT_MS || startedHere.get(other.name) === true)
       throw new OptionError(
         "id",
-        `Cannot run the program that ${actionOf(own)} as "${id}": ${what}. Each would get a part of the records. Give this one an id of its own; if it replaces the other, end that first`,
+        `Cannot run the program that ${actionOf(own)} as "${id}": ${what}. Each would get only a part of the records. Give this one an id of its own; if it replaces the other, stop the other first`,
       );
     if (waitedMs >= LOG_WAIT_AFTER_MS && !isLogged) {
       isLogged = true;
-      warnUser(logger, id, { process: other.name }, `${what}; waits up to ${MAX_WAIT_MS / 1_000} s for its end`);
+      warnUser(logger, id, { process: other.name }, `${what}; waiting up to ${MAX_WAIT_MS / 1_000} s for it to stop`);
     }
     await delay(clock, CHECK_MS, signal).catch(() => {}); // the signal ends the loop
   }
@@ -160,7 +160,7 @@ async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: 
 }
 
 /** Deletes the notes of processes that have ended. If that fails, the next process to start tries again. */
-async function removeOld(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
+async function removeOldNotes(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
   if (notes.length === 0) return;
   const { ottla, id } = options;
   const members = await namesInGroup(options);

@@ -26,7 +26,7 @@ import { withStuckTopicErrors } from "./stuck-topics.ts";
 import { TaskOpener } from "./task-opener.ts";
 import { positionOf, Tasks } from "./tasks.ts";
 
-/** How often to check whether records have arrived for inputs that are behind (see `Input.isBehind`). */
+/** How often to check whether records have arrived for inputs that are behind: their buffer is empty, but more records are to be fetched. */
 const BEHIND_CHECK_MS = 20;
 /** The longest time that all tasks wait for inputs that are behind, whose records may have earlier timestamps. It is bounded so that a leaderless partition
  * does not stall the others. */
@@ -75,7 +75,7 @@ export class Session implements AsyncDisposable {
     const { id, instanceId, commitMs, idleMs } = settings;
     const name = instanceId ?? state.name;
     const { signal } = this.#ending;
-    const passGaps = (input: Input): Promise<void> => this.#passGaps(input);
+    const passGaps = (input: Input): Promise<void> => this.#skipOffsetGaps(input);
     const fail = (error: unknown): void => this.#fail(error);
     setMaxListeners(0, signal); // each pending call adds an abort listener
     this.#options = options;
@@ -87,14 +87,14 @@ export class Session implements AsyncDisposable {
         autoCommit: false,
         assignor: "range",
         instanceId: name,
+        // With the option `instanceId`, the partitions stay reserved for this process after it closes or disconnects.
         returns: instanceId !== null,
-        // With the option `instanceId`, partitions wait for the process to come back.
         ...(instanceId === null && { disconnectTimeoutMs: DISCONNECT_TIMEOUT_MS }),
         onAssigned: (partitions) => this.#assignments.assign(partitions),
         onRevoked: (partitions) => this.#assignments.revoke(partitions),
         onLost: (partitions) => this.#assignments.lose(partitions),
       })
-      .unread();
+      .unread(); // yields batches whose records are not decoded yet
     this.#consumer.keepOffsets(); // the offsets must not expire: the state never does, and without offsets the program would apply all records to it again
     this.#tasks = new Tasks({ layout, open: (stage, partition) => this.#opener.open(stage, partition) });
     this.#paused = new PausedInputs(this.#consumer, this.#tasks);
@@ -107,9 +107,9 @@ export class Session implements AsyncDisposable {
       state,
       name,
       isOwn: (task) => this.#tasks.has(task),
-      onPrepared: () => this.#describeTasks(),
+      onPrepared: () => this.#reportTasksToGroup(),
     });
-    this.#describeTasks();
+    this.#reportTasksToGroup();
 
     this.#idle = new IdleTime(clock, idleMs);
     this.#oldRecords = new OldRecords(clock);
@@ -191,7 +191,7 @@ export class Session implements AsyncDisposable {
     if (transactionalId !== "") await this.#delivery.commit(() => Promise.resolve([]));
     await this.#time.open();
     // Without the option `instanceId`, the name comes from the state directory, which only one running process can lock, so the previous member with this name
-    // has ended.
+    // has ended. `takeOver` replaces that member without waiting for its session to expire.
     if (transactionalId !== "" || this.#options.settings.instanceId === null) this.#consumer.takeOver(transactionalId);
     const partitions = await this.#consumer.assignment();
     this.#standbys.start();
@@ -255,7 +255,7 @@ export class Session implements AsyncDisposable {
         this.#transaction = this.#committer.commit(tasks, behind.length === 0);
         this.#purge.committed(await this.#transaction);
       } else if (behind.length > 0) {
-        for (const input of behind) await this.#passGaps(input);
+        for (const input of behind) await this.#skipOffsetGaps(input);
         if (tasks.some(({ isBehind }) => isBehind)) await this.#tasks.waitForWork(clock, BEHIND_CHECK_MS);
       } else await this.#tasks.waitForWork(clock, Math.min(idleInMs, this.#time.sleepMs));
     }
@@ -269,7 +269,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** Moves the position of an empty input past offsets that have no records for it, such as transaction markers. */
-  async #passGaps(input: Input): Promise<void> {
+  async #skipOffsetGaps(input: Input): Promise<void> {
     const { arrivals } = input;
     const position = await positionOf(input, this.#consumer);
     if (position === null) return;
@@ -280,16 +280,16 @@ export class Session implements AsyncDisposable {
   }
 
   /** Tells the group which topics belong to one stage, and which tasks this process could take over at once. */
-  #describeTasks(): void {
+  #reportTasksToGroup(): void {
     const { plan, layout, settings } = this.#options;
     const inputs = [...layout.inputs];
     const stages = plan.stages.map((stage) => {
-      const own = inputs.filter(([, input]) => input.stage === stage);
-      const count = Math.max(0, ...own.map(([, { partitions }]) => partitions));
-      // With standbys, the group moves a task only to a process that is prepared for it. A stateless task needs no copy, so every process is.
+      const stageInputs = inputs.filter(([, input]) => input.stage === stage);
+      const count = Math.max(0, ...stageInputs.map(([, { partitions }]) => partitions));
+      // With standbys, the group moves a task only to a process that is prepared for it. A stateless task needs no copy, so all processes are prepared for it.
       const isStateless = settings.standbys > 0 && stage.stores.length === 0;
       const prepared = isStateless ? Array.from({ length: count }, (_, partition) => partition) : this.#standbys.preparedOf(stage);
-      return { topics: own.map(([name]) => name), prepared };
+      return { topics: stageInputs.map(([name]) => name), prepared };
     });
     this.#consumer.setTasks({ stages, keepsCopies: settings.standbys > 0 });
   }

@@ -28,7 +28,7 @@ export interface StandbysOptions {
   onPrepared(): void;
 }
 
-/** The copy of a task's state. */
+/** The standby copy of the state of a task that runs in another process. */
 interface Standby extends TaskPlace {
   /** One for each store of the task. */
   readonly copies: readonly StoreCopy[];
@@ -108,9 +108,9 @@ export class Standbys implements AsyncDisposable {
     await this.#serialized(async () => {
       const tasks = wanted.filter((task) => !isOwn(task));
       const isSame = tasks.length === this.#all.length && tasks.every(has);
-      if (!isSame || (this.#reader === null && tasks.length > 0)) await this.#copy(tasks);
+      if (!isSame || (this.#reader === null && tasks.length > 0)) await this.#startCopying(tasks);
     });
-    await this.#measure();
+    await this.#measureLag();
     const prepared = this.#all
       .flatMap(({ stage, partition, isReady }) => (isReady ? [`${stage.stores[0]?.name}-${partition}`] : []))
       .join();
@@ -124,7 +124,7 @@ export class Standbys implements AsyncDisposable {
   }
 
   /** Starts to read the changelogs of these tasks, and of no others. */
-  async #copy(tasks: readonly TaskPlace[]): Promise<void> {
+  async #startCopying(tasks: readonly TaskPlace[]): Promise<void> {
     const { ottla, clock, layout, state } = this.#options;
     await this.#stop();
     const copiesFor = ({ stage, partition }: TaskPlace): StoreCopy[] =>
@@ -151,7 +151,7 @@ export class Standbys implements AsyncDisposable {
 
   #logFailure(error: unknown): void {
     const { logger, settings } = this.#options;
-    const text = "cannot follow the state of other processes; trying again";
+    const text = "cannot update the standby copies of other processes' state; retrying";
     if (!this.#ending.signal.aborted) logger.warn({ program: settings.id, error: messageOf(error) }, text);
   }
 
@@ -176,7 +176,7 @@ export class Standbys implements AsyncDisposable {
   }
 
   /** Updates the lag of each standby. */
-  async #measure(): Promise<void> {
+  async #measureLag(): Promise<void> {
     const reader = this.#reader;
     const lag = await reader?.lag().catch((error: unknown) => {
       // The error of a reader that was stopped meanwhile is ignored.

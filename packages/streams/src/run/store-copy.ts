@@ -13,7 +13,7 @@ interface StoreCopyOptions {
 
 /** The most recently started copy of each store partition, used to fence older ones. If the group revokes a partition and assigns it again, an older copy may
  * still be reading, and would overwrite newer state. */
-const latest = new WeakMap<State, Map<string, StoreCopy>>();
+const latestCopies = new WeakMap<State, Map<string, StoreCopy>>();
 
 /** Copies one partition of a store from its changelog: to restore it before its task runs here, or as a standby for the process that runs the task. */
 export class StoreCopy {
@@ -40,8 +40,8 @@ export class StoreCopy {
 
   /** Continues from the local state if it is recent and from the same changelog; otherwise clears it and starts at offset 0. */
   async begin(end: number): Promise<void> {
-    const copies = latest.get(this.#state) ?? new Map<string, StoreCopy>();
-    latest.set(this.#state, copies.set(idOf(this.part), this));
+    const copies = latestCopies.get(this.#state) ?? new Map<string, StoreCopy>();
+    latestCopies.set(this.#state, copies.set(idOf(this.part), this));
     const localPosition = this.#state.positionOf(this.part);
     // Compaction removes old tombstones from the changelog: an old state could miss deletions.
     const isRecent = localPosition !== null && this.#clock.wallMs() - localPosition.writtenMs < TOMBSTONE_RETENTION_MS / 2;
@@ -55,10 +55,10 @@ export class StoreCopy {
   /** Applies records of the changelog. `until` is the offset after them.
    * @throws ProtocolError UNKNOWN_MEMBER_ID if a newer copy of the same store partition has begun */
   async take(records: readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[], until: number): Promise<void> {
-    if (latest.get(this.#state)?.get(idOf(this.part)) !== this)
+    if (latestCopies.get(this.#state)?.get(idOf(this.part)) !== this)
       throw new ProtocolError(
         "UNKNOWN_MEMBER_ID",
-        `Another copy of ${idOf(this.part)} has begun: the group took its partition from this process and gave it back`,
+        `A newer copy of ${idOf(this.part)} has started: the group revoked its partition from this process and then assigned it again`,
       );
     const writes: Write[] = [];
     for (const { key, value } of records) if (key !== null) writes.push({ key, value });

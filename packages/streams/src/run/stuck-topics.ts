@@ -5,8 +5,8 @@ import type { Delivery, Send } from "./delivery.ts";
 const STUCK_MS = 15_000;
 const CHECK_MS = 5_000;
 
-/** Wraps a delivery so that it logs an error, at most once per transaction, if a topic accepts no records for a long time. A stuck topic blocks the whole
- * program. */
+/** Wraps a `Delivery`, which sends and commits a program's output, so that it logs an error, at most once per transaction,
+ * if a topic accepts no records for a long time. A stuck topic blocks the whole program. */
 export function withStuckTopicErrors(delivery: Delivery, program: string, clock: Clock, logger: Logger): Delivery {
   return {
     ...delivery,
@@ -30,7 +30,7 @@ export function withStuckTopicErrors(delivery: Delivery, program: string, clock:
           return;
         }
         const { topic } = first;
-        const what = `the program waits, because "${topic}" has taken no records for ${STUCK_MS / 1_000} s`;
+        const what = `the program is blocked, because "${topic}" has accepted no records for ${STUCK_MS / 1_000} s`;
         logger.error({ program, topic }, `${what}; ottla topic describe ${topic} shows why`);
       };
       let timer = clock.after(CHECK_MS, check);

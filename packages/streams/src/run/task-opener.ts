@@ -27,6 +27,7 @@ export interface TaskOpenerOptions {
   readonly counts: StepCounts;
   readonly standbys: Pick<Standbys, "release">;
   readonly outbox: Outbox;
+  /** The internal topics whose readers hold back stream time until all tasks that write them have reached it. */
   readonly heldTopics: ReadonlySet<string>;
   /** Aborts when the session ends. */
   readonly signal: AbortSignal;

@@ -46,6 +46,7 @@ interface Target {
   readonly input: number;
 }
 
+/** A step that has its own stream time, such as a window step. */
 interface TimedStep {
   readonly time: StepTime;
   readonly onAdvance: () => Promise<void>;
@@ -54,7 +55,8 @@ interface TimedStep {
   readonly heldTopics: readonly string[];
 }
 
-/** Runs the steps of one stage for one partition of its topics. Their output stays in the outbox, and their changes of the state in the stores, until `Committer` commits both. */
+/** Runs the steps of one stage (sub-topology) for one partition of its topics. Their output stays in the outbox, and their changes of the state in
+ * the stores, until `Committer` commits both. */
 export class Task implements Stores {
   readonly stage: Stage;
   readonly partition: number;
@@ -100,7 +102,7 @@ export class Task implements Stores {
     const sources = this.#sources.get(topic) ?? [];
     this.#attempt(sources[0]?.step ?? null, record, () => {
       this.#options.globals.applyEarly(topic, record);
-      for (const { step, worker } of sources) this.#take(step, worker, record);
+      for (const { step, worker } of sources) this.#decodeAndProcess(step, worker, record);
     });
   }
 
@@ -150,11 +152,11 @@ export class Task implements Stores {
     for (const { time } of this.#times.values()) if (time.now > 0) time.observe(time.now + ms);
   }
 
-  /** @param isOn whether stream time follows the latest record at once, instead of waiting for the tasks that write {@link TaskOptions.heldTopics} */
+  /** If `isOn`, stream time follows the latest record at once, instead of waiting for the tasks that write {@link TaskOptions.heldTopics}. */
   waitForNobody(isOn: boolean): void {
     if (isOn === this.#ignoresHeldTopics) return;
     this.#ignoresHeldTopics = isOn;
-    for (const timed of this.#times.values()) this.#hold(timed);
+    for (const timed of this.#times.values()) this.#limitStreamTime(timed);
   }
 
   /** The time up to which a topic is complete; Infinity if the topic is not in {@link TaskOptions.heldTopics}. */
@@ -169,7 +171,7 @@ export class Task implements Stores {
     const untilMs = isDone ? Math.max(ms, ...readers.map(({ time }) => time.latest)) : ms;
     if (untilMs <= this.completeMs(topic)) return;
     this.#completeMs.set(topic, untilMs);
-    for (const timed of readers) this.#hold(timed);
+    for (const timed of readers) this.#limitStreamTime(timed);
   }
 
   /** Whether the stream time of any step is held back: the step has seen later records, but other processes may still write earlier ones. */
@@ -226,11 +228,11 @@ export class Task implements Stores {
   }
 
   #contextFor(step: Step, targets: readonly Target[]): StepContext {
-    const running = (): ConsumerRecord | null => this.#currentAttempt?.record ?? null;
+    const currentRecord = (): ConsumerRecord | null => this.#currentAttempt?.record ?? null;
     const count = this.#counts.of(step);
     return {
       get source() {
-        return running();
+        return currentRecord();
       },
       partition: this.partition,
       clock: this.#options.clock,
@@ -255,14 +257,15 @@ export class Task implements Stores {
       store: (definition) => this.store(definition),
       dropped: (why) => this.#drop(step, why),
       openTime: (definition, onAdvance, { pendingMs = () => Infinity, settledMs, waitsForAll = false } = {}) => {
-        // With `waitsForAll`, steps that read no topic add "" to the list. That is never a held topic, so `isShared` of the StepTime is then false.
+        // With `waitsForAll`, steps that read no topic add "" to the list. That is never a held topic, so `readsOnlyHeldTopics` is then false.
         const topics = (waitsForAll ? this.stage.steps : sourcesBehind(step)).map(({ reads }) =>
           reads === null ? "" : this.#nameOf(reads),
         );
         const heldTopics = topics.filter((topic) => this.#completeMs.has(topic));
-        const time = new StepTime(this.store(definition), settledMs, heldTopics.length === topics.length);
+        const readsOnlyHeldTopics = heldTopics.length === topics.length;
+        const time = new StepTime(this.store(definition), settledMs, readsOnlyHeldTopics);
         const timed = { time, onAdvance, pendingMs, heldTopics };
-        this.#hold(timed);
+        this.#limitStreamTime(timed);
         this.#times.set(definition, timed);
         return time;
       },
@@ -273,7 +276,7 @@ export class Task implements Stores {
     };
   }
 
-  #take(step: Step, worker: Worker, record: ConsumerRecord): void {
+  #decodeAndProcess(step: Step, worker: Worker, record: ConsumerRecord): void {
     const { reads, timeOf } = step;
     if (reads === null) return;
     const decoded = this.#decode(reads, record);
@@ -308,12 +311,12 @@ export class Task implements Stores {
       timestamp,
     };
     if (headers.length === 0 && partition === undefined) return this.#options.outbox.add(output);
-    const named = headers.map((header) => [header.key, header.value] as const);
-    this.#options.outbox.add(partition === undefined ? { ...output, headers: named } : { ...output, headers: named, partition });
+    const headerPairs = headers.map((header) => [header.key, header.value] as const);
+    this.#options.outbox.add(partition === undefined ? { ...output, headers: headerPairs } : { ...output, headers: headerPairs, partition });
   }
 
   /** Limits the stream time of a step to the time up to which all its held topics are complete. */
-  #hold({ time, heldTopics }: TimedStep): void {
+  #limitStreamTime({ time, heldTopics }: TimedStep): void {
     time.holdAt(this.#ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.completeMs(topic))));
   }
 
@@ -370,7 +373,7 @@ export class Task implements Stores {
     if (cause instanceof DamagedStateError) throw cause; // not the fault of the record: it is processed again after the state is restored
     const error = new ProcessError(record, cause);
     if (!this.#options.onFailed(error, record))
-      throw new ProcessError(record, cause, ". To go on without what fails, run the program with the option onError");
+      throw new ProcessError(record, cause, ". To continue past such failures, run the program with the option onError");
     if (step !== null) this.#counts.drop(step, "failed");
     this.#options.onDropped("failed");
   }

@@ -15,11 +15,11 @@ export interface OpenableTask extends TaskPlace {
 
 export interface TasksOptions {
   readonly layout: Layout;
-  /** Restores the state of a task, and makes the task. */
+  /** Restores the state of a task, and creates the task. */
   open(stage: Task["stage"], partition: number): Promise<Task>;
 }
 
-/** The tasks of this process, one for each stage and partition that the group has assigned to it. */
+/** The tasks of this process, one for each stage (sub-topology) and partition that the group has assigned to it. */
 export class Tasks {
   readonly #options: TasksOptions;
   readonly #inputs = new Map<string, Input>();
@@ -55,7 +55,7 @@ export class Tasks {
     }
     const complete = new Map<Input | undefined, OpenableTask>(); // by first input, because several of the partitions may belong to one task
     for (const partition of partitions) {
-      const task = this.#completedBy(partition);
+      const task = this.#openableTaskOf(partition);
       if (task !== null) complete.set(task.inputs[0]?.input, task);
     }
     return [...complete.values()];
@@ -104,7 +104,7 @@ export class Tasks {
   }
 
   /** The task that a partition belongs to, if all partitions of the task are assigned to this process; otherwise null. */
-  #completedBy({ topic, partition }: TopicPartition): OpenableTask | null {
+  #openableTaskOf({ topic, partition }: TopicPartition): OpenableTask | null {
     const { layout } = this.#options;
     const { stage, partitions: partitionCount = 0 } = layout.inputs.get(topic) ?? {};
     if (partition >= partitionCount) this.grownTopic = topic;
