@@ -72,7 +72,7 @@ export class Authority {
     return new Authority(certificate, key);
   }
 
-  /** Makes a certificate with a new key.
+  /** Issues a certificate with a new key.
    * @returns the certificate and its private key in one PEM text, a form that Kafka's clients accept too */
   async issue(subject: Subject, days: number): Promise<string> {
     const keys = await crypto.subtle.generateKey(KEYS, true, ["sign", "verify"]);

@@ -1,4 +1,4 @@
-/** Whom a certificate is for. */
+/** The node or client that a certificate identifies. */
 export type Subject = NodeSubject | { readonly kind: "client"; readonly name: string };
 
 export interface NodeSubject {

@@ -3,7 +3,7 @@ export { InputError, UsageError } from "@ottla/records";
 /** The exit codes of the command. */
 export const exitCodes = {
   ok: 0,
-  /** The cluster, or the node, refused or failed. */
+  /** The cluster or the node refused the request, or the operation failed. */
   failed: 1,
   /** The command line, or a setting, is wrong: nothing was done. */
   usage: 2,
@@ -11,13 +11,13 @@ export const exitCodes = {
   interrupted: 130,
 } as const;
 
-/** Ends the command with the exit code of a program that it has run. */
+/** Thrown to make the command exit with the given code and no error message, for example with the exit code of a program that it has run. */
 export class EndedWith extends Error {
   readonly code: number;
 
   constructor(code: number) {
     super(`the command has ended with exit code ${code}`);
-    this.name = "EndedWith";
+    this.name = "ExitWithCode";
     this.code = code;
   }
 }

@@ -13,7 +13,8 @@ export interface LostMarkersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly partitions: Pick<Partitions, "get">;
-  ask(question: pb.FindOutcomesCommand): Promise<pb.FindOutcomesReply>;
+  /** Asks the controllers whether each of the transactions is still open, committed or aborted. */
+  ask(command: pb.FindOutcomesCommand): Promise<pb.FindOutcomesReply>;
 }
 
 /** Writes end markers that the log of a new leader has lost, for example in a power failure. The leader asks the controllers which of the transactions that
@@ -29,10 +30,10 @@ export class LostMarkers {
   /** Writes the missing end markers of a new leader's log. Until the controllers have answered, producers whose transactions are open in the log must wait:
    * see {@link InheritedTransactions}. */
   async writeMissing(leader: Leader): Promise<void> {
-    if (this.#openIn(leader).length === 0) return;
+    if (this.#openTransactions(leader).length === 0) return;
     leader.inheritedTransactions.asked();
     try {
-      while (!(await this.#ask(leader))) await delay(this.#options.clock, ASK_AGAIN_MS, this.#stop.signal);
+      while (!(await this.#askAndWrite(leader))) await delay(this.#options.clock, ASK_AGAIN_MS, this.#stop.signal);
     } catch (error) {
       if (!this.#stop.signal.aborted) throw error;
     } finally {
@@ -46,10 +47,10 @@ export class LostMarkers {
 
   /** Asks the controllers how the open transactions have ended, and writes the missing end markers.
    * @returns false if the controllers must be asked again */
-  async #ask(leader: Leader): Promise<boolean> {
+  async #askAndWrite(leader: Leader): Promise<boolean> {
     const { logger, ask } = this.#options;
     const { topicId, index, name } = leader.replica;
-    const open = this.#openIn(leader);
+    const open = this.#openTransactions(leader);
     if (open.length === 0) return true;
     try {
       const { outcomes } = await ask({ topicId: uuidToBytes(topicId), partition: index, transactions: open });
@@ -64,7 +65,7 @@ export class LostMarkers {
   }
 
   /** The transactions that a leader has found open in its log; none when it no longer leads. */
-  #openIn(leader: Leader): OpenTransaction[] {
+  #openTransactions(leader: Leader): OpenTransaction[] {
     const { topicId, index, producers } = leader.replica;
     const isLeading = this.#options.partitions.get(topicId, index)?.leader === leader;
     // `leader.startOffset` is the log end at the start of the leader epoch, so these transactions began in earlier epochs.
@@ -79,21 +80,22 @@ export class LostMarkers {
     const { topicId, index, name, producers } = leader.replica;
     partitions.get(topicId, index)?.requireLeader(leader.epoch);
     const open = new Map(producers.openBefore(leader.startOffset).map((transaction) => [transaction.producerId, transaction]));
-    let isAnswered = true;
+    let isComplete = true;
     for (const [at, { producerId, producerEpoch, lastEnded, lastOffset }] of asked.entries()) {
       const found = open.get(producerId);
       if (found === undefined || outcomes[at] === pb.TransactionState.ONGOING) continue;
       if (found.lastOffset !== lastOffset) {
-        isAnswered = false;
+        isComplete = false;
         continue;
       }
       const committed = outcomes[at] === pb.TransactionState.COMMITTED;
+      // A producer's transactions are numbered within its epoch, so the open one follows the last one that ended in this log.
       void leader.endTransaction({ producerId, producerEpoch, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
       logger.warn(
         { partition: name, producerId, committed },
         `The log of ${name} had lost the end marker of a transaction of producer ${producerId}, which was ${committed ? "committed" : "aborted"}; writing it again`,
       );
     }
-    return isAnswered;
+    return isComplete;
   }
 }

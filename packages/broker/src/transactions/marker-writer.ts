@@ -5,7 +5,7 @@ import type { Partitions } from "../partition/partitions.ts";
 
 /** A marker that is not committed within this time is tried again. */
 const COMMIT_WITHIN_MS = 10_000;
-/** Pause after a marker could not be written, because the partition has no leader yet or its log takes no writes. */
+/** Pause after a marker could not be written, because the partition has no leader yet or its log accepts no writes. */
 const RETRY_MS = 50;
 
 export interface MarkerWriterOptions {
@@ -14,11 +14,12 @@ export interface MarkerWriterOptions {
   readonly nodeId: number;
   readonly image: ClusterImage;
   readonly partitions: Pick<Partitions, "get">;
+  /** Tells the controllers that these markers are committed in their partitions. */
   confirm(markers: pb.ConfirmedMarker[]): Promise<unknown>;
 }
 
-/** Writes the end markers of transactions into the partitions that this broker leads, and confirms them to the controllers. The metadata list the markers
- * that are to be written. The controllers remove a marker from that list only when all of its partitions have confirmed it, so no marker is lost when a
+/** Writes the end markers of transactions into the partitions that this broker leads, and confirms them to the controllers. The cluster metadata (`image`)
+ * lists the pending markers. The controllers remove a marker from that list only when all of its partitions have confirmed it, so no marker is lost when a
  * broker dies. */
 export class MarkerWriter {
   readonly #options: MarkerWriterOptions;
@@ -30,19 +31,20 @@ export class MarkerWriter {
   #toConfirm: pb.ConfirmedMarker[] = [];
   #confirming: Timer | null = null;
   #closed = false;
+  /** The Raft term of the newest controller leader that this broker knows. */
   #term = 0;
 
   constructor(options: MarkerWriterOptions) {
     this.#options = options;
   }
 
-  /** Applies a change of the image. */
+  /** Call this when the metadata has changed: writes the new markers, and resolves {@link whenEnded} for those that are no longer pending. */
   applyChange(change: ImageChange): void {
     const { markers } = this.#options.image;
     // A change of topics may have made this broker a leader.
     const producers = change.topics.size > 0 && markers.size > 0 ? markers.keys() : change.markers;
     for (const producerId of producers) this.#write(producerId);
-    for (const producerId of change.markers) if (!markers.has(producerId)) this.#ended(producerId);
+    for (const producerId of change.markers) if (!markers.has(producerId)) this.#resolveWaiters(producerId);
   }
 
   /** Confirms all markers again to a new leader of the controllers, because the former one may have received confirmations without replicating them. */
@@ -52,10 +54,10 @@ export class MarkerWriter {
     for (const producerId of this.#options.image.markers.keys()) this.#write(producerId);
   }
 
-  /** Call this with the producers whose last transaction has its end marker in all partitions. The controllers report them over the session before the
-   * metadata show it. */
+  /** Call this with the producers whose last transaction has its end marker in all partitions. The controllers report them to this broker directly,
+   * before the metadata shows it. */
   ended(producerIds: readonly number[]): void {
-    for (const producerId of producerIds) this.#ended(producerId);
+    for (const producerId of producerIds) this.#resolveWaiters(producerId);
   }
 
   /** Resolves when the producer's last transaction has its end marker in all partitions, or after `timeoutMs` at the latest. */
@@ -74,10 +76,10 @@ export class MarkerWriter {
     this.#closed = true;
     this.#confirming?.cancel();
     for (const timer of this.#retries) timer.cancel();
-    for (const producerId of [...this.#waiting.keys()]) this.#ended(producerId);
+    for (const producerId of [...this.#waiting.keys()]) this.#resolveWaiters(producerId);
   }
 
-  #ended(producerId: number): void {
+  #resolveWaiters(producerId: number): void {
     const waiting = this.#waiting.get(producerId) ?? [];
     this.#waiting.delete(producerId);
     for (const done of waiting) done();
@@ -118,13 +120,16 @@ export class MarkerWriter {
     return null;
   }
 
+  /** @returns null once the marker is committed, else the reason why it is not */
   async #append(marker: pb.MarkersRecord, topicId: Uint8Array, index: number): Promise<Error | null> {
     const { partitions, clock } = this.#options;
     try {
       const partition = partitions.get(uuidFromBytes(topicId), index);
       if (partition === undefined) return new Error("its log is not open yet");
       const { leader } = partition;
+      // A new leader may still be asking the controllers whether its log has lost an earlier marker of this producer. That one must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
+      // -1: any leader epoch is accepted.
       return await partition.requireLeader(-1).endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());
     } catch (error) {
       if (error instanceof ProtocolError) return error;

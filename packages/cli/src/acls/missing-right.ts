@@ -4,7 +4,7 @@ import type { CommandContext } from "../invocation.ts";
 /** The resources that the user wants to see. An empty `resource` stands for any of its type. */
 type WantedResource = Pick<AccessQuestion, "resourceType" | "resource"> & Partial<Pick<AccessQuestion, "operation">>;
 
-/** Checks whether the user lacks the right to see some resources, which responses then silently leave out.
+/** Checks whether the user lacks the right (ACL permission) to see some resources. Responses silently leave such resources out.
  * @returns a sentence that names the missing right and the command that grants it; null if no right is missing */
 export async function missingRight(
   admin: Admin,
@@ -17,7 +17,7 @@ export async function missingRight(
     return allowed || !reason.startsWith("User:") ? null : reason;
   } catch (error) {
     signal.throwIfAborted();
-    // Earlier versions refuse the question if the user may not describe the cluster. Their message names the user and that right.
+    // Earlier versions refuse this request if the user may not describe the cluster. Their message names the user and that right.
     return error instanceof Error && "error" in error && error.error === "CLUSTER_AUTHORIZATION_FAILED" ? error.message : null;
   }
 }

@@ -49,9 +49,9 @@ export function parseRuleWords(words: readonly string[]): RuleWords {
   const found: Operation[] = [];
   const resources: Resource[] = [];
   for (const word of words) {
-    const named = word.startsWith("User:") ? null : parseResources(word);
+    const wordResources = word.startsWith("User:") ? null : parseResources(word);
     const wanted = word.split(",").map((part) => operations.get(normalize(part)));
-    if (named !== null) resources.push(...named);
+    if (wordResources !== null) resources.push(...wordResources);
     else if (wanted.every((operation) => operation !== undefined)) found.push(...wanted);
     else if (principal === undefined) principal = principalOf(word);
     else throw new UsageError(`"${word}" is neither a right nor a resource; ${advice(word)}`);
@@ -62,21 +62,22 @@ export function parseRuleWords(words: readonly string[]): RuleWords {
 /** Pairs each operation with the resources that support it: `read,write topic:orders group:billing` gives read on both and write on the topic.
  * @throws UsageError for an operation that none of the resources supports, and for a resource that supports none of the operations */
 export function combine({ operations: wanted, resources }: RuleWords): (Resource & { readonly operation: Operation })[] {
-  const has = ({ resourceType }: Resource, operation: Operation): boolean =>
+  const supports = ({ resourceType }: Resource, operation: Operation): boolean =>
     operation === "all" || operationsOn[resourceType].includes(operation);
   for (const operation of wanted)
-    if (!resources.some((resource) => has(resource, operation)))
+    if (!resources.some((resource) => supports(resource, operation)))
       throw new UsageError(
         `Nobody can ${wordOf(operation)} ${resources.map(({ resourceType }) => `a ${typeWordOf(resourceType)}`).join(" or ")}`,
       );
   for (const resource of resources)
-    if (!wanted.some((operation) => has(resource, operation)))
+    if (!wanted.some((operation) => supports(resource, operation)))
       throw new UsageError(
         `None of these rights exists for a ${typeWordOf(resource.resourceType)}, which has ${["all", ...operationsOn[resource.resourceType].map(wordOf)].join(", ")}`,
       );
-  return resources.flatMap((resource) => wanted.filter((one) => has(resource, one)).map((operation) => ({ ...resource, operation })));
+  return resources.flatMap((resource) => wanted.filter((one) => supports(resource, one)).map((operation) => ({ ...resource, operation })));
 }
 
+/** The operation as it is written on the command line, such as `describe-configs`. */
 export function wordOf(operation: Operation): string {
   return operation === "all" ? operation : operationWord(accessOperations[operation]);
 }

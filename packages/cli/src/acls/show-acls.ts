@@ -4,7 +4,7 @@ import type { ClusterOptions } from "../invocation.ts";
 import { show, showJson } from "../output/show.ts";
 import { wordOf } from "./rule-words.ts";
 
-/** Prints rules as a table. Rules that differ only in the operation share a row. */
+/** Prints ACL rules as a table. Rules that differ only in the operation share a row. */
 export async function showAcls({ context, json }: ClusterOptions, acls: readonly Required<Acl>[], empty: string): Promise<void> {
   if (json) return showJson(context.terminal, acls);
   const rows = new Map<string, { who: string; what: string; from: string; deny: boolean; rights: string[] }>();

@@ -42,7 +42,7 @@ function loadClient(): KafkaClient {
       if ((error as NodeJS.ErrnoException).code !== "MODULE_NOT_FOUND") throw error;
     }
   }
-  throw new UsageError(`--kafka reads through the package ${PACKAGE}, which is not here: npm install ${PACKAGE}`);
+  throw new UsageError(`--kafka reads through the package ${PACKAGE}, which is not installed: npm install ${PACKAGE}`);
 }
 
 export interface KafkaRange {
@@ -56,7 +56,7 @@ export interface KafkaRange {
   readonly warn: (text: string) => void;
 }
 
-/** Reads a range of topics of any Kafka cluster: committed records, those of each partition in order.
+/** Reads the committed records between two positions from topics of any Kafka cluster, for `ottla capture --kafka`. Each partition is read in order.
  * @throws UsageError for a position other than a time, the beginning or the end */
 export async function* readKafka({ bootstrap, security, ...range }: KafkaRange): AsyncGenerator<ConsumerRecord, void> {
   const { Consumer } = loadClient();
@@ -73,8 +73,8 @@ export async function* readKafka({ bootstrap, security, ...range }: KafkaRange):
   }
 }
 
-/** Reads a range with a consumer of @platformatic/kafka. Time bounds are checked against the timestamp of each record, because the offset that a broker
- * lists for a time may be far too early: it may be a transaction marker, which has the time of the commit, however old the records are. */
+/** Reads a range with a consumer of @platformatic/kafka. Time bounds are checked against the timestamp of each record, because ListOffsets may return
+ * too early an offset for a time: that of a transaction marker. A marker carries the time of the commit, so records after it can have older timestamps. */
 export async function* readRange(
   consumer: KafkaConsumer,
   { topics, from, until, signal, warn }: Omit<KafkaRange, "bootstrap" | "security">,
@@ -86,7 +86,7 @@ export async function* readRange(
   for (const [topic, offsets] of ends)
     for (const [partition, listed] of offsets.entries()) {
       const last = latest.get(topic)?.[partition] ?? listed;
-      // Older records may follow the listed offset, unless it is the last one.
+      // Records older than `until` may follow the listed offset (see above), so read on to the log end, unless only that one offset is left.
       const end = listed + 1n < last ? last : listed;
       if (end > (starts.get(topic)?.[partition] ?? 0n)) pendingEnds.set(`${topic} ${partition}`, end);
     }
@@ -107,7 +107,7 @@ export async function* readRange(
   /** The offset after the last record that has arrived, for each partition. */
   const reached = new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]));
   while (pendingEnds.size > 0 && !signal.aborted) {
-    const next = await unlessIdle(messages.next(), signal);
+    const next = await nextOrTimeout(messages.next(), signal);
     if (next === null || next.done === true) break;
     const message = next.value;
     const partitionKey = `${message.topic} ${message.partition}`;
@@ -125,7 +125,7 @@ export async function* readRange(
     // A single offset without a record is the marker of a transaction.
     if (end - offset > 1n)
       warn(
-        `${partitionKey.replace(" ", "-")} sent no record of the offsets ${offset} to ${end - 1n} within ${IDLE_MS} ms. Unless they belong to aborted or open transactions, the capture lacks them: run it again`,
+        `${partitionKey.replace(" ", "-")} returned no records for offsets ${offset} to ${end - 1n} within ${IDLE_MS} ms. Unless they belong to aborted or open transactions, they are missing from the capture: run it again`,
       );
   }
 }
@@ -136,7 +136,7 @@ async function offsetsAt(consumer: KafkaConsumer, topics: readonly string[], pos
   const [earliest, latest] = [-2n, -1n];
   if (position.kind === "beginning") return list(earliest);
   if (position.kind === "end") return list(latest);
-  if (position.kind !== "time") throw new UsageError("With --kafka a capture begins and ends at a time, the beginning or the end");
+  if (position.kind !== "time") throw new UsageError("With --kafka, --from and --until accept only a time, beginning or end");
   const [found, ends] = [await list(BigInt(position.timestamp)), await list(latest)];
   // The broker returns -1 for a partition with no record at or after that time.
   return new Map(
@@ -145,7 +145,7 @@ async function offsetsAt(consumer: KafkaConsumer, topics: readonly string[], pos
 }
 
 /** Waits for the next message; null if none comes within {@link IDLE_MS}, or the signal aborts. */
-function unlessIdle<T>(next: Promise<T>, signal: AbortSignal): Promise<T | null> {
+function nextOrTimeout<T>(next: Promise<T>, signal: AbortSignal): Promise<T | null> {
   let giveUp = (): void => {};
   const idle = new Promise<null>((resolve) => (giveUp = () => resolve(null)));
   const timer = setTimeout(giveUp, IDLE_MS);

@@ -41,11 +41,11 @@ export class Mask {
     const warnings = Array.from(
       this.#unused,
       (path) =>
-        `--mask found no "${path}" in any value. Check its spelling; a member inside another one is named with dots, such as address.street`,
+        `--mask found no "${path}" in any value. Check its spelling; a nested field is written with dots, such as address.street`,
     );
     const values = `${formatCount(this.#unsearched)} ${this.#unsearched === 1 ? "value" : "values"}`;
     if (this.#unsearched > 0)
-      warnings.push(`--mask could not search ${values}: only a JSON object or list can be searched. Personal data may be left there`);
+      warnings.push(`--mask could not search ${values}: only a JSON object or list can be searched. They may still contain personal data`);
     return warnings;
   }
 
@@ -58,16 +58,16 @@ export class Mask {
     const root = /^\s*[{[]/.test(text) ? parseTree(text, errors) : undefined;
     if (root === undefined || errors.length > 0) this.#unsearched++;
     if (root === undefined) return value;
-    const places = this.#paths.flatMap((path) => {
+    const matches = this.#paths.flatMap((path) => {
       const leaves = [...leavesAt(root, path.split("."))];
       if (leaves.length > 0) this.#unused.delete(path);
       return leaves;
     });
     let masked = text;
     // Replacing from the end keeps the offsets of earlier nodes valid. The Set drops nodes that several paths have matched.
-    for (const place of new Set(places.sort((a, b) => b.offset - a.offset))) {
-      const end = place.offset + place.length;
-      masked = `${masked.slice(0, place.offset)}${this.#maskedJson(place, text.slice(place.offset, end))}${masked.slice(end)}`;
+    for (const node of new Set(matches.sort((a, b) => b.offset - a.offset))) {
+      const end = node.offset + node.length;
+      masked = `${masked.slice(0, node.offset)}${this.#maskedJson(node, text.slice(node.offset, end))}${masked.slice(end)}`;
     }
     return masked === text ? value : Buffer.from(masked, encoding);
   }
@@ -77,16 +77,16 @@ export class Mask {
   #maskedJson({ type, value }: Node, source: string): string {
     if (type === "string") return JSON.stringify(this.#replacement(Buffer.from(String(value))));
     // A number becomes a number, so that the programs that read it still can. Long ids are taken from the source, because parsing rounds them.
-    return this.#number(Buffer.from(WHOLE_NUMBER.test(source) ? source : String(value)));
+    return this.#numericPseudonym(Buffer.from(WHOLE_NUMBER.test(source) ? source : String(value)));
   }
 
   /** The pseudonym for a record key or a string. An integer becomes an integer, so the key 42 still equals the number 42 in a value. */
   #replacement(content: Buffer): string {
-    if (WHOLE_NUMBER.test(content.toString("latin1"))) return this.#number(content);
+    if (WHOLE_NUMBER.test(content.toString("latin1"))) return this.#numericPseudonym(content);
     return `masked-${this.#digest(content).toString("hex").slice(0, HEX_DIGITS)}`;
   }
 
-  #number(content: Buffer): string {
+  #numericPseudonym(content: Buffer): string {
     return String(this.#digest(content).readUIntBE(0, HEX_DIGITS / 2));
   }
 

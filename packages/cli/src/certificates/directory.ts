@@ -34,7 +34,7 @@ export class CertificateDirectory {
     return Promise.all(issued.map((name) => readCertificate(join(this.path, name), revoked)));
   }
 
-  /** Makes a certificate, which replaces an earlier one of the subject. In a new directory it also creates the authority.
+  /** Issues a certificate, which replaces an earlier one of the subject. In a new directory it also creates the certificate authority (CA).
    * @throws Error when a file of the authority is missing or wrong, naming it */
   async issue(subject: Subject, days: number): Promise<Issued> {
     this.#authority ??= this.#openOrCreateAuthority();
@@ -44,7 +44,7 @@ export class CertificateDirectory {
   }
 
   /** Adds a certificate to the list of revoked ones.
-   * @param file with the certificate, which need not be in the directory
+   * @param file the path of the certificate, which need not be in the directory
    * @throws Error when the file holds no certificate, or one of another authority */
   async revoke(file: string): Promise<Issued> {
     const authority = await this.#openAuthority();
@@ -52,11 +52,11 @@ export class CertificateDirectory {
     const issued = await readCertificate(file);
     if (!(await authority.hasSigned(await readFile(file, "utf8"))))
       throw new Error(`Cannot revoke ${file}: the authority ${this.authorityFile} has not signed it`);
-    await this.#writeList(authority, [issued.serialNumber]);
+    await this.#writeRevocationList(authority, [issued.serialNumber]);
     return { ...issued, isRevoked: true };
   }
 
-  async #writeList(authority: Authority, added: readonly string[]): Promise<void> {
+  async #writeRevocationList(authority: Authority, added: readonly string[]): Promise<void> {
     await replaceFile(this.revocationsFile, await authority.revoke(await readIfThere(this.revocationsFile), added), 0o644);
   }
 
@@ -76,7 +76,7 @@ export class CertificateDirectory {
   async #openOrCreateAuthority(): Promise<Authority> {
     const authority = (await this.#openAuthority()) ?? (await this.#createAuthority());
     // An empty revocation list is written at once: nodes that are configured with it from the start pick up the first revocation without a restart.
-    if ((await readIfThere(this.revocationsFile)) === null) await this.#writeList(authority, []);
+    if ((await readIfThere(this.revocationsFile)) === null) await this.#writeRevocationList(authority, []);
     return authority;
   }
 

@@ -9,18 +9,18 @@ export function nextSteps(directory: CertificateDirectory, issued: readonly Issu
   const client = issued.find(({ subject }) => subject.kind === "client");
   const lines = [
     "",
-    `Keep ${authorityKeyFile} to yourself, away from the nodes: whoever has it can pass for any node and any client.`,
+    `Keep ${authorityKeyFile} secret, and do not copy it to the nodes: anyone who has it can impersonate any node or client.`,
     ...(node === undefined
       ? []
       : [
           "",
-          "Each node gets its own file, ca.pem and crl.pem, and these settings, with the paths there:",
+          "Copy each node's certificate, ca.pem and crl.pem to that node, and add these settings (adjust the paths):",
           "  ssl.keystore.type=PEM",
           `  ssl.keystore.location=${inProperties(directory.fileOf(node.subject))}`,
           "  ssl.truststore.type=PEM",
           `  ssl.truststore.location=${inProperties(authorityFile)}`,
           `  ssl.crl.location=${inProperties(revocationsFile)}`,
-          "A new cluster refuses whatever is not encrypted with these (one that runs moves over step by step: docs/security.md):",
+          "With these settings a new cluster refuses unencrypted connections (migrate a running cluster step by step: docs/security.md):",
           "  node.security.protocol=SSL",
           "  grpc.security.protocol=SSL",
           "  http.security.protocol=SSL",

@@ -11,13 +11,14 @@ const PASSWORD_BYTES = 18;
 
 export interface SecuredNode {
   readonly loaded: LoadedConfig;
-  /** The variables with which commands reach the node. */
+  /** The environment variables that `ottla` commands need to connect to the node. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
 /** Configures every listener of a single node for TLS and password authentication. Creates the node's certificate and a password for `admin`, unless they
  * exist.
- * @param load loads the settings of the node, with the given settings as defaults */
+ * @param load loads the settings of the node, with the given settings as defaults
+ * @param path the folder for the certificates and the password file */
 export async function secureNode(
   load: (settings: Readonly<Record<string, string>>) => Promise<LoadedConfig>,
   path: string,
@@ -39,10 +40,10 @@ export async function secureNode(
   const hasCertificate = (await directory.issued()).some(({ subject }) => nameOf(subject) === nameOf(node));
   if (!hasCertificate) await directory.issue(node, 365);
   const passwordFile = join(path, `${ADMINISTRATOR}-password`);
-  const password = await passwordIn(passwordFile);
+  const password = await readOrCreatePassword(passwordFile);
   const loaded = await load({
     ...secured,
-    // A folder that an earlier version made has no list of revoked certificates until its authority signs again.
+    // A folder that an earlier version of Ottla created has no revocation list until the next certificate is issued or revoked.
     ...(existsSync(directory.revocationsFile) ? { "ssl.crl.location": directory.revocationsFile } : {}),
     "ssl.keystore.location": directory.fileOf(node),
     "sasl.initial.users": `${ADMINISTRATOR}=${password}`,
@@ -53,7 +54,7 @@ export async function secureNode(
   };
 }
 
-async function passwordIn(file: string): Promise<string> {
+async function readOrCreatePassword(file: string): Promise<string> {
   try {
     await writeFile(file, `${randomBytes(PASSWORD_BYTES).toString("base64url")}\n`, { mode: 0o600, flag: "wx" });
   } catch (error) {

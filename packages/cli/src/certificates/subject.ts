@@ -24,7 +24,7 @@ export function parseBroker(text: string): NodeSubject {
   return { ...parseNode(text, "--broker"), role: "broker" };
 }
 
-/** @throws UsageError naming the characters that it may have */
+/** @throws UsageError for an invalid client name, listing the allowed characters */
 export function parseClient(name: string): Subject {
   if (!/^[\w@][\w@.-]{0,63}$/.test(name))
     throw new UsageError(`--client is "${name}"; it takes a name of up to 64 letters, digits and the signs . _ - @`);
@@ -42,7 +42,7 @@ export function isValidFor(subject: Subject, asked: Subject): boolean {
   return subject.kind === "node" && subject.role === asked.role && asked.hosts.every((host) => subject.hosts.includes(host));
 }
 
-/** The host in the form in which certificates return it. */
+/** Normalizes a host to the form that is read back from a certificate: lower case, and IPv6 addresses shortened. */
 function canonical(host: string): string {
   return isIP(host) === 6 ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host.toLowerCase();
 }

@@ -16,14 +16,14 @@ interface Options extends ClusterFlags {
   readonly dryRun: boolean;
 }
 
-const notes = `Who:       alice; everybody; User:all for a user with the name of a right
+const notes = `Who:       a user such as alice, or everybody; write User:all for a user whose name is also a right
 Rights:    read, write, create, delete, alter, describe, describe-configs, alter-configs, all; for the cluster also cluster-action, idempotent-write
-Resources: topic:orders, topic:orders-* for all that begin so, topic:* for all; group:NAME, transactional-id:NAME, cluster
+Resources: topic:orders, topic:orders-* for a prefix, topic:* for all topics; group:NAME, transactional-id:NAME, cluster
 
-A rule that denies wins over all that allow. Reading, writing, deleting and altering include describing.`;
+A deny rule overrides all allow rules. The rights read, write, delete and alter imply describe.`;
 
 export function aclCommand(context: CommandContext): Command {
-  const command = new Command("acl").description("who may do what, and why");
+  const command = new Command("acl").description("manage access rules (ACLs), and explain why a request is allowed or denied");
   for (const make of [listCommand, allowCommand, denyCommand, removeCommand, explainCommand])
     command.addCommand(withClusterOptions(withResourceOptions(make(context)).addHelpText("after", `\n${notes}`)));
   return command;
@@ -37,7 +37,7 @@ function withResourceOptions(command: Command): Command {
 
 function listCommand(context: CommandContext): Command {
   return new Command("list")
-    .description("the rules, or those about somebody or something: ottla acl list alice topic:orders")
+    .description("list all rules, or those for a user or resource: ottla acl list alice topic:orders")
     .argument("[words...]")
     .action(async (words: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
@@ -70,9 +70,9 @@ function addCommand(context: CommandContext, verb: "allow" | "deny", description
     .description(description)
     .argument("<words...>", "who, rights, and resources")
     .option("--from <address>", "only from this address or network, such as 10.0.0.0/8")
-    .option("--force", "also when nobody could change the rules any more", false)
+    .option("--force", "apply it even if no user could change the rules afterwards", false)
     .action(async (words: string[], options: Options) => {
-      const rule = complete(parse(words, options));
+      const rule = requireComplete(parse(words, options));
       const host = options.from ?? "*";
       const acls = combine(rule).map((each) => ({ ...each, principal: rule.principal, host, deny: verb === "deny" }));
       const cluster = clusterOptions(options, context);
@@ -86,12 +86,12 @@ function addCommand(context: CommandContext, verb: "allow" | "deny", description
 function removeCommand(context: CommandContext): Command {
   return new Command("remove")
     .description(
-      "take rules away, written as they were added: ottla acl remove allow alice write topic:orders; fewer words find more rules",
+      "remove rules, written as they were added: ottla acl remove allow alice write topic:orders; a part that is left out matches every rule",
     )
     .argument("<words...>", "allow or deny, who, rights, and resources")
     .option("--from <address>", "only rules for this address or network")
     .option("--dry-run", "only show the rules", false)
-    .option("--force", "also when nobody could change the rules any more", false)
+    .option("--force", "apply it even if no user could change the rules afterwards", false)
     .action(async (words: string[], options: Options) => {
       const [verb, ...rest] = words;
       // undefined: the first word is neither allow nor deny, so it is parsed with the others, and rules of both kinds match.
@@ -115,12 +115,12 @@ function removeCommand(context: CommandContext): Command {
 
 function explainCommand(context: CommandContext): Command {
   return new Command("explain")
-    .description("why somebody may do something, or may not: ottla acl explain alice topic:orders write; without a right, all of them")
+    .description("explain why a user is allowed or denied an operation: ottla acl explain alice topic:orders write; without a right, all rights are explained")
     .argument("<words...>", "who, rights, and resources")
     .option("--from <address>", "for a client at this address")
     .action(async (words: string[], options: Options) => {
       const { principal, operations, resources } = parse(words, options);
-      if (principal === undefined) throw new UsageError("Nobody is named; write for example: ottla acl explain alice topic:orders write");
+      if (principal === undefined) throw new UsageError("No user is named; write for example: ottla acl explain alice topic:orders write");
       if (resources.length === 0) throw new UsageError("No resource is named; write for example topic:orders");
       const wanted = operations.includes("all") ? [] : operations;
       const questions = resources.flatMap((resource) =>
@@ -154,11 +154,11 @@ function parse(words: readonly string[], { topic, group }: Options): RuleWords {
 }
 
 /** @throws UsageError naming what is missing */
-function complete(rule: RuleWords): RuleWords & { readonly principal: string } {
+function requireComplete(rule: RuleWords): RuleWords & { readonly principal: string } {
   const { principal, operations, resources } = rule;
   const missing =
     principal === undefined
-      ? "Nobody is named"
+      ? "No user is named"
       : operations.length === 0
         ? "No right is named"
         : resources.length === 0
@@ -168,17 +168,17 @@ function complete(rule: RuleWords): RuleWords & { readonly principal: string } {
   return { ...rule, principal };
 }
 
-/** Makes a filter for each combination of a resource and a right. A part that no word names matches every rule.
+/** Builds a filter for each combination of a resource and a right. A part that the arguments leave out matches every rule.
  * @param concerning whether to also match prefix and wildcard rules that cover the resource */
 function filtersOf({ principal, operations, resources }: RuleWords, concerning: boolean) {
   const who = principal === undefined ? {} : { principal };
-  const find = (resource: Resource): Partial<Resource> & { concerning?: boolean } => {
+  const resourceFilter = (resource: Resource): Partial<Resource> & { concerning?: boolean } => {
     if (!concerning || resource.prefixed) return resource;
     return resource.resource === "*" ? { resourceType: resource.resourceType } : { ...resource, concerning };
   };
-  const where = resources.length === 0 ? [{}] : resources.map(find);
-  const what = operations.length === 0 ? [{}] : operations.map((operation) => ({ operation }));
-  return where.flatMap((one) => what.map((other) => ({ ...who, ...one, ...other })));
+  const byResource = resources.length === 0 ? [{}] : resources.map(resourceFilter);
+  const byOperation = operations.length === 0 ? [{}] : operations.map((operation) => ({ operation }));
+  return byResource.flatMap((one) => byOperation.map((other) => ({ ...who, ...one, ...other })));
 }
 
 function unique(acls: readonly Required<Acl>[]): Required<Acl>[] {

@@ -32,11 +32,11 @@ function produceBench(context: CommandContext): Command {
     .description("write records as fast as they are acknowledged, or at a rate")
     .argument("[topic]", `created with six partitions if it is missing (default: ${DEFAULT_TOPIC})`)
     .option("-t, --topic <name>", "the same as the argument")
-    .option("-n, --records <count>", "how many", "1000000")
+    .option("-n, --records <count>", "the number of records", "1000000")
     .option("-s, --size <bytes>", "size of each value", "1024")
-    .option("--rate <records>", "the most records a second")
+    .option("--rate <records>", "the maximum number of records per second")
     .option("--linger <ms>", "how long a batch waits for more records", "5")
-    .option("--warmup <records>", "sent first and not counted", "0")
+    .option("--warmup <records>", "records to send before the measurement starts", "0")
     .action(async (word: string | undefined, options: Options & { size: string; rate?: string; linger: string; warmup: string }) => {
       const cluster = clusterOptions(options, context);
       const topic = topicOf(word, options);
@@ -67,7 +67,7 @@ function consumeBench(context: CommandContext): Command {
     .description("read a topic from its beginning")
     .argument("[topic]", `default: ${DEFAULT_TOPIC}`)
     .option("-t, --topic <name>", "the same as the argument")
-    .option("-n, --records <count>", "how many", "1000000")
+    .option("-n, --records <count>", "the number of records", "1000000")
     .action(async (word: string | undefined, options: Options) => {
       const topic = topicOf(word, options);
       const cluster = clusterOptions(options, context);

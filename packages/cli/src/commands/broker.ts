@@ -57,14 +57,14 @@ function listCommand(context: CommandContext): Command {
 
 function drainCommand(context: CommandContext): Command {
   return new Command("drain")
-    .description("move every replica off a broker, live or dead; run it again to see how far it is")
+    .description("move every replica off a broker, live or dead; run it again to see the progress")
     .argument("<id>", "the broker's node.id")
     .option("--rate <bytes>", "bytes a second that each leader sends to each new replica, such as 20MiB; default: no limit")
-    .option("--wait", "wait until nothing is left", false)
-    .option("--cancel", "let the broker take replicas again; what has moved stays where it is", false)
+    .option("--wait", "wait until the broker holds no replicas", false)
+    .option("--cancel", "let the broker receive replicas again; replicas that have moved are not moved back", false)
     .addHelpText(
       "after",
-      "\nThe drain goes on without this command, also through a change of the controller. When nothing is left:\n  stop the node, then: ottla broker remove ID",
+      "\nThe drain continues after this command exits, even if the controller leader changes. When no replicas are left:\n  stop the node, then: ottla broker remove ID",
     )
     .action(async (id: string, options: ClusterFlags & { rate?: string; wait: boolean; cancel: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -121,7 +121,7 @@ async function waitUntilDrained(
     // stuck: replicas that cannot move. hindered: moves in progress whose new replicas cannot catch up at present.
     const [stuck] = progress.stuck;
     const [hindered] = progress.hindered;
-    const why = stuck ? `; ${progress.stuck.length} cannot go on: ${stuck.message}` : "";
+    const why = stuck ? `; ${progress.stuck.length} cannot move: ${stuck.message}` : "";
     const slow = hindered ? `; ${progress.hindered.length} held up: ${hindered.item}, ${hindered.message}` : "";
     if (progress.replicasLeft > 0) line.show(`Draining broker ${nodeId}: ${progress.replicasLeft} replicas left${why}${slow}`);
   }
@@ -129,7 +129,7 @@ async function waitUntilDrained(
 }
 
 function describeProgress(nodeId: number, cancelled: boolean, { replicasLeft, stuck, hindered }: DrainProgress): string {
-  if (cancelled) return `Broker ${nodeId} takes replicas again and holds ${replicasLeft}\n`;
+  if (cancelled) return `Broker ${nodeId} accepts replicas again and holds ${replicasLeft}\n`;
   if (replicasLeft === 0)
     return `Broker ${nodeId} holds no replicas: it is safe to stop it for good. Then: ottla broker remove ${nodeId}\n`;
   const listed = (what: string, failures: DrainProgress["stuck"]): string =>
@@ -137,7 +137,7 @@ function describeProgress(nodeId: number, cancelled: boolean, { replicasLeft, st
       ? ""
       : [`${failures.length} of them ${what}:\n`, ...failures.map(({ item, message }) => `  ${item}: ${message}\n`)].join("");
   const summary = `Broker ${nodeId} is being drained: ${replicasLeft} replicas left (run this again, or follow it with --wait)\n`;
-  return `${summary}${listed("cannot go on", stuck)}${listed("are held up", hindered)}`;
+  return `${summary}${listed("cannot move", stuck)}${listed("are held up", hindered)}`;
 }
 
 export function nodeState(node: { fenced: boolean; draining: boolean; shuttingDown: boolean }): string {

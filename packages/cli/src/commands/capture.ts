@@ -26,17 +26,17 @@ Examples:
   ottla capture orders --from 2026-03-01T02:00Z --until 2026-03-01T02:10Z --out orders.jsonl
   ottla capture orders --kafka broker:9092 --from -10m --mask email,address.street --out orders.jsonl
 
-A test loads it with cluster.load("orders.jsonl") of @ottla/test; ottla produce --format json takes it, too.`;
+A test loads it with cluster.load("orders.jsonl") of @ottla/test; ottla produce --format json reads it, too.`;
 
 export function captureCommand(context: CommandContext): Command {
   return withClusterOptions(new Command("capture"))
-    .description("write a part of a topic into a file that can be read and edited, for tests: with partitions, times and every byte")
+    .description("save a range of records to an editable JSON Lines file for tests, with their partitions, timestamps and exact bytes")
     .argument("<topics...>")
     .option("--from <position>", "beginning, an offset, -10m, a date, @milliseconds", "beginning")
     .option("--until <position>", "the first record to leave out: end, an offset, -10m, a date, @milliseconds", "end")
     .option("--out <file>", "where to write; by default standard output")
-    .option("--mask <names>", "replaces these members of JSON values, equal ones by equal ones: email,address.street")
-    .option("--mask-keys", "replaces the keys, too, in the same way", false)
+    .option("--mask <names>", "replace these fields of JSON values with pseudonyms (equal values get equal pseudonyms), such as email,address.street")
+    .option("--mask-keys", "replace the record keys with pseudonyms too", false)
     .option("--kafka <list>", "read from a Kafka cluster, host:port[,host:port…], through the package @platformatic/kafka")
     .addHelpText("after", examples)
     .action(async (topics: string[], options: Options) => {
@@ -66,7 +66,7 @@ async function capture(records: AsyncIterable<ConsumerRecord>, mask: Mask, write
   return count;
 }
 
-/** Calls `use` with a function that writes to the file, or to standard output without one. A former file stays if `use` fails before its first line. */
+/** Calls `use` with a function that writes to the file, or to standard output without one. An existing file is kept if `use` fails before its first line. */
 async function withOutput<T>(
   path: string | undefined,
   { terminal }: CommandContext,
@@ -86,7 +86,7 @@ async function withOutput<T>(
   }
 }
 
-/** The committed records of a part of some topics, those of each partition in order. */
+/** Reads the committed records of the range from an Ottla cluster. Each partition is read in order. */
 async function* readOttla(
   ottla: Ottla,
   { topics, from, until }: Range,
@@ -104,7 +104,7 @@ async function* readOttla(
   await using consumer = ottla.consumer({ assign, until: "end", signal });
   for await (const record of consumer) {
     if (record.offset < ends.of(record)) yield record;
-    // A paused partition would keep the consumer from reaching its end.
+    // Past the range: skip the rest of this partition. Pausing it instead would keep the consumer from ever reaching its end.
     else await consumer.seek(record, "end");
     ends.reached(record, record.offset + 1);
     if (ends.finished) return;

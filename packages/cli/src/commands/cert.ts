@@ -24,7 +24,7 @@ type Outcome = Issued & {
 };
 
 export function certCommand(context: CommandContext): Command {
-  const command = new Command("cert").description("certificates for a cluster that has none: its authority, nodes and clients");
+  const command = new Command("cert").description("create and manage TLS certificates for a cluster: a certificate authority, nodes and clients");
   for (const make of [createCommand, renewCommand, revokeCommand, listCommand])
     command.addCommand(
       make(context)
@@ -36,15 +36,15 @@ export function certCommand(context: CommandContext): Command {
 
 function createCommand(context: CommandContext): Command {
   return new Command("create")
-    .description("make an authority the first time, then a certificate for each node and client that has none yet")
+    .description("create a certificate authority the first time, then a certificate for each node and client that has none yet")
     .option(
       "--node <id=host,…>",
       "a node, and the names and addresses at which others reach it, may be repeated; default: node 1 on this machine",
       collect,
       [],
     )
-    .option("--broker <id=host,…>", "the same for a node with process.roles=broker, which then cannot pass for a controller", collect, [])
-    .option("--client <name>", "a client that is to show a certificate, may be repeated", collect, [])
+    .option("--broker <id=host,…>", "the same for a node with process.roles=broker, which then cannot impersonate a controller", collect, [])
+    .option("--client <name>", "a client that authenticates with a certificate, may be repeated", collect, [])
     .option("--days <number>", "how long the certificates are valid", "365")
     .addHelpText(
       "after",
@@ -78,7 +78,7 @@ function createCommand(context: CommandContext): Command {
 
 function renewCommand(context: CommandContext): Command {
   return new Command("renew")
-    .description("replace certificates by new ones with new keys, for the same nodes and clients; running nodes take them over")
+    .description("replace certificates by new ones with new keys, for the same nodes and clients; running nodes reload them")
     .argument("[names...]", "such as node-1 or client-billing; default: all that are not revoked")
     .option("--days <number>", "how long the certificates are valid", "365")
     .action(async (names: string[], options: Options & { days: string }) => {
@@ -101,7 +101,7 @@ function renewCommand(context: CommandContext): Command {
 
 function revokeCommand(context: CommandContext): Command {
   return new Command("revoke")
-    .description("refuse certificates whose keys somebody else may have: adds them to crl.pem (ssl.crl.location)")
+    .description("revoke certificates whose keys may be compromised: adds them to crl.pem (ssl.crl.location)")
     .argument("<files...>", "the certificates, or names such as node-1 or client-billing")
     .addHelpText(
       "after",
@@ -123,13 +123,13 @@ function revokeCommand(context: CommandContext): Command {
       await report(outcomes, directory, options, context);
       if (!options.json)
         context.terminal.error(
-          `Copy ${directory.revocationsFile} to every node, over the file of ssl.crl.location: nodes take it over within half a minute\n`,
+          `Copy ${directory.revocationsFile} to every node, over the file of ssl.crl.location: nodes reload it within half a minute\n`,
         );
     });
 }
 
 function listCommand(context: CommandContext): Command {
-  return new Command("list").description("the certificates in the folder, and when they end").action(async (options: Options) => {
+  return new Command("list").description("the certificates in the folder, and when they expire").action(async (options: Options) => {
     const directory = await open(options);
     const outcomes = (await directory.issued()).map((one): Outcome => ({ ...one, done: one.isRevoked ? "revoked" : null }));
     await report(outcomes, directory, options, context);
@@ -140,7 +140,7 @@ function parseDays(text: string): number {
   return wholeNumber("--days", text, 1, MAX_DAYS);
 }
 
-// The library for certificates takes a while to load, which other commands need not wait for.
+// The import is dynamic because the certificate library is slow to load, and other commands do not need it.
 async function open({ dir }: Options): Promise<CertificateDirectory> {
   const { CertificateDirectory } = await import("../certificates/directory.ts");
   return new CertificateDirectory(resolve(dir));
@@ -154,8 +154,8 @@ function report(outcomes: readonly Outcome[], directory: CertificateDirectory, {
     ...(done === null ? {} : { done }),
   }));
   return show(context.terminal, json, rows, {
-    empty: `No certificates in ${directory.path}; make them with: ottla cert create`,
-    columns: [{ title: "FILE" }, { title: "FOR" }, { title: "ENDS" }, { title: "" }],
+    empty: `No certificates in ${directory.path}; create them with: ottla cert create`,
+    columns: [{ title: "FILE" }, { title: "FOR" }, { title: "EXPIRES" }, { title: "" }],
     row: (one) => [one.file, one.kind === "node" ? one.hosts.join(", ") : one.name, one.endsAt.slice(0, 10), one.done ?? ""],
   });
 }

@@ -16,23 +16,24 @@ export interface AdvertisedListener {
 /** One line of the result of `ottla cluster check`. */
 export interface CheckedAddress {
   readonly address: string;
+  /** Describes the listener at the address, such as "broker 1". */
   readonly what: string;
   /** Null if the address responds correctly. */
   readonly problem: string | null;
   readonly fix: string | null;
 }
 
-/** What to change about a bootstrap entry where no listener for clients answers. */
+/** The fix that `ottla cluster check` suggests for a bootstrap address that it could not use. */
 export function entryAdvice(problem: unknown): string {
   const error = problem instanceof Error && "error" in problem ? problem.error : null;
-  if (error === "SSL_HANDSHAKE_FAILED") return "give the flags for TLS that this listener wants (--tls-ca, --tls-cert), or none";
+  if (error === "SSL_HANDSHAKE_FAILED") return "pass the TLS flags that this listener requires (--tls-ca, --tls-cert), or none if it does not use TLS";
   if (error === "SASL_AUTHENTICATION_FAILED") return "give a user and the right password (--user, --password-file)";
   return error === "UNSUPPORTED_ENDPOINT_TYPE" || error === "UNSUPPORTED_PROTOCOL"
     ? "name the node's listener for clients instead (grpc.listeners, 9093 by default)"
-    : "take it out of --bootstrap (OTTLA_BOOTSTRAP), or start the node there";
+    : "remove it from --bootstrap (OTTLA_BOOTSTRAP), or start the node there";
 }
 
-/** What to change about a broker that does not answer at the address that it advertises.
+/** The fix to suggest for a broker that does not respond at the address that it advertises.
  * @param entry the bootstrap address through which the cluster was reached
  * @param settings the prefix of the settings of the listener: "" for Kafka's clients */
 export function adviceFor(
@@ -43,7 +44,7 @@ export function adviceFor(
   const setting = `${settings}advertised.listeners of node ${nodeId}`;
   if (isLoopback(address) && !isLoopback(entry))
     return `set ${setting} to a name that clients can resolve: ${address} is each client's own machine`;
-  return `check that node ${nodeId} listens there (${settings}listeners) and that nothing is in between; if clients reach it elsewhere, set ${setting}`;
+  return `check that node ${nodeId} listens there (${settings}listeners) and that nothing blocks the connection; if clients reach it elsewhere, set ${setting}`;
 }
 
 /** Finds another broker that advertises the same address: clients that dial it reach only one of the two. */

@@ -5,7 +5,7 @@ import { type ClusterOptions, withClientUnchecked } from "../invocation.ts";
 import { openSocket, tlsOptions } from "../open-socket.ts";
 import { type AdvertisedListener, type CheckedAddress, isLoopback } from "./check-advice.ts";
 
-/** Checks a listener for other nodes, or for health and metrics.
+/** Checks a node's NODE listener (for other nodes) or HTTP listener (for health and metrics), for `ottla cluster check --all-listeners`.
  * @param entry the bootstrap address through which the cluster was reached
  * @returns null for other kinds of listeners, and for an HTTP listener on the loopback address of a remote machine */
 export async function checkInternalListener(
@@ -22,7 +22,7 @@ export async function checkInternalListener(
   }
   if (name !== "HTTP" || (isLoopback(address) && !isLoopback(entry))) return null;
   const problem = await httpProblem(address, cluster, signal);
-  const fix = `check http.listeners of node ${nodeId}, and what is in between`;
+  const fix = `check http.listeners of node ${nodeId}, and that nothing blocks the connection`;
   return { address, what: `listener of node ${nodeId} for health and metrics`, problem, fix: problem === null ? null : fix };
 }
 

@@ -32,12 +32,12 @@ export async function checkKafka(
 
 const ottlaListeners = new Set(["GRPC", "NODE", "HTTP"]);
 
-/** Asks whether a listener for Kafka's clients answers: with TLS if the command was asked to encrypt, then without, because a broker may have both kinds.
+/** Checks that a listener for Kafka's clients responds: with TLS if the command has TLS options, then without, because a broker may have both kinds.
  * @returns why that failed, else null */
 export async function kafkaProblem(address: string, security: SecurityOptions, signal: AbortSignal): Promise<string | null> {
   const tls = tlsOptions(security, address);
-  const problem = await problemWith(address, tls, signal);
-  return problem === null || tls === null || (await problemWith(address, null, signal)) === null ? null : problem;
+  const problem = await apiVersionsProblem(address, tls, signal);
+  return problem === null || tls === null || (await apiVersionsProblem(address, null, signal)) === null ? null : problem;
 }
 
 /** The versions of each API that a listener without TLS offers.
@@ -49,8 +49,9 @@ export async function kafkaVersions(
   return kafka.decodeResponse(kafka.apis.apiVersions, 0, await requestApiVersions(address, null, signal)).body.apiKeys;
 }
 
-/** Sends an ApiVersions request, as every Kafka client does first. */
-async function problemWith(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Promise<string | null> {
+/** Sends an ApiVersions request, as every Kafka client does first.
+ * @returns why it failed, else null */
+async function apiVersionsProblem(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Promise<string | null> {
   try {
     const answer = await requestApiVersions(address, tls, signal);
     const { body } = kafka.decodeResponse(kafka.apis.apiVersions, 0, answer);
@@ -62,7 +63,7 @@ async function problemWith(address: string, tls: ConnectionOptions | null, signa
 
 const SIZE_BYTES = 4;
 /** No ApiVersions response is longer. A larger size means that the server speaks another protocol. */
-const ANSWER_MAX_BYTES = 65_536;
+const RESPONSE_MAX_BYTES = 65_536;
 
 function requestApiVersions(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Promise<Uint8Array> {
   const header = { correlationId: 1, clientId: "ottla-check" };
@@ -90,7 +91,7 @@ function requestApiVersions(address: string, tls: ConnectionOptions | null, sign
       received = Buffer.concat([received, chunk]);
       if (received.length < SIZE_BYTES) return;
       const bytes = received.readInt32BE(0);
-      if (bytes < 0 || bytes > ANSWER_MAX_BYTES) return end(() => reject(new Error(`${address} does not speak Kafka's protocol`)));
+      if (bytes < 0 || bytes > RESPONSE_MAX_BYTES) return end(() => reject(new Error(`${address} does not speak Kafka's protocol`)));
       if (received.length >= SIZE_BYTES + bytes) end(() => resolve(received.subarray(SIZE_BYTES, SIZE_BYTES + bytes)));
     });
     socket.write(Buffer.concat([size, request]));

@@ -14,6 +14,7 @@ interface Options extends ClusterFlags {
   allDoors: boolean;
 }
 
+/** The result for one entry of the --bootstrap list. */
 interface CheckedEntry extends CheckedAddress {
   /** Null when the entry did not answer. */
   readonly clusterId: string | null;
@@ -21,8 +22,8 @@ interface CheckedEntry extends CheckedAddress {
 
 export function clusterCheckCommand(context: CommandContext): Command {
   return new Command("check")
-    .description("dial every address that the cluster gives to clients, Kafka's clients included, and say which setting to change")
-    .option("--all-listeners", "also those for other nodes, for health and metrics: run that on the machine of a node", false)
+    .description("connect to every address that the cluster advertises to clients, Kafka's clients included, and say which setting to change")
+    .option("--all-listeners", "also check the listeners for other nodes and for health and metrics; use this on the machine of a node", false)
     .addOption(new Option("--all-doors", "the former name of --all-listeners").default(false).hideHelp())
     .addHelpText("after", "\nRun it where the clients run: an address that works on the node may not work there.")
     .action(async (options: Options) => {
@@ -40,7 +41,7 @@ export function clusterCheckCommand(context: CommandContext): Command {
 
 async function checkAll(given: ClusterOptions, allListeners: boolean, signal: AbortSignal): Promise<CheckedAddress[]> {
   const cluster = { ...given, timeoutMs: Math.min(DIAL_TIMEOUT_MS, given.timeoutMs) };
-  const entries = ofOneCluster(await Promise.all(cluster.bootstrap.map((address) => checkEntry(cluster, address, signal))));
+  const entries = flagOtherClusters(await Promise.all(cluster.bootstrap.map((address) => checkEntry(cluster, address, signal))));
   const first = entries.find(({ problem }) => problem === null);
   if (first === undefined) return entries;
   const advertised = await withClientUnchecked({ ...cluster, bootstrap: [first.address] }, async (ottla): Promise<AdvertisedBroker[]> => {
@@ -66,7 +67,7 @@ async function checkAll(given: ClusterOptions, allListeners: boolean, signal: Ab
 
 /** Reports entries that belong to another cluster than the first. A client uses whichever entry answers first, so with such a list it may reach
  * either cluster. */
-function ofOneCluster(entries: readonly CheckedEntry[]): CheckedAddress[] {
+function flagOtherClusters(entries: readonly CheckedEntry[]): CheckedAddress[] {
   const first = entries.find(({ clusterId }) => clusterId !== null);
   return entries.map(({ clusterId, ...entry }) => {
     if (first === undefined || clusterId === null || clusterId === first.clusterId) return entry;

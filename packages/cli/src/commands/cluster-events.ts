@@ -16,7 +16,7 @@ interface Options extends ClusterFlags {
 export function clusterEventsCommand(context: CommandContext): Command {
   return new Command("events")
     .description("what happened to the cluster and why: elections, fencings, in-sync changes, truncations, moves")
-    .option("-f, --follow", "go on with what happens from now on; with --json one object a line", false)
+    .option("-f, --follow", "keep printing new events; with --json one object per line", false)
     .option("-n, --limit <count>", "the number of events, the newest ones", "50")
     .option("--kind <list>", "only of these kinds, such as elected,fenced,isr")
     .action(async (options: Options) => {
@@ -40,7 +40,7 @@ export function clusterEventsCommand(context: CommandContext): Command {
     });
 }
 
-/** Names the kinds that occurred, because a misspelt kind looks like one without events. */
+/** The message for an empty result. It lists the kinds that did occur, so that the user notices a misspelt --kind. */
 function noEvents(all: readonly ClusterEvent[]): string {
   const kinds = [...new Set(all.map(({ kind }) => kind))].toSorted();
   return kinds.length === 0 ? "No events" : `No events of that kind; there are some of ${kinds.join(", ")}`;

@@ -7,15 +7,16 @@ import { defaultClusterDirectory } from "../local-cluster/control-file.ts";
 import type { NodeAction } from "../local-cluster/local-cluster.ts";
 
 const descriptions: Record<NodeAction, string> = {
-  kill: "end one node of a cluster that `ottla cluster start` runs, with SIGKILL",
-  stop: "stop one node of a cluster that `ottla cluster start` runs, in order",
-  restart: "stop one node of a cluster that `ottla cluster start` runs if it runs, and start it",
+  kill: "kill one node of a local cluster (`ottla cluster start`) with SIGKILL",
+  stop: "cleanly shut down one node of a local cluster (`ottla cluster start`)",
+  restart: "restart one node of a local cluster (`ottla cluster start`), or start it if it is stopped",
 };
 
-const goals: Record<NodeAction, string> = { kill: "end", stop: "end", restart: "end and be ready again" };
+/** Completes the sentence "Waiting for node 1 to …". */
+const goals: Record<NodeAction, string> = { kill: "exit", stop: "exit", restart: "exit and be ready again" };
 const NOTICE_AFTER_MS = 2_000;
 
-/** `ottla cluster kill|stop|restart ID`, from another terminal than that of the cluster. */
+/** Builds `ottla cluster kill|stop|restart ID`, which sends the action to an `ottla cluster start` that runs in another terminal. */
 export function clusterNodeCommand(action: NodeAction): (context: CommandContext) => Command {
   return (context) =>
     new Command(action)
@@ -44,13 +45,13 @@ interface Request {
 async function perform({ dataDir, action, nodeId, timeoutMs }: Request, { terminal, signal }: CommandContext): Promise<string> {
   const more = `${join(dataDir, `node-${nodeId}.log`)} says more`;
   const notice = setTimeout(() => terminal.error(`Waiting for node ${nodeId} to ${goals[action]}; ${more}\n`), NOTICE_AFTER_MS);
-  const late = new AbortController();
+  const timedOut = new AbortController();
   const deadline = setTimeout(
-    () => late.abort(new Error(`Node ${nodeId} did not ${goals[action]} within ${timeoutMs} ms, and goes on with it; ${more}`)),
+    () => timedOut.abort(new Error(`Node ${nodeId} did not ${goals[action]} within ${timeoutMs} ms, but the action continues; ${more}`)),
     timeoutMs,
   );
   try {
-    return await requestAction(dataDir, action, nodeId, AbortSignal.any([signal, late.signal]));
+    return await requestAction(dataDir, action, nodeId, AbortSignal.any([signal, timedOut.signal]));
   } finally {
     clearTimeout(notice);
     clearTimeout(deadline);

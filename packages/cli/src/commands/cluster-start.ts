@@ -32,7 +32,7 @@ export function clusterStartCommand(context: CommandContext): Command {
     .argument("[settings...]", "settings for every node as flags, such as --log-segment-bytes 1048576")
     .option(
       "--nodes <number>",
-      "number of nodes; default: those in the data directory, or 3. The first three are the voters of the controllers",
+      "number of nodes; default: those in the data directory, or 3. The first three are the voters of the controller quorum",
     )
     .option("--data-dir <path>", "holds one data directory and one log file per node", defaultClusterDirectory)
     .option(
@@ -43,7 +43,7 @@ export function clusterStartCommand(context: CommandContext): Command {
     .option("--json", "one JSON line for every event on standard output, for programs", false)
     .allowUnknownOption()
     .action(async (settings: string[], options: Options) => {
-      for (const name of Object.keys(settingFlags(settings))) refuseReserved(name);
+      for (const name of Object.keys(settingFlags(settings))) throwIfReserved(name);
       const found = await nodesIn(options.dataDir);
       const nodes = options.nodes === undefined ? Math.max(found, 1) : wholeNumber("--nodes", options.nodes, 1, maxNodes);
       if (nodes < found)
@@ -65,6 +65,7 @@ export function clusterStartCommand(context: CommandContext): Command {
     });
 }
 
+/** Settings that this command chooses for each node and the user may not pass, each with the reason or the alternative. */
 const reservedSettings = new Map([
   ["node.id", "the cluster numbers its nodes"],
   ["listeners", "use --base-port"],
@@ -76,7 +77,7 @@ const reservedSettings = new Map([
   ["controller.quorum.bootstrap.servers", "this command points the nodes at their own voters"],
 ]);
 
-function refuseReserved(name: string): void {
+function throwIfReserved(name: string): void {
   const why = reservedSettings.get(name);
   if (why !== undefined) throw new UsageError(`--${name.replaceAll(".", "-")} cannot be the same for every node; ${why}`);
 }
@@ -107,7 +108,7 @@ async function run(options: Options, plans: ReturnType<typeof plan>, context: Co
   if (terminal.interactive && !options.json) await watch(screen, cluster, bootstrap.split(","), context);
   else await untilAborted(signal);
   live = false;
-  if (!options.json) screen.print("Stopping all nodes: each answers what is in flight and closes its logs. Press Ctrl-C again to kill.");
+  if (!options.json) screen.print("Stopping all nodes: each finishes its pending requests and closes its logs. Press Ctrl-C again to kill.");
   await cluster[Symbol.asyncDispose]();
 }
 
@@ -121,6 +122,7 @@ function describeState({ plan: { nodeId, logFile }, state, lastLogLines }: Local
     case "stopping":
       return [`Node ${nodeId} is stopping`];
     case "ended":
+      // `unasked`: the process exited although no command had stopped or killed it.
       if (!state.unasked) return [`Node ${nodeId} ended ${state.how}`];
       return [
         `Node ${nodeId} ENDED ${state.how} unexpectedly${lastLogLines === "" ? "" : `; the end of its log (${logFile}):`}`,
@@ -130,6 +132,7 @@ function describeState({ plan: { nodeId, logFile }, state, lastLogLines }: Local
   }
 }
 
+/** Redraws the status of the nodes at every poll, until the command is interrupted. */
 async function watch(screen: Screen, cluster: LocalCluster, bootstrap: readonly string[], { env, signal }: CommandContext): Promise<void> {
   const { Ottla } = await import("@ottla/client");
   const security = securityOf({}, env);
@@ -148,7 +151,8 @@ async function watch(screen: Screen, cluster: LocalCluster, bootstrap: readonly 
   screen.clear();
 }
 
-/** @param variables the names of the OTTLA_… connection variables that are set here, which another terminal needs too */
+/** The text that is printed once all nodes are ready.
+ * @param variables the names of the OTTLA_… connection variables that are set here, which another terminal needs too */
 function welcome(
   { dataDir, basePort }: Options,
   bootstrap: string,
@@ -170,7 +174,7 @@ function welcome(
     `  npx ottla cluster status${option}`,
     `  npx ottla cluster kill 2${dataDir === defaultClusterDirectory ? "" : ` --data-dir ${dataDir}`}      (stop and restart too)`,
     "",
-    "Ctrl-C stops all nodes; what was acknowledged stays.",
+    "Ctrl-C stops all nodes; acknowledged records are kept.",
     "",
   ].join("\n");
 }

@@ -7,33 +7,34 @@ import { memberTable } from "./controller.ts";
 
 /** At most this many partitions are listed; `ottla partition list` shows all. */
 const LISTED_MAX = 10;
-/** The troubles of partitions, the worst first. */
+/** The problems that a partition can have, the worst first. */
 const troubleOrder = ["offline", "below-min-isr", "under-replicated"];
 
+/** The legend of the tables, for `ottla cluster status --help`. */
 export const statusColumns = `Nodes:
-  STATE            live: it takes requests; fenced: the controllers get no heartbeats from it, others lead in its place; draining: its replicas move away
+  STATE            live: it serves requests; fenced: the controllers get no heartbeats from it, other brokers lead its partitions; draining: its replicas move away
   LEADS            partitions that clients write to and read from there
   REPLICAS         partitions of which it holds a copy, those that it leads included
   RECORDS ON DISK  bytes of all its logs
   DISK FREE        below log.min.free.bytes it refuses records
 Controllers:
-  ROLE             leader: decides; voter: elects the leader, a majority of them must run; learner: holds the same and has no vote
+  ROLE             leader: the active controller; voter: elects the leader, a majority of voters must run; learner: replicates the metadata but has no vote
   INDEX            the last entry of the cluster's metadata that it holds
   BEHIND           how many entries it lacks
   LAST HEARD       when the leader last heard from it
-  DIRECTORY        id of its directory on the disk: with a new directory, a node is another voter
+  DIRECTORY        id of its directory on disk: a node with a new directory counts as a different voter
 Partitions that need attention:
-  offline          no leader: neither written nor read
+  offline          no leader: it cannot be written or read
   below-min-isr    fewer in sync than min.insync.replicas: acks=all is refused
   under-replicated a replica is not in sync`;
 
 /** Formats the output of `ottla cluster status`: the health line, notices, nodes, controllers, and the partitions that need attention. */
 export function statusText(status: Summary, view: ClusterView): string {
   const { cluster, quorum } = view;
-  const also = [
+  const inProgress = [
     ...(status.reassigning > 0 ? [`${status.reassigning} partitions are being moved`] : []),
     ...(status.draining.length > 0 ? [`draining broker ${status.draining.join(", ")}`] : []),
-    ...(status.imbalancePercent > 0 ? [`${status.imbalancePercent} % of leaderships are away from their preferred replica`] : []),
+    ...(status.imbalancePercent > 0 ? [`${status.imbalancePercent} % of leaderships are not on their preferred replica`] : []),
   ];
   return [
     status.healthy === false
@@ -41,15 +42,16 @@ export function statusText(status: Summary, view: ClusterView): string {
       : status.healthy
         ? "Healthy\n"
         : "Nothing is wrong, as far as this user may see\n",
+    // One line for each right that the user lacks to see the whole status.
     ...view.hidden.map((missing) => `${missing}\n`),
-    ...(also.length > 0 ? [`Under way: ${also.join(", ")}\n`] : []),
+    ...(inProgress.length > 0 ? [`Under way: ${inProgress.join(", ")}\n`] : []),
     ...longTransactionNotice(status),
     ...certificateNotices(status),
     `Cluster ${cluster.clusterId}, ${status.topics} topics, ${status.partitions} partitions, metadata index ${cluster.metadataIndex}\n\n`,
     nodeTable({ ...view, silent: status.silent }),
     "\n",
     quorum === null
-      ? `Controllers: ${view.seesNodes ? "none answers; the brokers go on with what was decided last" : "not shown to this user"}\n`
+      ? `Controllers: ${view.seesNodes ? "none answers; the brokers continue with the last known metadata" : "not shown to this user"}\n`
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,
     troubledPartitionTable(view),
   ].join("");
@@ -67,8 +69,8 @@ function longTransactionNotice({ longTransactions }: Summary): string[] {
 
 function certificateNotices({ endingCertificates }: Summary): string[] {
   return endingCertificates.map(({ nodeId, endsMs }) => {
-    const ends = `${endsMs < Date.now() ? "has ended" : "ends"} on ${new Date(endsMs).toISOString().slice(0, 10)}`;
-    return `The certificate of node ${nodeId} ${ends}: renew its file (ssl.keystore.location), without a restart\n`;
+    const ends = `${endsMs < Date.now() ? "expired" : "expires"} on ${new Date(endsMs).toISOString().slice(0, 10)}`;
+    return `The certificate of node ${nodeId} ${ends}: renew its file (ssl.keystore.location); no restart is needed\n`;
   });
 }
 
@@ -119,7 +121,7 @@ function troubledPartitionTable({ topics, directories }: ClusterView): string {
       one.leader < 0 ? "none" : one.leader,
       one.replicas.join(","),
       one.inSyncReplicas.join(","),
-      [trouble ?? "", moving(one), ...hindrances(directories, name, one.partition)].filter((text) => text !== "").join("; "),
+      [trouble ?? "", moving(one), ...replicationObstacles(directories, name, one.partition)].filter((text) => text !== "").join("; "),
     ]);
   const more = rows.length > LISTED_MAX ? `and ${rows.length - LISTED_MAX} more: ottla partition list --unhealthy (or --moving)\n` : "";
   const columns = [{ title: "PARTITION" }, { title: "LEADER" }, { title: "REPLICAS" }, { title: "IN SYNC" }, { title: "" }];
@@ -131,7 +133,7 @@ function rank(trouble: string | null): number {
 }
 
 /** Says which brokers cannot bring their replica of a partition up to date, and why. */
-function hindrances(directories: ClusterView["directories"], topic: string, partition: number): string[] {
+function replicationObstacles(directories: ClusterView["directories"], topic: string, partition: number): string[] {
   return directories.flatMap(({ nodeId, partitions }) =>
     partitions
       .filter((held) => held.topic === topic && held.partition === partition && held.hindered !== "")

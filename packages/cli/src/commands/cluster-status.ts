@@ -15,7 +15,7 @@ const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as co
 export function clusterStatusCommand(context: CommandContext): Command {
   return new Command("status")
     .description("health in one line, then what is wrong, nodes, controllers, disks")
-    .option("--exit-code", "exit with 1 unless the cluster is healthy and this user may see that, for scripts", false)
+    .option("--exit-code", "exit with 1 if the cluster is unhealthy, or this user lacks the rights to check it; for scripts", false)
     .addHelpText("after", `\n${statusColumns}`)
     .action(async (options: { bootstrap?: string; timeout: string; json: boolean; exitCode: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -27,7 +27,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
         else await context.terminal.write(statusText(status, view));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
         if (options.exitCode && status.healthy === null)
-          throw new Error(`It cannot be told whether the cluster is healthy: ${view.hidden.join("; ")}`);
+          throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
       });
     });
 }

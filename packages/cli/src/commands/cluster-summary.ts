@@ -6,7 +6,7 @@ export interface BrokerDisk extends LogDirDescription {
   readonly leastFreeBytes: number;
 }
 
-/** The answers of a cluster from which its status is computed, all fetched at the same time. */
+/** The responses of a cluster from which its status is computed, all fetched at the same time. */
 export interface ClusterView {
   readonly cluster: ClusterDescription;
   readonly topics: readonly TopicDescription[];
@@ -57,6 +57,7 @@ const LONG_OPEN_MS = 60_000;
 /** Partitions get the marker of a decided transaction within milliseconds, unless they have no leader. */
 const LONG_ENDING_MS = 10_000;
 
+/** Computes the health of a cluster, for `ottla cluster status` and `ottla cluster rolling-restart`. */
 export function summary({ cluster, topics, quorum, directories, transactions, hidden, seesNodes, ...view }: ClusterView): Summary {
   const silent = seesNodes ? view.silent : [];
   const partitions = topics.flatMap((topic) => topic.partitions);
@@ -73,12 +74,12 @@ export function summary({ cluster, topics, quorum, directories, transactions, hi
     ...(quorum === null && seesNodes ? ["no controller leads, or none answers"] : []),
     ...troubleTexts(troubles),
     ...partitionCount(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
-    ...(lowOnSpace.length > 0 ? [`${nodes("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
-    ...(fenced.length > 0 ? [`${nodes("broker", fenced)} fenced`] : []),
-    ...(silent.length > 0 ? [`${nodes("broker", silent)} not answering`] : []),
-    ...(silentVoters.length > 0 ? [`${nodes("controller", silentVoters)} not answering the leader`] : []),
+    ...(lowOnSpace.length > 0 ? [`${nodesAre("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
+    ...(fenced.length > 0 ? [`${nodesAre("broker", fenced)} fenced`] : []),
+    ...(silent.length > 0 ? [`${nodesAre("broker", silent)} not answering`] : []),
+    ...(silentVoters.length > 0 ? [`${nodesAre("controller", silentVoters)} not answering the leader`] : []),
   ];
-  const away = partitions.filter(isAway).length;
+  const notOnPreferred = partitions.filter(isAway).length;
   return {
     healthy: texts.length > 0 ? false : hidden.length > 0 ? null : true,
     topics: topics.length,
@@ -97,7 +98,7 @@ export function summary({ cluster, topics, quorum, directories, transactions, hi
     ),
     silentVoters,
     longTransactions: transactions.filter(isLong),
-    imbalancePercent: partitions.length === 0 ? 0 : Math.round((away * 1000) / partitions.length) / 10,
+    imbalancePercent: partitions.length === 0 ? 0 : Math.round((notOnPreferred * 1000) / partitions.length) / 10,
     troubles: texts,
   };
 }
@@ -108,6 +109,7 @@ function isLong({ state, startedMs, changedMs }: TransactionListing): boolean {
   return (state === "committing" || state === "aborting") && Date.now() - changedMs > LONG_ENDING_MS;
 }
 
-function nodes(kind: string, ids: readonly number[]): string {
+/** Begins a sentence: "broker 1 is", or "brokers 1, 2 are". */
+function nodesAre(kind: string, ids: readonly number[]): string {
   return ids.length === 1 ? `${kind} ${ids[0]} is` : `${kind}s ${ids.join(", ")} are`;
 }

@@ -5,8 +5,8 @@ import { offeredAfter, type Subject } from "./offered-words.ts";
 /** Short, because the user waits for the completion after pressing Tab. */
 const TIMEOUT_MS = 2_000;
 
-/** Names that a shell takes as one plain word. Others are not offered: bash expands completions, and a group may be called `$(reboot)`. */
-const PLAIN = /^[\w.:@%+,/-]+$/;
+/** Names that a shell reads as one plain word. Others are not offered: bash expands completions, and a group may be called `$(reboot)`. */
+const SHELL_SAFE_NAME = /^[\w.:@%+,/-]+$/;
 
 /** Prints the names of topics or groups for the scripts of `ottla completion`. The scripts pass the words typed so far, which may contain options such as
  * --bootstrap. With the subject `line` it prints every completion for a cursor position in a command line. */
@@ -41,7 +41,7 @@ function namesOf(subject: Subject, options: ClusterFlags, context: CommandContex
     const admin = ottla.admin();
     const { signal } = context;
     const names = subject === "topic" ? await admin.listTopics({ signal }) : (await admin.listGroups({ signal })).map(({ group }) => group);
-    return names.filter((name) => PLAIN.test(name));
+    return names.filter((name) => SHELL_SAFE_NAME.test(name));
   });
 }
 

@@ -2,7 +2,7 @@ import { Argument, Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
 import { type CompletionWords, namedByOption, offeredByCommand, type Subject } from "./offered-words.ts";
 
-/** PowerShell asks the command for all words, not only for names. */
+/** The script for PowerShell. It gets every completion from `ottla complete line`; the other scripts run `ottla complete` only for topic and group names. */
 const POWERSHELL = `Register-ArgumentCompleter -Native -CommandName ottla -ScriptBlock {
   param($wordToComplete, $commandAst, $cursorPosition)
   ottla complete line ($cursorPosition - $commandAst.Extent.StartOffset) "$commandAst" 2>$null | ForEach-Object {
@@ -11,7 +11,7 @@ const POWERSHELL = `Register-ArgumentCompleter -Native -CommandName ottla -Scrip
 }
 `;
 
-/** Generates the scripts from the commands themselves, so that they are always up to date. */
+/** `ottla completion` prints a shell completion script. The scripts are generated from the command definitions, so they are always up to date. */
 export function completionCommand({ terminal }: CommandContext, program: Command): Command {
   return new Command("completion")
     .description("print a completion script: source <(ottla completion bash)")

@@ -23,7 +23,7 @@ export function configCommand(context: CommandContext): Command {
 
 function listCommand({ terminal }: CommandContext): Command {
   return new Command("list")
-    .description("every setting that a node takes, with its default and meaning")
+    .description("every setting that a node accepts, with its default and meaning")
     .option("--json", "print JSON, for programs", false)
     .action(async ({ json }: { json: boolean }) => {
       const settings = describeNodeConfig(loadNodeConfig({})).map(({ name, value, documentation }) => ({
@@ -58,7 +58,7 @@ function describeCommand(context: CommandContext): Command {
     .description("the settings in force for a topic or a node")
     .option("-t, --topic <name>")
     .option("--node <id>")
-    .option("--all", "also those at their default", false)
+    .option("--all", "also show settings that have their default value", false)
     .action(async (options: Target & { all: boolean }) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
@@ -73,9 +73,9 @@ function alterCommand(context: CommandContext): Command {
   return new Command("alter")
     .description("change settings of a topic or a node while it runs")
     .option("-t, --topic <name>")
-    .option("--node <id>", "default: for all nodes")
+    .option("--node <id>", "a node id, or the word default for all nodes")
     .option("-s, --set <name=value>", "may be repeated", collect, [])
-    .option("-d, --delete <name>", "back to the default, may be repeated", collect, [])
+    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collect, [])
     .option("--validate-only", "check, change nothing", false)
     .action(async (options: Target & { set: string[]; delete: string[]; validateOnly: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -99,7 +99,7 @@ function resource({ topic, node }: Target): ConfigResource {
   if (topic !== undefined && node === undefined) return { topic };
   if (node === "default" && topic === undefined) return { broker: "default" };
   if (node !== undefined && topic === undefined && /^\d+$/.test(node)) return { broker: Number(node) };
-  throw new UsageError("Name the topic or node with the settings: --topic NAME, --node ID or --node default");
+  throw new UsageError("Name the topic or node whose settings you mean: --topic NAME, --node ID or --node default");
 }
 
 /** Prints settings of a topic, a node or a group. */

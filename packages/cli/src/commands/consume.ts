@@ -43,6 +43,7 @@ interface Request {
   readonly topics: readonly string[];
   readonly partitions: readonly number[];
   readonly from: Position | undefined;
+  /** Null with --follow. */
   readonly to: Position | null;
   readonly count: number | undefined;
   readonly group: string | undefined;
@@ -58,45 +59,45 @@ interface PartitionToRead extends TopicPartition {
 
 const examples = `
 Examples:
-  ottla consume orders --from -10 --follow            the last ten, and what comes
+  ottla consume orders --from -10 --follow            the last ten, then new records
   ottla consume orders --format '%k: %v\\n'            a line for each record
-  ottla consume orders --json > orders.jsonl          everything; ottla produce --format json takes it back
-  ottla consume people --format csv > people.csv      a column for each member of the first record`;
+  ottla consume orders --json > orders.jsonl          everything; ottla produce --format json reads it back
+  ottla consume people --format csv > people.csv      a column for each field of the first record`;
 
 export function consumeCommand(context: CommandContext): Command {
   return withClusterOptions(new Command("consume"))
-    .description("read records, by default from the beginning to the end there is now")
+    .description("read records, by default from the beginning to the current end")
     .argument("<topics...>")
     .option("-p, --partition <number>", "only this one, may be repeated (with one topic)", collect, [])
     .option("--from <position>", "beginning (default), end, an offset, -10 for the last ten of each partition, a date, @milliseconds")
     .option("--to <position>", "end (default), an offset, a date, @milliseconds: the first record not to read", "end")
-    .option("-f, --follow", "go on when the end is reached, and wait for topics that do not exist yet", false)
+    .option("-f, --follow", "keep reading when the end is reached, and wait for topics that do not exist yet", false)
     .option(
       "--format <format>",
       "value, json, csv (values that are JSON objects), or a pattern: %t topic %p partition %o offset %T timestamp %k key %v value %h headers",
       "value",
     )
-    .option("--columns <names>", "of CSV: id,name,… (default: those of the first record)")
+    .option("--columns <names>", "the columns of CSV: id,name,… (default: those of the first record)")
     .option("--delimiter <text>", "text between the columns of CSV, such as ';' for spreadsheets of many countries (default: a comma)")
     .option("-n, --count <records>", "stop after this number of records")
     .option(
       "-g, --group <name>",
-      "share the records with the other members of this group: resume where it has committed, and commit what was read (alone with --partition or --from)",
+      "share the records with the other members of this group: resume where it has committed, and commit what was read (with --partition or --from the command commits but does not join the group)",
     )
     .addOption(
-      new Option("--isolation <level>", "read_committed: records of transactions once they are committed; read_uncommitted: all at once")
+      new Option("--isolation <level>", "read_committed: records of transactions once they are committed; read_uncommitted: all records, without waiting")
         .choices(["read_committed", "read_uncommitted"])
         .default("read_committed"),
     )
     .option(
       "--rack <name>",
-      "read from replicas in this rack (broker.rack of their nodes) if the cluster has replica.selector.class set so",
+      "read from replicas in this rack (broker.rack of their nodes) if replica.selector.class of the cluster allows it",
     )
     .addHelpText("after", examples)
     .action(async (topics: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
       if (options.partition.length > 0 && topics.length > 1)
-        throw new UsageError(`--partition goes with one topic, there are ${topics.length}`);
+        throw new UsageError(`--partition requires exactly one topic, got ${topics.length}`);
       const request: Request = {
         topics,
         partitions: options.partition.map((text) => wholeNumber("--partition", text, 0)),
@@ -127,9 +128,9 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   const { partitions, range } = await findPartitions(ottla, request, context);
   const { consumer: opened, isMember } = await openConsumer(ottla, request, partitions, context);
   await using consumer = opened;
-  // The client of a group member finds out by itself when the whole group has reached the end.
+  // `ends` tracks which partitions have reached their end offset. A group member that reads to "end" needs none: its consumer stops by itself.
   const ends = range === null || (isMember && request.to?.kind === "end") ? null : range.ends;
-  const recordsAhead = ends === null ? null : await finishEmpty(consumer, partitions, ends, isMember);
+  const recordsAhead = ends === null ? null : await finishEmptyPartitions(consumer, partitions, ends, isMember);
   using progress = new Progress(terminal, `Reading ${request.topics.join(", ")}`, expectedTotal(request.count, recordsAhead));
   let records = 0;
   const isDone = (): boolean => ends?.finished === true || records === request.count;
@@ -143,7 +144,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       position: (partition) => consumer.position(partition),
     })) {
       // `ends.of` is the exclusive end offset of the partition, or 0 once it is finished: later batches of a finished partition print nothing.
-      const wanted = within(batch.records, ends?.of(batch), request.count === undefined ? undefined : request.count - records);
+      const wanted = recordsToPrint(batch.records, ends?.of(batch), request.count === undefined ? undefined : request.count - records);
       if (wanted.length > 0) await terminal.write(Buffer.concat(wanted.flatMap(request.format)));
       records += wanted.length;
       progress.add(
@@ -176,7 +177,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
 }
 
 /** Finds the partitions to read, where reading begins in each, and where it ends.
- * @returns `range`: null with `--follow` */
+ * @returns `range`: the end offsets, and in `undecided` how many offsets an open transaction holds back; null with `--follow` */
 async function findPartitions(
   ottla: Ottla,
   request: Request,
@@ -213,11 +214,11 @@ async function openConsumer(
     const consumer = await joinGroup(ottla, { ...options, group, topics, autoCommitIntervalMs: commitIntervalMs });
     if (consumer !== null) {
       if (to !== null && (await consumer.assignment()).length === 0)
-        terminal.error(`The other members of group ${group} read all partitions; waiting until they are done, or leave some\n`);
+        terminal.error(`The other members of group ${group} read all partitions; waiting until they are done, or release some partitions\n`);
       return { consumer, isMember: true };
     }
     terminal.error(
-      "This cluster does not share out the partitions of a group yet: the command reads all of them, whatever others read. Once every node has this version, run ottla feature upgrade\n",
+      "This cluster cannot assign partitions to group members yet: the command reads all partitions, even those that other members read. Once every node has this version, run ottla feature upgrade\n",
     );
   }
   const commits = group === undefined ? {} : { group, autoCommitIntervalMs: commitIntervalMs };
@@ -229,7 +230,7 @@ async function openConsumer(
   };
 }
 
-function within(records: readonly ConsumerRecord[], end: number | undefined, most: number | undefined): readonly ConsumerRecord[] {
+function recordsToPrint(records: readonly ConsumerRecord[], end: number | undefined, most: number | undefined): readonly ConsumerRecord[] {
   const below = end === undefined ? records : records.filter(({ offset }) => offset < end);
   return most === undefined ? below : below.slice(0, most);
 }
@@ -248,7 +249,7 @@ async function partitionsOf(ottla: Ottla, { topics, partitions }: Request, signa
 
 /** Marks partitions without records to read as finished, since no batch will arrive that would finish them.
  * @returns how many offsets there are to read in the others; null for a member of a group, whose partitions change when others join and leave */
-async function finishEmpty(
+async function finishEmptyPartitions(
   consumer: { position(partition: TopicPartition): Promise<number> },
   partitions: readonly TopicPartition[],
   ends: Ends,

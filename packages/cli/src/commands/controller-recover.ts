@@ -19,14 +19,14 @@ interface Options {
 export function controllerRecoverCommand(context: CommandContext): Command {
   return new Command("recover")
     .description(
-      "make the controller of a stopped node the only voter, with what its checkpoints and log still give: when the majority is lost for good",
+      "recover from the permanent loss of a majority of controllers: make this stopped node the only voter, with the state in its checkpoints and log",
     )
     .argument(
       "[settings...]",
       "the settings with which the node is started: --node-id, --controller-quorum-voters, --node-advertised-listeners",
     )
     .option("--data-dir <path>", "default: data.dir")
-    .option("--accept-loss", "go on although entries are gone, or other controllers may hold later ones", false)
+    .option("--accept-loss", "continue even if log entries are lost, or other controllers may hold later ones", false)
     .option("--json", "print JSON, for programs", false)
     .allowUnknownOption()
     .action((settings: string[], options: Options) => recover(settings, options, context));
@@ -35,8 +35,8 @@ export function controllerRecoverCommand(context: CommandContext): Command {
 async function recover(settings: readonly string[], options: Options, { terminal, env }: CommandContext): Promise<void> {
   const nodeEnv = nodeEnvironment(env);
   const given = { ...settingFlags(settings), ...(options.dataDir === undefined ? {} : { "data.dir": options.dataDir }) };
-  const first = loadNodeConfig({ readFile: readValue, env: nodeEnv, flags: given });
-  const dataDir = resolve(first.config.dataDir);
+  const initial = loadNodeConfig({ readFile: readValue, env: nodeEnv, flags: given });
+  const dataDir = resolve(initial.config.dataDir);
   const host = nodeHost();
   const lock = await lockDataDirectory(host.disk, dataDir);
   try {
@@ -62,7 +62,7 @@ async function recover(settings: readonly string[], options: Options, { terminal
         : [
             `Before nodes ${others.join(", ")} start again, remove their controller directories (<data.dir>/controller), and nothing else: their records stay`,
             "Start this node first. If the other nodes lost their records too, run `ottla partition elect-leader --all --unclean` before you start them",
-            `Then start them, and let them vote: ottla controller add ${others.join(", ottla controller add ")}`,
+            `Then start them, and make them voters: ottla controller add ${others.join(", ottla controller add ")}`,
           ]),
     ];
     await terminal.write(`${lines.join("\n")}\n`);

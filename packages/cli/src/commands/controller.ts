@@ -12,13 +12,13 @@ export function controllerCommand(context: CommandContext): Command {
     .description("the quorum of controllers: list, add, remove, replace voters")
     .addCommand(withClusterOptions(listCommand(context)))
     .addCommand(
-      change(context, "add", "make a node that runs with the controller role, and has caught up, a voter", (admin, nodeId, call) =>
+      voterCommand(context, "add", "add a voter: a node that runs with the controller role and has caught up", (admin, nodeId, call) =>
         admin.addVoter(nodeId, call),
       ),
     )
-    .addCommand(change(context, "remove", "take a voter out of the quorum", (admin, nodeId, call) => admin.removeVoter(nodeId, call)))
+    .addCommand(voterCommand(context, "remove", "remove a voter from the quorum", (admin, nodeId, call) => admin.removeVoter(nodeId, call)))
     .addCommand(
-      change(context, "replace", "let a node that lost its directory vote with the new one", (admin, nodeId, call) =>
+      voterCommand(context, "replace", "make a node that lost its directory a voter again, with its new directory", (admin, nodeId, call) =>
         admin.replaceVoter(nodeId, call),
       ),
     )
@@ -41,7 +41,8 @@ function listCommand(context: CommandContext): Command {
     });
 }
 
-function change(
+/** Builds a subcommand that changes the voters with `send`, and prints the resulting members. */
+function voterCommand(
   context: CommandContext,
   name: string,
   description: string,
@@ -61,6 +62,7 @@ function change(
     });
 }
 
+/** Formats the controllers as a table. Without `quorum` the leader is unknown and is shown as a voter. */
 export function memberTable(members: readonly QuorumMember[], quorum: QuorumDescription | null): string {
   const last = Math.max(quorum?.commitIndex ?? 0, ...members.map(({ matchIndex }) => matchIndex));
   return table(

@@ -17,14 +17,14 @@ export function debugCommand(context: CommandContext): Command {
 
 function wireCommand({ terminal, signal, runsUntilStopped }: CommandContext): Command {
   return new Command("wire")
-    .description("a proxy that prints each Kafka request and answer as it passes, to any Kafka server")
-    .requiredOption("--to <list>", "the server, host:port; of several the first that accepts the connection")
+    .description("a proxy that prints each Kafka request and response; works with any Kafka server")
+    .requiredOption("--to <list>", "the server, host:port; if several are given, the first that accepts the connection is used")
     .option("--listen <address>", "where clients connect, host:port; port 0 picks a free one", "127.0.0.1:19092")
     .option("--full", "print the fields of each message as JSON, too", false)
-    .option("--follow", "rewrite the addresses of brokers in answers to ports of this proxy, so that clients stay with it", false)
+    .option("--follow", "rewrite the addresses of brokers in responses to ports of this proxy, so that clients keep using the proxy", false)
     .addHelpText(
       "after",
-      "\n  ottla debug wire --to localhost:9092 --follow\n  kcat -b localhost:19092 -L\n\nA line each: time, connection, direction, API, version, correlation id, client id, size; with an answer how long it took. Nothing is changed on\nthe way, except addresses with --follow. Without it clients connect to the addresses that brokers advertise and bypass the proxy. Ctrl-C ends it.",
+      "\n  ottla debug wire --to localhost:9092 --follow\n  kcat -b localhost:19092 -L\n\nOne line per message: time, connection, direction, API, version, correlation id, client id, size; for a response also its latency. Nothing is changed on\nthe way, except addresses with --follow. Without it clients connect to the addresses that brokers advertise and bypass the proxy. Ctrl-C ends it.",
     )
     .action(async ({ listen, to, full, follow }: Options) => {
       runsUntilStopped();

@@ -40,8 +40,8 @@ function upgradeCommand(context: CommandContext): Command {
           throw new Error(`There is no feature "${name}": the cluster has ${features.map((feature) => feature.name).join(", ")}`);
         const level = options.level === undefined ? known.supportedMax : wholeNumber("--level", options.level, 0);
         if (level === known.level) {
-          const hindrance = options.level === undefined ? await upgradeObstacle(admin, name, level + 1, signal) : null;
-          if (!cluster.json) context.terminal.error(`${name} is at level ${level} already${hindrance === null ? "" : `. ${hindrance}`}\n`);
+          const obstacle = options.level === undefined ? await upgradeObstacle(admin, name, level + 1, signal) : null;
+          if (!cluster.json) context.terminal.error(`${name} is at level ${level} already${obstacle === null ? "" : `. ${obstacle}`}\n`);
           return showFeatures(context, cluster.json, [known]);
         }
         const feature = await admin.updateFeature(name, level, { validateOnly: options.validateOnly, signal });

@@ -13,9 +13,9 @@ export function configCommand(context: CommandContext): Command {
   return new Command("config")
     .description("show or change a group's own settings, such as consumer.session.timeout.ms")
     .argument("<group>")
-    .option("-s, --set <name=value>", "may be repeated", collect, [])
-    .option("-d, --delete <name>", "back to the default, may be repeated", collect, [])
-    .option("--all", "also those at their default", false)
+    .option("-s, --set <name=value>", "set a setting, may be repeated", collect, [])
+    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collect, [])
+    .option("--all", "also show settings that have their default value", false)
     .action(async (group: string, options: Options) => {
       const cluster = clusterOptions(options, context);
       const set = settingChanges(options.set, options.delete);

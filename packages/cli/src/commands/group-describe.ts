@@ -13,11 +13,11 @@ const describeColumns = `Columns:
   BEHIND     the age of the oldest record that the group has not read
   CLIENT     the client id of the member that reads the partition, HOST its address; -: no member does
 
-Columns of share groups, whose members get single records:
-  START      the first record that is not done
-  LEFT       records that are not done, including those that members have now
-  TAKEN      records that members have now; -: no member has fetched from the partition's present leader lately
-  WAITING    records that were sent for later, or failed and are tried again
+Columns of share groups, whose members acknowledge records one by one:
+  START      the first record that is not done (neither acknowledged nor given up)
+  LEFT       records that are not done, including those that members are processing
+  TAKEN      records that members are processing; -: no member has fetched from the partition's present leader lately
+  WAITING    records that are scheduled for later delivery, or failed and wait for a retry
   OLDEST     the age of the first record that is not done
   REPEATED   deliveries after the first one, as counted by the partition's present leader
   GIVEN UP   records that a worker gave up or that reached the delivery limit, as counted by the partition's present leader`;
@@ -142,14 +142,14 @@ export function membersCommand(context: CommandContext): Command {
             member.clientHost,
             [...member.topics, ...(member.pattern === "" ? [] : [`/${member.pattern}/`])].join(",") || null,
             partitionList(member.assigned) || null,
-            comments(member).join("; "),
+            memberRemarks(member).join("; "),
           ],
         });
       });
     });
 }
 
-function comments({ instanceId, assigned, target }: GroupMember): string[] {
+function memberRemarks({ instanceId, assigned, target }: GroupMember): string[] {
   const next = partitionList(target);
   return [
     ...(instanceId === null ? [] : [`static member ${instanceId}`]),

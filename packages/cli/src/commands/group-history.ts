@@ -10,7 +10,7 @@ interface Options extends ClusterFlags {
   limit: string;
 }
 
-const words: Readonly<Record<GroupEvent["kind"], string>> = {
+const eventTexts: Readonly<Record<GroupEvent["kind"], string>> = {
   joined: "joined",
   left: "left",
   "timed-out": "timed out",
@@ -43,31 +43,31 @@ export function historyCommand(context: CommandContext): Command {
     });
 }
 
-/** Formats the events, one a line. Each rebalance ends a paragraph, whose other lines are its causes. */
+/** Formats the events, one per line. A blank line follows each rebalance, so that it forms a paragraph with the events that caused it. */
 export function story(events: readonly GroupEvent[]): string {
   const ambiguous = ambiguousNames(events);
   const lines = events.map((event, at) => {
     const end = event.kind === "rebalanced" && at < events.length - 1 ? "\n\n" : "\n";
-    return `${new Date(event.timeMs).toISOString()}  ${event.kind === "rebalanced" ? result(event) : cause(event, ambiguous)}${end}`;
+    return `${new Date(event.timeMs).toISOString()}  ${event.kind === "rebalanced" ? describeRebalance(event) : describeCause(event, ambiguous)}${end}`;
   });
   return lines.join("");
 }
 
-function result({ generation, members, moved, idleMs }: GroupEvent): string {
+function describeRebalance({ generation, members, moved, idleMs }: GroupEvent): string {
   const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? "" : "s"}`;
   const idle = moved === 0 || idleMs === 0 ? "" : `, not read for up to ${formatAge(idleMs)}`;
   return `generation ${generation}: ${count(members, "member")}, ${count(moved, "partition")} moved${idle}`;
 }
 
-function cause(event: GroupEvent, ambiguous: ReadonlySet<string>): string {
+function describeCause(event: GroupEvent, ambiguous: ReadonlySet<string>): string {
   const { kind, memberId, instanceId, reason } = event;
   const why = reason === "" ? "" : `: ${reason}`;
-  if (memberId === "") return `${words[kind]}${why}`;
-  const marks = [
+  if (memberId === "") return `${eventTexts[kind]}${why}`;
+  const details = [
     ...(instanceId === null ? [] : [`static member ${instanceId}`]),
     ...(ambiguous.has(nameOf(event)) ? [`id …${memberId.slice(-6)}`] : []),
   ];
-  return `${nameOf(event)}${marks.map((mark) => `, ${mark}`).join("")}${marks.length === 0 ? "" : ","} ${words[kind]}${why}`;
+  return `${nameOf(event)}${details.map((detail) => `, ${detail}`).join("")}${details.length === 0 ? "" : ","} ${eventTexts[kind]}${why}`;
 }
 
 /** Finds the names that several members have, so that their ids are shown too. */

@@ -38,22 +38,22 @@ const examples = `Examples:
 
 export function resetOffsetsCommand(context: CommandContext): Command {
   return new Command("reset-offsets")
-    .description("choose where a group without members goes on reading; shown first, done with --execute or after a yes")
+    .description("reset the offsets of a group without members; shows the new offsets, and applies them with --execute or after confirmation")
     .argument("<group>")
     .option("--topic <topic>", "a topic, or some partitions of it (orders:0,1); may be repeated", collect, [])
     .option("--all-topics", "every partition that the group has committed", false)
     .option("--to-earliest", "the first record that is kept")
-    .option("--to-latest", "the end: only what comes from now on")
+    .option("--to-latest", "the end: read only new records")
     .option("--to-offset <number>", "this offset")
     .option("--to-datetime <time>", "the first record at or after a time, such as 2026-03-01T02:13:00Z")
     .option("--by-duration <duration>", "the first record of the last 90m, 2d or PT1H30M")
     .option("--shift-by <count>", "move by this number of records; -100 reads the last hundred again")
-    .option("--to-current", "the offsets that are committed, to save them; the end where there is none")
+    .option("--to-current", "the currently committed offsets, for example to save them; the end for partitions without one")
     .option("--from-file <path>", "the offsets in a CSV file with topic,partition,offset")
-    .option("--execute", "do it without asking", false)
-    .addOption(new Option("--dry-run", "only show it, and do not ask").default(false))
+    .option("--execute", "apply the new offsets without asking", false)
+    .addOption(new Option("--dry-run", "only show the new offsets, and do not ask").default(false))
     .option("--export", "print the new offsets as CSV, as --from-file reads them", false)
-    .option("--to-file <path>", "write them to a file")
+    .option("--to-file <path>", "write the new offsets to a CSV file")
     .addHelpText("after", `\n${examples}`)
     .action(async (group: string, options: Options) => {
       const cluster = clusterOptions(options, context);
@@ -65,15 +65,15 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         const admin = ottla.admin();
         const existing = (await admin.listGroups({ signal: context.signal })).find((each) => each.group === group);
         const isShareGroup = existing?.type === "share";
-        if (existing === undefined) context.terminal.error(`There is no group ${group} yet: these are offsets for members to come\n`);
+        if (existing === undefined) context.terminal.error(`There is no group ${group} yet: these offsets will apply to its future members\n`);
         const members = existing === undefined || existing.members === 0 ? [] : await membersOf(admin, group, context.signal);
-        if (options.execute && members.length > 0) throw new Error(refusal(group, members));
+        if (options.execute && members.length > 0) throw new Error(hasMembersMessage(group, members));
         const partitions = fromFile ?? (options.allTopics ? await committedPartitions(admin, group, isShareGroup, context.signal) : topics);
         const plan = await admin.planGroupReset(group, partitions, target, { signal: context.signal });
         if (options.toFile !== undefined) await save(options.toFile, plan, context);
         if (options.export) await context.terminal.write(offsetsCsv(plan));
         else if (!cluster.json) await showTable(plan, context);
-        const executed = options.execute || (mayAsk(options) && (await isConfirmed(group, members, context)));
+        const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, members, context)));
         if (executed && isShareGroup) await admin.resetShareGroup(group, plan, { signal: context.signal });
         else if (executed) await admin.commitGroupOffsets(group, plan, { signal: context.signal });
         // The JSON says whether the offsets were set, so unlike the table it comes last.
@@ -82,7 +82,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
             context.terminal,
             plan.map((each) => ({ ...rowOf(each), executed })),
           );
-        if (executed) context.terminal.error(`Group ${group} goes on at the new offsets\n`);
+        if (executed) context.terminal.error(`Group ${group} continues at the new offsets\n`);
       });
     });
 }
@@ -92,7 +92,7 @@ function checkOptions(options: Options): void {
   if (given.length !== 1) {
     const flags = given.map((name) => `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`);
     throw new UsageError(
-      given.length === 0 ? `Say where the group goes on: ${targetFlags}` : `${flags.join(" and ")} exclude each other; give one`,
+      given.length === 0 ? `Say where the group should continue: ${targetFlags}` : `${flags.join(" and ")} exclude each other; give one`,
     );
   }
   const scopes = [options.topic.length > 0, options.allTopics, options.fromFile !== undefined].filter(Boolean).length;
@@ -108,6 +108,7 @@ function targetOf(options: Options, { terminal }: CommandContext): ResetTarget {
   if (options.shiftBy !== undefined) return { shift: shiftOf(options.shiftBy) };
   if (options.toDatetime !== undefined) {
     const { timestamp, read } = parseTime("--to-datetime", options.toDatetime);
+    // `read` is the time as it was understood, so that the user can check it.
     terminal.error(`From ${read}\n`);
     return { timestamp };
   }
@@ -138,8 +139,8 @@ async function committedPartitions(admin: Admin, group: string, isShareGroup: bo
 }
 
 /** Says why the offsets of a group with members cannot be set. */
-function refusal(group: string, members: readonly GroupMember[]): string {
-  return `Group ${group} has ${members.length === 1 ? "a member" : `${members.length} members`}: ${members.map(nameOf).join(", ")}. Stop ${members.length === 1 ? "it" : "them"} first: members go on from the offsets that they know, and would overwrite the new ones. A killed process counts as a member for 5 s; one with an instanceId, or a Kafka client, until its session has ended`;
+function hasMembersMessage(group: string, members: readonly GroupMember[]): string {
+  return `Group ${group} has ${members.length === 1 ? "a member" : `${members.length} members`}: ${members.map(nameOf).join(", ")}. Stop ${members.length === 1 ? "it" : "them"} first: members continue from their own positions, and would overwrite the new ones. A killed process counts as a member for 5 s; one with an instanceId, or a Kafka client, until its session has expired`;
 }
 
 async function save(path: string, plan: readonly PlannedOffset[], { terminal }: CommandContext): Promise<void> {
@@ -184,7 +185,7 @@ async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandCo
 }
 
 /** Whether to ask the user to confirm the new offsets. False if they are only shown, written to a file, or printed for a program. */
-function mayAsk(options: Options): boolean {
+function shouldPrompt(options: Options): boolean {
   return !options.dryRun && !options.export && !options.json && options.toFile === undefined;
 }
 
@@ -196,7 +197,7 @@ async function isConfirmed(group: string, members: readonly GroupMember[], { ter
     terminal.error("Nothing is changed\n");
   } else
     terminal.error(
-      members.length > 0 ? `Nothing is changed. ${refusal(group, members)}\n` : "Nothing is changed yet; do it with --execute\n",
+      members.length > 0 ? `Nothing is changed. ${hasMembersMessage(group, members)}\n` : "Nothing is changed yet; do it with --execute\n",
     );
   return false;
 }

@@ -13,7 +13,7 @@ import { resetOffsetsCommand } from "./group-reset.ts";
 
 export function groupCommand(context: CommandContext): Command {
   const command = new Command("group").description(
-    "consumer groups and share groups: who is behind, who reads what, why they rebalanced; reset their offsets",
+    "consumer groups and share groups: show their lag, assignments and rebalances; reset their offsets",
   );
   for (const make of [
     listCommand,
@@ -41,7 +41,7 @@ function offsetsCommand(context: CommandContext): Command {
 
 function deleteCommand(context: CommandContext): Command {
   return new Command("delete")
-    .description("delete groups without members, or what they have committed for some topics")
+    .description("delete groups without members, or their committed offsets for some topics")
     .argument("<groups...>")
     .option("--topic <topic>", "only this topic, or some partitions of it (orders:0,1); may be repeated", collect, [])
     .action(async (groups: string[], options: ClusterFlags & { topic: string[] }) => {

@@ -2,7 +2,7 @@ import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
 import { runTool } from "../kafka-tools/tools.ts";
 
-/** Runs the commands that the container image has under Kafka's names: `ottla kafka kafka-topics --list …`. */
+/** Runs Ottla's versions of Kafka's command-line tools, which the container image installs under their usual names: `ottla kafka kafka-topics --list …`. */
 export function kafkaCommand(context: CommandContext): Command {
   return new Command("kafka")
     .helpOption(false)

@@ -5,7 +5,7 @@ export type Subject = "topic" | "group";
 
 export interface CompletionWords {
   readonly words: readonly string[];
-  /** Whether names of topics or groups are offered too. */
+  /** The kind of names that is offered in addition to `words`; null for none. */
   readonly names: Subject | null;
 }
 
@@ -15,7 +15,7 @@ export const namedByOption: ReadonlyMap<string, Subject> = new Map([
   ["--group", "group"],
 ]);
 
-/** What may follow each command path: after "" the commands, after "topic" its subcommands, after "topic create" its options. */
+/** The words that shell completion offers after each command path: after "" the commands, after "topic" its subcommands, after "topic create" its options. */
 export function offeredByCommand(program: Command): Map<string, CompletionWords> {
   const offered = new Map<string, CompletionWords>();
   const visit = (command: Command, path: string): void => {
@@ -35,7 +35,8 @@ export function offeredByCommand(program: Command): Map<string, CompletionWords>
   return offered;
 }
 
-/** @param argument its name in the help, such as "topics" */
+/** Whether a command's argument is the name of a topic or of a group; null if neither.
+ * @param argument its name in the help, such as "topics" */
 function subjectOf(path: string, argument: string): Subject | null {
   const singular = argument.replace(/s$/, "");
   if (singular === "topic" || singular === "group") return singular;

@@ -97,7 +97,7 @@ function resetCommand(context: CommandContext): Command {
     .description("set the committed offsets of a group; stop its readers first, or they overwrite them")
     .argument("<group>")
     .requiredOption("--topic <name>", "may be repeated", collect, [])
-    .option("--partition <number>", "only this one")
+    .option("--partition <number>", "only this partition")
     .requiredOption("--to <position>", "beginning, end, an offset, a date, @milliseconds")
     .action(async (group: string, options: ClusterFlags & { topic: string[]; partition?: string; to: string }) => {
       const cluster = clusterOptions(options, context);

@@ -17,7 +17,7 @@ export function partitionListCommand(context: CommandContext): Command {
     .argument("[topics...]", "default: all")
     .option("--unhealthy", "only those without a leader, below min.insync.replicas or under-replicated", false)
     .option("--moving", "only those whose replicas are being moved", false)
-    .option("--away", "only those that another replica than the preferred one leads", false)
+    .option("--away", "only those that are not led by their preferred replica", false)
     .action(async (names: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {

@@ -25,7 +25,7 @@ function reassignCommand(context: CommandContext): Command {
     .argument("<partition>")
     .option("--to <ids>", "the brokers for its replicas, the preferred leader first, such as 3,1,2")
     .option("--rate <bytes>", "bytes a second that the leader sends to each new replica, such as 20MiB; default: no limit")
-    .option("--wait", "wait until the new replicas are in sync and the former ones gone", false)
+    .option("--wait", "wait until the new replicas are in sync and the old ones are removed", false)
     .option("--cancel", "cancel the move and return to the previous replicas", false)
     .action(async (topic: string, text: string, options: ClusterFlags & { to?: string; rate?: string; wait: boolean; cancel: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -55,7 +55,7 @@ function reassignCommand(context: CommandContext): Command {
 
 function electCommand(context: CommandContext): Command {
   return new Command("elect-leader")
-    .description("make the preferred replica the leader, or with --unclean any that is left")
+    .description("make the preferred replica the leader, or with --unclean any remaining replica")
     .argument("[topic]")
     .argument("[partition]")
     .option("--all", "every partition whose preferred replica does not lead; with --unclean every partition without a leader", false)
@@ -93,8 +93,8 @@ async function waitUntilMoved(admin: Admin, { topic, partition }: TopicPartition
       (each) => each.topic === topic && each.partition === partition,
     );
     if (reassignment === undefined) return;
-    const away = reassignment.waitingFor.length > 0 ? `; not live: ${reassignment.waitingFor.join(",")}` : "";
-    const stuck = [away, ...reassignment.hindered.map(({ nodeId, why }) => `; broker ${nodeId} is held up: ${why}`)].join("");
+    const notLive = reassignment.waitingFor.length > 0 ? `; not live: ${reassignment.waitingFor.join(",")}` : "";
+    const stuck = [notLive, ...reassignment.hindered.map(({ nodeId, why }) => `; broker ${nodeId} is held up: ${why}`)].join("");
     line.show(`Moving ${topic}-${partition}: waiting for ${reassignment.adding.join(",") || "the former replicas to go"}${stuck}`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }

@@ -30,7 +30,7 @@ import {
 import { RateLimit } from "../records/rate-limit.ts";
 import { RetentionWarning } from "../records/retention-warning.ts";
 
-/** --rate makes up for late timers, but not for the time in which no input came. */
+/** With --rate, a delay of up to this long is caught up by sending faster: enough for late timers, but no burst follows a pause in the input. */
 const RATE_CATCH_UP_MS = 100;
 
 interface Options extends ClusterFlags {
@@ -57,7 +57,7 @@ const examples = `
 Examples:
   tail -f app.log | ottla produce logs
   ottla produce users -k '\\t' -f users.tsv                            key, tab, value
-  ottla consume orders --json | ottla produce copy --format json      a copy, keys, headers and times with it
+  ottla consume orders --json | ottla produce copy --format json      a copy, including keys, headers and timestamps
   ottla produce people --format csv --key-column id -f people.csv     {"id":"1","name":"Ann"} with the key 1`;
 
 export function produceCommand(context: CommandContext): Command {
@@ -74,17 +74,17 @@ export function produceCommand(context: CommandContext): Command {
         .default("line"),
     )
     .option("-k, --key-separator <text>", "lines are key, separator, value; \\t is a tab")
-    .option("--key-column <name>", "of CSV: the column whose text is also the key")
+    .option("--key-column <name>", "the CSV column that is also used as the key")
     .option("--columns <names>", "names for CSV without a header: id,name,…")
     .option("--delimiter <text>", "text between the columns of CSV (default: whichever of , ; tab and | the first row has)")
-    .option("--no-quotes", "quotes in CSV are text like any other, not around cells")
-    .option("--numbers", "numbers in CSV are numbers in the record, if their column has nothing else; reads each file twice")
-    .option("--no-numbers", "all cells of CSV are texts in the record, as they are by default, without a hint")
+    .option("--no-quotes", "treat quotes in CSV as ordinary characters")
+    .option("--numbers", "write CSV columns that contain only numbers as JSON numbers; reads each file twice")
+    .option("--no-numbers", "write all CSV cells as strings (the default), and print no hint about --numbers")
     .option("--encoding <name>", "encoding of the input, such as windows-1252 (default: UTF-8, or what its byte-order mark says)")
     .option("--lines <numbers>", "only records that begin on these lines, such as 1002- or 5,9-12,20-; counted through all files")
     .option("-H, --header <name=value>", "on every record, may be repeated", collect, [])
     .option("-p, --partition <number>", "send all records to this partition")
-    .option("--rate <records>", "the most records a second")
+    .option("--rate <records>", "the maximum number of records per second")
     .addOption(
       new Option("--acks <acks>", "which replicas must have a record before it counts as written: all in sync, the leader, none")
         .choices(["all", "1", "0"])
@@ -99,6 +99,7 @@ export function produceCommand(context: CommandContext): Command {
       const format = inputFormat(options);
       const rateLimit = new RateLimit(options.rate === undefined ? undefined : wholeNumber("--rate", options.rate, 1), RATE_CATCH_UP_MS);
       const lingerMs = wholeNumber("--linger", options.linger, 0, 60_000);
+      // Throws if standard input is a directory.
       if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) refuseFolder();
       await withClient(cluster, async (ottla) => {
         await using producer = ottla.producer({
@@ -122,7 +123,7 @@ export function produceCommand(context: CommandContext): Command {
     });
 }
 
-/** @throws UsageError for a wrong value, and for an option of CSV with another format */
+/** @throws UsageError for a wrong value, and for a CSV option that is used with another format */
 function inputFormat(options: Options): InputFormat {
   const csvFlags = [
     ...(options.columns === undefined ? [] : ["--columns"]),
@@ -150,7 +151,7 @@ function inputFormat(options: Options): InputFormat {
   };
 }
 
-interface Work {
+interface ProduceJob {
   readonly ottla: Ottla;
   readonly producer: Producer;
   readonly topic: string;
@@ -166,11 +167,12 @@ interface Work {
 const INTERRUPTED_FLUSH_MS = 2_000;
 
 /** Sends the input until its end, the first failure or SIGINT. Then waits for the outcome of every record that was sent, and reports it. */
-async function produceAll({ ottla, producer, topic, format, rateLimit, files, printOffsets, cluster, context }: Work): Promise<void> {
+async function produceAll({ ottla, producer, topic, format, rateLimit, files, printOffsets, cluster, context }: ProduceJob): Promise<void> {
   const { terminal, signal } = context;
   using progress = new Progress(terminal, `Producing to ${topic}`);
   using stall = new StallNotice(terminal, topic, () => silentBrokers(ottla.admin(), signal));
   const retention = new RetentionWarning(ottla, topic, terminal);
+  // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.
   const autoPartitions = format.format === "json" ? new AutoPartitions(ottla, topic, signal) : null;
   const inFlight = new InFlight();
   const unsent = new UnsentLines(format.lines);

@@ -15,14 +15,14 @@ import { show } from "../output/show.ts";
 const kinds: readonly QuotaKind[] = [...clientQuotaKinds, ...addressQuotaKinds];
 const targets = { user: "user", client: "clientId", ip: "ip" } as const;
 
-const notes = `Whom:
+const notes = `Targets:
   user:alice               all clients of a user
   client:loader            all clients with a client id
   user:alice client:loader both together
   ip:10.0.0.7              an address
-  user:* client:* ip:*     each one that has no quota of its own
+  user:* client:* ip:*     the default for each user, client or address without a quota of its own
 
-What, for each broker:
+Limits, which apply per broker:
   producer_byte_rate        bytes produced per second
   consumer_byte_rate        bytes consumed per second
   request_percentage        processor time, in percent of one core
@@ -30,7 +30,7 @@ What, for each broker:
   connection_creation_rate  connections per second, of an address`;
 
 export function quotaCommand(context: CommandContext): Command {
-  const command = new Command("quota").description("how much users, clients and addresses may use; beyond it they are slowed down");
+  const command = new Command("quota").description("manage quotas of users, clients and addresses; requests above a quota are throttled");
   for (const make of [listCommand, setCommand, removeCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }
@@ -44,8 +44,8 @@ function listCommand(context: CommandContext): Command {
 
 function setCommand(context: CommandContext): Command {
   return new Command("set")
-    .description("limit somebody: ottla quota set user:alice producer_byte_rate=1000000")
-    .argument("<whom and limits...>")
+    .description("set limits: ottla quota set user:alice producer_byte_rate=1000000")
+    .argument("<target and limits...>")
     .addHelpText("after", `\n${notes}`)
     .action(async (words: string[], flags: ClusterFlags) => {
       const limits = Object.fromEntries(words.filter((word) => word.includes("=")).map(parseLimit));
@@ -56,8 +56,8 @@ function setCommand(context: CommandContext): Command {
 
 function removeCommand(context: CommandContext): Command {
   return new Command("remove")
-    .description("take limits away: ottla quota remove user:alice producer_byte_rate; without names all of them")
-    .argument("<whom and names...>")
+    .description("remove limits: ottla quota remove user:alice producer_byte_rate; without names, all limits of the target are removed")
+    .argument("<target and names...>")
     .addHelpText("after", `\n${notes}`)
     .action(async (words: string[], flags: ClusterFlags) => {
       const named = words.filter((word) => !word.includes(":"));
@@ -87,7 +87,7 @@ async function alter(
 async function showQuotas({ context, json }: ClusterOptions, quotas: readonly Quota[], empty = "There are no quotas"): Promise<void> {
   await show(context.terminal, json, quotas, {
     empty,
-    columns: [{ title: "WHOM" }, { title: "LIMITS" }],
+    columns: [{ title: "TARGET" }, { title: "LIMITS" }],
     row: (quota) => [
       formatTarget(quota),
       Object.entries(quota.limits)
@@ -97,17 +97,17 @@ async function showQuotas({ context, json }: ClusterOptions, quotas: readonly Qu
   });
 }
 
-/** @throws UsageError for a word that names nobody */
+/** @throws UsageError for a word that is not a user, client or address */
 function parseTarget(words: readonly string[]): QuotaTarget {
   const target: { user?: string | null; clientId?: string | null; ip?: string | null } = {};
   for (const word of words) {
     const [, type, name] = /^(user|client|ip):(.+)$/s.exec(word) ?? [];
     if (type === undefined || name === undefined)
-      throw new UsageError(`"${word}" names nobody; write user:NAME, client:ID or ip:ADDRESS, with * for all without a quota of their own`);
+      throw new UsageError(`"${word}" is not a quota target; write user:NAME, client:ID or ip:ADDRESS, with * for all without a quota of their own`);
     // null selects the default quota, which applies to each user, client or address that has none of its own.
     target[targets[type as keyof typeof targets]] = name === "*" ? null : name;
   }
-  if (words.length === 0) throw new UsageError("Nobody is named; write user:NAME, client:ID or ip:ADDRESS");
+  if (words.length === 0) throw new UsageError("No target is named; write user:NAME, client:ID or ip:ADDRESS");
   return target;
 }
 

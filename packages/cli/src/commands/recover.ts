@@ -22,7 +22,7 @@ interface Options {
 
 export function recoverCommand(context: CommandContext): Command {
   return new Command("recover")
-    .description("read everything in the data directory of a stopped node, list what is damaged, and give it up with --accept-loss")
+    .description("read everything in the data directory of a stopped node, list the damaged offsets, and give them up with --accept-loss")
     .option("--data-dir <path>", "default: data.dir")
     .option("--accept-loss", "give up the damaged offsets: a copy of each file is kept beside it, readers skip the gap", false)
     .option("--json", "print JSON, for programs", false)

@@ -16,8 +16,8 @@ interface Options extends ClusterFlags {
 export function rollingRestartCommand(context: CommandContext): Command {
   return new Command("rolling-restart")
     .description("restart nodes one after the other, each once the cluster is healthy again: no send fails meanwhile")
-    .argument("<command>", "what restarts one node, run by the shell; {} in it stands for the node")
-    .argument("<nodes...>", "ids of nodes, or whatever names them in the command")
+    .argument("<command>", "the shell command that restarts one node; {} in it stands for the node")
+    .argument("<nodes...>", "ids of nodes, or the names that the command uses for them")
     .option("--within <seconds>", "how long to wait for each node and for the cluster's health", "600")
     .addHelpText(
       "after",
@@ -41,7 +41,7 @@ export function rollingRestartCommand(context: CommandContext): Command {
         let before = await waitUntilHealthy(admin, () => null, withinMs, signal);
         for (const node of nodes) {
           await report("restarting", node, `Restarting node ${node}`);
-          await runFor(node, command, cluster.json, signal);
+          await runRestartCommand(node, command, cluster.json, signal);
           const known = before;
           before = await waitUntilHealthy(admin, (now) => whyNotRestarted(node, known, now), withinMs, signal);
           await report("restarted", node, `Node ${node} is back, the cluster is healthy`);
@@ -65,7 +65,7 @@ async function waitUntilHealthy(
     const { nodes, trouble } = await healthOf(admin, signal);
     const wrong = trouble ?? whyNot(nodes);
     if (wrong === null) return nodes;
-    if (performance.now() >= untilMs) throw new Error(`Nothing more is restarted: after ${withinMs / 1000} s ${wrong}`);
+    if (performance.now() >= untilMs) throw new Error(`The rolling restart is aborted: after ${withinMs / 1000} s ${wrong}`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }
 }
@@ -74,7 +74,7 @@ async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: rea
   try {
     const view = await viewCluster(admin, signal);
     const { healthy, troubles } = summary(view);
-    if (healthy === null) throw new Error(`It cannot be told whether the cluster is healthy: ${view.hidden.join("; ")}`);
+    if (healthy === null) throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
     return { nodes: view.cluster.nodes, trouble: healthy ? null : `the cluster is not healthy: ${troubles.join(", ")}` };
   } catch (error) {
     signal.throwIfAborted();
@@ -96,11 +96,11 @@ export function whyNotRestarted(node: string, before: readonly ClusterNode[], no
   return `node ${node} still runs in the process that it had before: check that the command restarts it`;
 }
 
-async function runFor(node: string, command: string, quiet: boolean, signal: AbortSignal): Promise<void> {
+async function runRestartCommand(node: string, command: string, quiet: boolean, signal: AbortSignal): Promise<void> {
   const child = spawn(command.replaceAll("{}", node), { shell: true, stdio: ["inherit", quiet ? "ignore" : "inherit", "inherit"], signal });
-  const how = await new Promise<string | null>((resolve, reject) => {
+  const failure = await new Promise<string | null>((resolve, reject) => {
     child.once("error", reject);
-    child.once("close", (code, by) => resolve(code === 0 ? null : by === null ? `exit code ${code}` : by));
+    child.once("close", (code, killedBy) => resolve(code === 0 ? null : killedBy === null ? `exit code ${code}` : killedBy));
   });
-  if (how !== null) throw new Error(`Nothing more is restarted: the command for node ${node} ended with ${how}`);
+  if (failure !== null) throw new Error(`The rolling restart is aborted: the command for node ${node} ended with ${failure}`);
 }

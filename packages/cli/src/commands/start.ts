@@ -35,7 +35,7 @@ export function startCommand(context: CommandContext): Command {
     .option("--json", "one JSON line when ready, for programs", false)
     .option(
       "--secure",
-      "encrypt every port and ask for a password: makes certificates and the user admin in ./certificates the first time",
+      "encrypt every port and require a password: creates certificates and the user admin in ./certificates the first time",
       false,
     )
     .allowUnknownOption()
@@ -43,6 +43,7 @@ export function startCommand(context: CommandContext): Command {
       context.runsUntilStopped();
       const startedMs = performance.now() - process.uptime() * 1000;
       const flags = settingFlags(settings);
+      // In a container that replaces a Kafka image, this translates the KAFKA_… variables. Otherwise the environment stays as it is.
       const kafka = await fromKafka(context);
       const load = async (secured?: Readonly<Record<string, string>>): Promise<LoadedConfig> => {
         const own = await nodeConfig(flags, options.config, kafka.env, secured && { flag: "secure", settings: secured });
@@ -60,7 +61,7 @@ export function startCommand(context: CommandContext): Command {
       const advice = runtimeAdvice(process.versions.node);
       if (advice !== null) logger.warn({}, advice);
       const { signal } = context;
-      signal.addEventListener("abort", () => logger.info({}, `Node ${loaded.config.nodeId} stops: ${whyOf(signal)}`), { once: true });
+      signal.addEventListener("abort", () => logger.info({}, `Node ${loaded.config.nodeId} stops: ${abortReason(signal)}`), { once: true });
       await using node = await Node.start({ loaded, logger, signal });
       // A broken disk can block the shutdown forever. The process exits anyway, because other nodes take over only once it is gone.
       void node.failed.then(() => setTimeout(() => process.exit(exitCodes.failed), EXIT_AFTER_FAILURE_MS).unref());
@@ -69,17 +70,18 @@ export function startCommand(context: CommandContext): Command {
       const stopped = await Promise.race([node.closed, untilAborted(context.signal)]);
       if (stopped instanceof Error) throw stopped;
       context.terminal.error(
-        context.terminal.interactive ? "\nStopping: answering what is in flight, closing logs. Press Ctrl-C again to kill.\n" : "",
+        context.terminal.interactive ? "\nStopping: finishing pending requests, closing logs. Press Ctrl-C again to kill.\n" : "",
       );
       await node.close();
-      logger.info({}, `Node ${loaded.config.nodeId} has stopped in order`);
+      logger.info({}, `Node ${loaded.config.nodeId} has shut down cleanly`);
     });
 }
 
-function whyOf({ reason }: AbortSignal): string {
+function abortReason({ reason }: AbortSignal): string {
   return reason instanceof Error ? reason.message : String(reason);
 }
 
+/** Prints that the node is ready, with its addresses and the commands to try next. */
 async function announce(
   node: Node,
   loaded: LoadedConfig,
@@ -113,7 +115,7 @@ async function announce(
       "",
       ...nextSteps(at, config, environment),
       "",
-      "Ctrl-C stops the node; what was acknowledged stays.",
+      "Ctrl-C stops the node; acknowledged records are kept.",
       "",
     ].join("\n"),
   );
@@ -133,7 +135,7 @@ const FIXED_RELEASES = ["20.20.2", "22.22.2", "24.14.1"];
 export function runtimeAdvice(version: string): string | null {
   const fixed = FIXED_RELEASES.find((one) => majorOf(one) >= majorOf(version));
   if (fixed === undefined || version.localeCompare(fixed, "en", { numeric: true }) >= 0) return null;
-  return `Node ${version} has known faults in its HTTP/2, which Ottla uses for clients and other nodes: use ${fixed} or later`;
+  return `Node ${version} has known vulnerabilities in its HTTP/2, which Ottla uses for clients and other nodes: use ${fixed} or later`;
 }
 
 function majorOf(version: string): number {

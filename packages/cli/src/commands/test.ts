@@ -9,6 +9,7 @@ import type { CommandContext } from "../invocation.ts";
 import { collect, keyValues, wholeNumber } from "../option-values.ts";
 
 const BROKERS_MAX = 9;
+/** A random seed is below this number. */
 const SEEDS = 1_000_000;
 
 interface Options {
@@ -21,7 +22,7 @@ interface Options {
 
 export function testCommand(context: CommandContext): Command {
   return new Command("test")
-    .description("run a command, such as your tests, with a cluster of its own that is gone afterwards")
+    .description("run a command, such as your tests, against a temporary cluster")
     .argument("<command...>", "the command after --, as in: ottla test -- pytest")
     .option("--brokers <number>", "how many brokers; 1 by default, 3 with --faults")
     .option(
@@ -31,7 +32,7 @@ export function testCommand(context: CommandContext): Command {
       [],
     )
     .option("--set <name=value>", "a setting of the brokers, may be repeated", collect, [])
-    .option("--faults", "brokers die, answers are late or lost and group members are thrown out, while the command runs", false)
+    .option("--faults", "while the command runs, kill brokers, delay or drop responses, and evict group members", false)
     .option("--seed <number>", "repeats the faults of an earlier run")
     .addHelpText(
       "after",

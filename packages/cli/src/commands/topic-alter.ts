@@ -13,9 +13,9 @@ export function alterCommand(context: CommandContext): Command {
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")
     .option("--rate <bytes>", "with --replication-factor: bytes a second that a leader sends to each new replica, such as 20MiB")
     .option("-s, --set <name=value>", "set, may be repeated", collect, [])
-    .option("-d, --delete <name>", "back to the default, may be repeated", collect, [])
+    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collect, [])
     .option("--append <name=value>", "add to a list setting", collect, [])
-    .option("--subtract <name=value>", "take from a list setting", collect, [])
+    .option("--subtract <name=value>", "remove from a list setting", collect, [])
     .option("--validate-only", "check, change nothing", false)
     .action(
       async (

@@ -18,10 +18,10 @@ interface LeaderLog {
 
 export const describeColumns = `Columns:
   LEADER      the broker that clients write to and read from; none: the partition is offline
-  EPOCH       the number of the leader's term: it rises with every election
+  EPOCH       the leader epoch: it increases with every election
   REPLICAS    the brokers that hold a copy, the preferred leader first
   IN SYNC     those that hold every acknowledged record, the leader included
-  ELIGIBLE    not in sync, and may lead without loss if those in sync are gone
+  ELIGIBLE    replicas that are not in sync, but can lead without data loss if all in-sync replicas are lost
   START, END  the first offset that is kept, and the next one that a reader will see
   SIZE        bytes on the leader's disk`;
 

@@ -15,22 +15,22 @@ export function sendBackCommand(context: CommandContext): Command {
     .argument("<topic>")
     .addHelpText(
       "after",
-      "\nAll groups that read those topics get the records again. Another run takes the dead letters that came since.\nTo send the last ten again, first run\n  ottla group reset-offsets ottla-send-back.TOPIC --all-topics --shift-by -10 --execute",
+      "\nAll groups that read those topics get the records again. A later run sends only the dead letters that have arrived since.\nTo send the last ten again, first run\n  ottla group reset-offsets ottla-send-back.TOPIC --all-topics --shift-by -10 --execute",
     )
     .action(async (topic: string, options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
       const { signal, terminal } = context;
-      const { sent, notLetters, lost } = await withClient(cluster, (ottla) => sendBack(ottla, topic, signal));
+      const { sent, skipped, lost } = await withClient(cluster, (ottla) => sendBack(ottla, topic, signal));
       const rows = Array.from(sent, ([name, records]) => ({ topic: name, records }));
       await show(terminal, cluster.json, rows, {
         empty: `No dead letters in ${topic} are left to send back`,
         columns: [{ title: "TOPIC" }, { title: "SENT BACK", align: "right" }],
         row: (one) => [one.topic, one.records],
       });
-      if (notLetters > 0) terminal.error(`Records skipped because no header says where they come from: ${formatCount(notLetters)}\n`);
+      if (skipped > 0) terminal.error(`Records skipped because no header says where they come from: ${formatCount(skipped)}\n`);
       if (lost === 0) return;
       terminal.error(
-        `Dead letters not sent back because they have no copy of their record, and its topic no longer has it: ${formatCount(lost)}\n`,
+        `Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: ${formatCount(lost)}\n`,
       );
       throw new EndedWith(exitCodes.failed);
     });
@@ -40,19 +40,19 @@ interface SentBack {
   /** How many records went to each topic. */
   readonly sent: ReadonlyMap<string, number>;
   /** How many records lack the headers of a dead letter. */
-  readonly notLetters: number;
+  readonly skipped: number;
   /** How many dead letters contain no copy of the original record, which is also gone from its topic. */
   readonly lost: number;
 }
 
 async function sendBack(ottla: Ottla, topic: string, signal: AbortSignal): Promise<SentBack> {
   const sent = new Map<string, number>();
-  let [notLetters, lost] = [0, 0];
+  let [skipped, lost] = [0, 0];
   await using letters = ottla.consumer({ group: groupOf(topic), topics: [topic], until: "end", signal });
   await letters.runExactlyOnce({
     async eachRecord(record, tx) {
       const letter = deadLetterOf(record);
-      if (letter === null) return void notLetters++;
+      if (letter === null) return void skipped++;
       // `isEmpty`: the broker wrote the dead letter without key and value, so the original is read from its topic.
       const original = letter.isEmpty ? await originalOf(ottla, letter, signal) : record;
       if (original === null) return void lost++;
@@ -61,5 +61,5 @@ async function sendBack(ottla: Ottla, topic: string, signal: AbortSignal): Promi
       sent.set(letter.topic, (sent.get(letter.topic) ?? 0) + 1);
     },
   });
-  return { sent, notLetters, lost };
+  return { sent, skipped, lost };
 }

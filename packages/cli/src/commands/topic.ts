@@ -51,7 +51,7 @@ function createCommand(context: CommandContext): Command {
         await withClient(cluster, async (ottla) => {
           const admin = ottla.admin();
           const { validateOnly, ifNotExists } = options;
-          const topics = await explainingWait(admin, context, () =>
+          const topics = await withWaitNotice(admin, context, () =>
             admin.createTopics(
               names.map((name) => ({ name, ...shape })),
               { validateOnly, ifNotExists, signal: context.signal },
@@ -70,16 +70,16 @@ function createCommand(context: CommandContext): Command {
 }
 
 /** Runs `work`. If it takes long, names the brokers that are not live, because the controllers wait for them if a topic needs their replicas. */
-async function explainingWait<T>(admin: Admin, { terminal, signal }: CommandContext, work: () => Promise<T>): Promise<T> {
+async function withWaitNotice<T>(admin: Admin, { terminal, signal }: CommandContext, work: () => Promise<T>): Promise<T> {
   using line = new WaitingLine(terminal);
   let done = false;
   const timer = setTimeout(() => {
     admin.describeCluster({ signal }).then(
       ({ nodes }) => {
         const brokers = nodes.filter(({ broker }) => broker);
-        const away = brokers.filter(({ fenced, shuttingDown }) => fenced || shuttingDown).map(({ nodeId }) => nodeId);
-        if (done || away.length === 0) return;
-        line.show(`Waiting for brokers: ${brokers.length - away.length} of ${brokers.length} are live, without ${away.join(", ")}`);
+        const notLive = brokers.filter(({ fenced, shuttingDown }) => fenced || shuttingDown).map(({ nodeId }) => nodeId);
+        if (done || notLive.length === 0) return;
+        line.show(`Waiting for brokers: ${brokers.length - notLive.length} of ${brokers.length} are live, without ${notLive.join(", ")}`);
       },
       () => {}, // `work` reports its own errors
     );
@@ -146,7 +146,7 @@ function trimCommand(context: CommandContext): Command {
   return new Command("trim")
     .description("delete the records before an offset, in all partitions or in one")
     .argument("<name>")
-    .option("--partition <number>", "only this one")
+    .option("--partition <number>", "only this partition")
     .requiredOption("--before <offset>", "the first offset to keep, or end")
     .action(async (name: string, options: ClusterFlags & { partition?: string; before: string }) => {
       const cluster = clusterOptions(options, context);

@@ -9,11 +9,11 @@ import { partitionList } from "./group-describe.ts";
 const listColumns = `Columns:
   STATE     none: no transaction yet; ongoing: open; committing, aborting: decided, some partitions have no marker yet;
             committed, aborted: how the last one ended
-  OPEN FOR  consumers with read_committed wait for open transactions
+  OPEN FOR  how long the transaction has been open; consumers with read_committed wait for it
   TIMEOUT   the cluster aborts a transaction that is open for longer`;
 
 export function transactionCommand(context: CommandContext): Command {
-  const command = new Command("transaction").description("transactions: which are open, since when and what they hold up; abort one");
+  const command = new Command("transaction").description("transactions: list the open ones with their age and partitions, or abort one");
   for (const make of [listCommand, describeCommand, abortCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }
@@ -62,7 +62,7 @@ function listCommand(context: CommandContext): Command {
 
 function describeCommand(context: CommandContext): Command {
   return new Command("describe")
-    .description("what transactions have written to, and the groups whose offsets they commit")
+    .description("the partitions that transactions have written to, and the groups whose offsets they commit")
     .argument("[ids...]", "default: all with an open transaction")
     .action(async (named: string[], options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
@@ -84,7 +84,7 @@ function describeCommand(context: CommandContext): Command {
 
 function abortCommand(context: CommandContext): Command {
   return new Command("abort")
-    .description("abort an open transaction, so that readers go on; its producer gets an error")
+    .description("abort an open transaction, so that read_committed consumers can continue; its producer gets an error")
     .argument("<id>")
     .action(async (transactionalId: string, options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);

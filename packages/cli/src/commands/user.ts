@@ -18,11 +18,11 @@ interface SetFlags extends ClusterFlags {
   readonly iterations: string;
 }
 
-const notes = `The password is asked for without showing it, or comes from --new-password-file FILE or the environment variable
-OTTLA_NEW_PASSWORD. Command lines have no place for it, because others can read them.
+const notes = `The password is read from a hidden prompt, or comes from --new-password-file FILE or the environment variable
+OTTLA_NEW_PASSWORD. It cannot be passed as an argument, because other users can read command lines.
 
 Kafka's clients authenticate with it by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, others by user and password.
-Clients that are connected stay so until they authenticate again (connections.max.reauth.ms).`;
+Connected clients stay connected until they authenticate again (connections.max.reauth.ms).`;
 
 export function userCommand(context: CommandContext): Command {
   const command = new Command("user").description("users and their passwords");

@@ -4,15 +4,17 @@ import { asksEveryClient, refuseOpenNodes, securedBetweenNodes } from "./node-se
 import { joinByZookeeper, needsZookeeper, type ZookeeperAnswer } from "./zookeeper.ts";
 
 /** Derives the node's id, role and controller quorum from Kafka's variables.
+ * @param zookeeper whether an Ottla controller responds at the ZooKeeper address
  * @param hostName the host name of this container
  * @returns the port of the listener for other nodes, which other listeners must avoid; null if the variables name no quorum
  * @throws UsageError if the brokers could not find each other, or their connections would be less secure than in Kafka */
 export function joinCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnswer, hostName: string): number | null {
+  // `take` reads a variable and removes it; `setOwn` sets one of Ottla's own variables, unless the user has set it.
   const id = kafka.take("broker.id");
   // In Kafka, broker.id=-1 means that the id is generated.
   if (kafka.get("node.id") === undefined && id !== undefined && id !== "-1") kafka.set("node.id", id);
   if (needsZookeeper(kafka)) return joinByZookeeper(kafka, zookeeper);
-  nameVoters(kafka, hostName);
+  deriveVoters(kafka, hostName);
   const voters = kafka.list("controller.quorum.voters");
   const self = voters.find((voter) => voter.startsWith(`${kafka.get("node.id") ?? "1"}@`));
   const joins = kafka.get("controller.quorum.bootstrap.servers") !== undefined;
@@ -30,7 +32,7 @@ export function joinCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnswer, h
 /** Turns `controller.quorum.bootstrap.servers` of a Kafka 4 controller into `controller.quorum.voters`. In Ottla that list is only for nodes that join an
  * existing quorum.
  * @throws UsageError if the ids of the controllers are not known */
-function nameVoters(kafka: KafkaVariables, hostName: string): void {
+function deriveVoters(kafka: KafkaVariables, hostName: string): void {
   const servers = kafka.list("controller.quorum.bootstrap.servers");
   // An entry of initial.controllers is id@host:port:directoryId; a voter is the same without the directory id.
   const initial = kafka.list("initial.controllers").map((each) => each.split(":").slice(0, 2).join(":"));
@@ -41,7 +43,7 @@ function nameVoters(kafka: KafkaVariables, hostName: string): void {
   else if (servers.length === 1) kafka.set("controller.quorum.voters", `${kafka.get("node.id") ?? "1"}@${servers[0]}`);
   else
     throw new UsageError(
-      `${variable} names ${servers.length} controllers, and this node (${hostName}) is one of them, without their ids; write them in KAFKA_CONTROLLER_QUORUM_VOTERS instead, the same on every node: ${servers.map((server, at) => `${at + 1}@${server}`).join(",")}`,
+      `${variable} names ${servers.length} controllers without their ids, and this node (${hostName}) is one of them; write them in KAFKA_CONTROLLER_QUORUM_VOTERS instead, the same on every node: ${servers.map((server, at) => `${at + 1}@${server}`).join(",")}`,
     );
   kafka.take("controller.quorum.bootstrap.servers");
 }

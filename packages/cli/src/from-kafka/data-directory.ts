@@ -30,19 +30,19 @@ export function placeData(
 ): string | null {
   const given = [kafka.take("log.dirs"), kafka.take("log.dir")].flatMap((text) => text?.split(",") ?? []).map((path) => path.trim());
   if (kafka.isSet("OTTLA_DATA_DIR")) return null;
-  const place = given.flatMap((path) => mountOf(path, mounts) ?? [])[0] ?? knownDataDirectories.find((path) => mounts.includes(path));
+  const volume = given.flatMap((path) => mountOf(path, mounts) ?? [])[0] ?? knownDataDirectories.find((path) => mounts.includes(path));
   // If no volume is mounted for Kafka, the data goes to the image's default volume, /data.
-  if (place === undefined || place === "/data") return null;
-  const directory = join(place, "ottla");
+  if (volume === undefined || volume === "/data") return null;
+  const directory = join(volume, "ottla");
   kafka.set("data.dir", directory);
-  // `ownerOf` returns null if this process may write there.
-  const owner = ownerOf(exists(directory) ? directory : place);
+  // Null if this process may write there.
+  const owner = ownerOf(exists(directory) ? directory : volume);
   if (owner !== null)
-    throw new UsageError(`${place} belongs to user ${owner}, and this container may not write there; add to the service: user: "${owner}"`);
-  const former = [place, join(place, "data"), join(place, "kafka/data")].find((path) => exists(join(path, "meta.properties")));
-  return former === undefined || exists(directory)
+    throw new UsageError(`${volume} belongs to user ${owner}, and this container may not write there; add to the service: user: "${owner}"`);
+  const kafkaData = [volume, join(volume, "data"), join(volume, "kafka/data")].find((path) => exists(join(path, "meta.properties")));
+  return kafkaData === undefined || exists(directory)
     ? null
-    : `${former} has records of Kafka, which stay there and are not read. Records and committed offsets come over with MirrorMaker 2: docs/coming-from-kafka.md. New ones are in ${directory}`;
+    : `${kafkaData} contains Kafka's records, which stay there and are not read. Migrate records and committed offsets with MirrorMaker 2: docs/coming-from-kafka.md. New records are stored in ${directory}`;
 }
 
 /** The mount that a path is on, apart from the root of the container. */

@@ -5,14 +5,14 @@ import type { KafkaVariables } from "./kafka-variables.ts";
 const reasons: readonly (readonly [names: RegExp, why: string])[] = [
   [
     /^(offsets|transaction\.state|share\.coordinator|transaction\.partition)\./,
-    "the controllers keep offsets and transactions, no topic does",
+    "offsets and transactions are stored by the controllers, not in topics",
   ],
   [/^(heap|jmx|gc|log4j|tools\.log4j|jvm|java|opts$|tools|version$|scala|home$|debug)/, "there is no JVM"],
   [/^zookeeper\./, "a single broker needs no ZooKeeper"],
-  [/^(kraft\.|enable\.kraft$|cluster\.id$|initial\.controllers$|skip\.kraft)/, "a cluster makes its id itself, and needs no format step"],
+  [/^(kraft\.|enable\.kraft$|cluster\.id$|initial\.controllers$|skip\.kraft)/, "a cluster generates its id itself, and needs no format step"],
   [
     /^(controller\.listener\.names|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|inter\.broker\.(user|password)|controller\.(user|password)|sasl\.mechanism\.(inter\.broker|controller)\.protocol|client\.listener(\.name)?)$/,
-    "nodes have a listener of their own between them",
+    "nodes use a dedicated listener to talk to each other",
   ],
   [/^confluent\./, "they are for Confluent's additions to Kafka"],
   [/^metric\.reporters$/, "metrics are at /metrics"],
@@ -37,9 +37,9 @@ export function takeIneffective(kafka: KafkaVariables): string | null {
 
 /** @returns why a setting has no effect; null for one that has */
 function whyIgnored(name: string): string | null {
-  const told = name.startsWith("listener.name.") ? null : ignoredKafkaSetting(name);
-  if (told === null) return null;
+  const warning = name.startsWith("listener.name.") ? null : ignoredKafkaSetting(name);
+  if (warning === null) return null;
   // The text is "is a setting of Kafka that has no effect here", followed by a colon and advice if there is any.
-  const colon = told.indexOf(": ");
-  return colon < 0 ? "Ottla has no such settings" : told.slice(colon + 2);
+  const colon = warning.indexOf(": ");
+  return colon < 0 ? "Ottla has no such settings" : warning.slice(colon + 2);
 }

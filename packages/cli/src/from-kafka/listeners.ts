@@ -22,7 +22,7 @@ export function openListeners(kafka: KafkaVariables, nodePort: number | null): s
       const listener = parse(kafka, name, entry);
       return controllers.includes(listener.name) ? [] : listener;
     });
-  const advertised = [...clientListeners("advertised.listeners"), ...formerlyAdvertised(kafka)];
+  const advertised = [...clientListeners("advertised.listeners"), ...legacyAdvertised(kafka)];
   const given = clientListeners("listeners");
   const listeners = given.length > 0 ? given : listenersFor(kafka, advertised);
   // An advertised listener without a host, such as "INSIDE://:9092", is dropped: clients are then told the address that they connected to.
@@ -35,7 +35,7 @@ export function openListeners(kafka: KafkaVariables, nodePort: number | null): s
     // The image of Apache Kafka also knows PLAINTEXT_HOST without an entry in the map.
     kafka.set("listener.security.protocol.map", [...standardNames.map((name) => `${name}:${name}`), "PLAINTEXT_HOST:PLAINTEXT"].join(","));
   secureGrpc(kafka, listeners);
-  return moveAside(kafka, [...listeners.map(({ port }) => Number(port)), ...(nodePort === null ? [] : [nodePort])]);
+  return moveCollidingPorts(kafka, [...listeners.map(({ port }) => Number(port)), ...(nodePort === null ? [] : [nodePort])]);
 }
 
 function parse(kafka: KafkaVariables, setting: string, entry: string): Listener {
@@ -44,12 +44,12 @@ function parse(kafka: KafkaVariables, setting: string, entry: string): Listener 
   const variable = kafka.variableOf(setting);
   // wurstmeister's image replaces placeholders such as _{HOSTNAME_COMMAND} with the output of a shell command.
   if (entry.includes("COMMAND}"))
-    throw new UsageError(`${variable} has "${entry}", which a command of the former image completes; write the host instead`);
+    throw new UsageError(`${variable} has "${entry}", a placeholder that the Kafka image filled in by running a command; write the host instead`);
   return { name: (match?.[1] ?? "PLAINTEXT").toUpperCase(), host: match?.[2] ?? "", port: match?.[3] ?? "9092" };
 }
 
 /** The listener from the legacy settings advertised.host.name and advertised.port. */
-function formerlyAdvertised(kafka: KafkaVariables): Listener[] {
+function legacyAdvertised(kafka: KafkaVariables): Listener[] {
   const host = kafka.take("advertised.host.name");
   const port = kafka.take("advertised.port");
   return host === undefined && port === undefined
@@ -86,8 +86,8 @@ function secureGrpc(kafka: KafkaVariables, listeners: readonly Listener[]): void
   if (!encrypts) return;
   const encrypted = names.filter((name) => protocols.get(name)?.endsWith("SSL")).map((name) => tlsSettingsOf(kafka, name));
   // gRPC copies the TLS settings of a listener that does not require client certificates, or else those of the first encrypted one.
-  const mostOpen = encrypted.find((own) => (own.get("client.auth") ?? kafka.get("ssl.client.auth")) !== "required") ?? encrypted[0];
-  for (const [name, value] of mostOpen ?? [])
+  const leastStrict = encrypted.find((own) => (own.get("client.auth") ?? kafka.get("ssl.client.auth")) !== "required") ?? encrypted[0];
+  for (const [name, value] of leastStrict ?? [])
     kafka.setOwn(`OTTLA_LISTENER_NAME_GRPC_SSL_${name.toUpperCase().replaceAll(".", "_")}`, value);
 }
 
@@ -106,7 +106,7 @@ function tlsSettingsOf(kafka: KafkaVariables, listener: string): ReadonlyMap<str
 /** Moves the gRPC and HTTP listeners off ports that are taken.
  * @param taken the ports of Kafka's listeners and of the listener for other nodes
  * @returns a note for the user, or null */
-function moveAside(kafka: KafkaVariables, taken: readonly number[]): string | null {
+function moveCollidingPorts(kafka: KafkaVariables, taken: readonly number[]): string | null {
   const own = [
     ["OTTLA_GRPC_LISTENERS", "Ottla's own clients"],
     ["OTTLA_HTTP_LISTENERS", "health and metrics"],
@@ -121,5 +121,5 @@ function moveAside(kafka: KafkaVariables, taken: readonly number[]): string | nu
   // A controller-only node needs no note: it serves no clients, and nothing scrapes its metrics yet.
   return moved.length === 0 || kafka.get("process.roles") === "controller"
     ? null
-    : `Kafka's variables use ports of Ottla's, which move: ${moved.join(", ")}`;
+    : `Kafka's variables use ports that Ottla needs, so these listeners move: ${moved.join(", ")}`;
 }

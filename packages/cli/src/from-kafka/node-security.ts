@@ -6,7 +6,7 @@ export function refuseOpenNodes(kafka: KafkaVariables): void {
   const secured = securedBetweenNodes(kafka);
   if (secured === null || kafka.isSet("OTTLA_NODE_SECURITY_PROTOCOL")) return;
   throw new UsageError(
-    `${secured} between nodes. Here nodes know each other by certificates of their own: make them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
+    `${secured} between nodes. Ottla's nodes authenticate each other with their own certificates: create them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
   );
 }
 

@@ -4,16 +4,16 @@ import { readValue } from "../text-files.ts";
 import type { Environment } from "./kafka-variables.ts";
 
 /** The paths at which Kafka's images look for server.properties. */
-const places = [
+const settingsFilePaths = [
   "/mnt/shared/config/server.properties",
   "/bitnami/kafka/config/server.properties",
   "/opt/bitnami/kafka/config/server.properties",
   "/opt/kafka/config/server.properties",
 ];
 
-/** Adds the settings of the file that is mounted for Kafka, if there is one. Variables override the file. */
+/** Adds the settings of a server.properties that is mounted into the container, if any, as `KAFKA_…` variables. Existing variables override the file. */
 export function withMountedFile(env: Environment): Environment {
-  const file = places.find((path) => existsSync(path));
+  const file = settingsFilePaths.find((path) => existsSync(path));
   return file === undefined ? env : { ...variablesIn(file), ...env };
 }
 

@@ -11,7 +11,8 @@ export interface Surroundings {
   readonly hostName: string;
   /** The paths on which a disk is mounted. */
   readonly mounts: readonly string[];
-  /** @param servers the value of `KAFKA_ZOOKEEPER_CONNECT` */
+  /** Finds out whether an Ottla node responds at the ZooKeeper address.
+   * @param servers the value of `KAFKA_ZOOKEEPER_CONNECT` */
   askZookeeper(servers: string): Promise<ZookeeperAnswer>;
   exists(path: string): boolean;
   /** The uid of the user who owns a folder, if this process may not write there; otherwise null. */
@@ -38,7 +39,7 @@ export function surroundingsOf(signal: AbortSignal): Surroundings {
       try {
         return readValue(path);
       } catch (error) {
-        throw new UsageError(`Cannot read ${path}, which a variable of Kafka names: ${messageOf(error)}`);
+        throw new UsageError(`Cannot read ${path}, which is named in a KAFKA_ variable: ${messageOf(error)}`);
       }
     },
   };

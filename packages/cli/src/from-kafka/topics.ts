@@ -2,7 +2,7 @@ import type { NewTopic } from "@ottla/client";
 import { UsageError } from "../exit-codes.ts";
 import type { KafkaVariables } from "./kafka-variables.ts";
 
-/** The topics of `KAFKA_CREATE_TOPICS=orders:3:1,prices:1:1:compact`.
+/** Parses the topics to create at startup from `KAFKA_CREATE_TOPICS=orders:3:1,prices:1:1:compact`.
  * @throws UsageError for a malformed entry */
 export function topicsToCreate(kafka: KafkaVariables): NewTopic[] {
   const separators = separatorsOf(kafka);
@@ -31,7 +31,7 @@ export function topicsToCreate(kafka: KafkaVariables): NewTopic[] {
 
 /** The characters that separate entries, beside the end of a line. */
 function separatorsOf(kafka: KafkaVariables): string {
-  // `take` would trim a space away.
+  // The raw variable is read because the separator may be a space, which `kafka.take` would trim. `take` only removes the variable here.
   const written = kafka.env[kafka.variableOf("create.topics.separator")] ?? "";
   kafka.take("create.topics.separator");
   // The manual of wurstmeister's image writes the end of a line as a shell does: $'\n'.

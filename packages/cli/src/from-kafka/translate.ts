@@ -17,6 +17,7 @@ export interface Translated {
   readonly env: Environment;
   /** Notes for the user, one sentence each. */
   readonly notes: readonly string[];
+  /** The topics to create once the node runs (KAFKA_CREATE_TOPICS). */
   readonly topics: readonly NewTopic[];
 }
 
@@ -27,17 +28,17 @@ export async function translate(env: Environment, surroundings: Surroundings): P
   const isController = takeZookeepersPlace(kafka);
   const topics = topicsToCreate(kafka);
   findKeystores(kafka, surroundings);
-  const aboutUsers = addUsers(kafka, surroundings);
-  const aboutData = placeData(kafka, surroundings);
+  const usersNote = addUsers(kafka, surroundings);
+  const dataNote = placeData(kafka, surroundings);
   const nodePort = isController ? null : joinCluster(kafka, await zookeeperAnswer(kafka, surroundings), surroundings.hostName);
-  const aboutPorts = openListeners(kafka, nodePort);
+  const portsNote = openListeners(kafka, nodePort);
   allowLargeMessages(kafka);
-  const notes = [aboutUsers, aboutPorts, aboutData, takeIneffective(kafka)].filter((note) => note !== null);
+  const notes = [usersNote, portsNote, dataNote, takeIneffective(kafka)].filter((note) => note !== null);
   return { env: kafka.env, notes, topics };
 }
 
-/** Probes the ZooKeeper address only at the first start. Later the data directory shows whether the node created a cluster or joined one, and that must not
- * change. */
+/** Finds out whether an Ottla controller ("ottla") or something else ("other") is at the ZooKeeper address. Probes only at the first start: later the data
+ * directory shows whether the node created a cluster or joined one, and that must not change. */
 async function zookeeperAnswer(kafka: KafkaVariables, { exists, askZookeeper }: Surroundings): Promise<ZookeeperAnswer> {
   if (!needsZookeeper(kafka)) return "other";
   const directory = kafka.get("data.dir") ?? kafka.env.OTTLA_DATA_DIR ?? "ottla-data";

@@ -7,7 +7,7 @@ const jaasFiles = ["/opt/bitnami/kafka/config/kafka_jaas.conf", "/bitnami/kafka/
 
 /** Sets the initial SASL users of the cluster from the variables of Bitnami's image and from JAAS settings and files.
  * @returns a note for the user, or null
- * @throws UsageError for passwords that cannot be passed on */
+ * @throws UsageError if a user has no password, or a password contains a comma or a line break */
 export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surroundings, "readFile" | "exists">): string | null {
   const names = words(valueOrFile(kafka, "client.users", readFile));
   const passwords = words(valueOrFile(kafka, "client.passwords", readFile));
@@ -24,7 +24,7 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surro
   const unusable = [...users].find(([, password]) => /[,\n]/.test(password));
   if (unusable !== undefined)
     throw new UsageError(
-      `The password of user ${unusable[0]} has a comma, which the first users of a cluster cannot have; choose another one`,
+      `The password of user ${unusable[0]} has a comma, which is not allowed for the initial users of a cluster; choose another one`,
     );
   if (users.size > 0) {
     kafka.setOwn("OTTLA_SASL_INITIAL_USERS", [...users].map(([name, password]) => `${name}=${password}`).join("\n"));
@@ -36,7 +36,7 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surro
     ...kafka.list("advertised.listeners"),
   ];
   if (kafka.isSet("OTTLA_SASL_INITIAL_USERS") || !listenerEntries.some((entry) => /(^|:)SASL_/.test(entry))) return null;
-  return "Clients need a password, and no variable gives one to a user: set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS, unless the cluster has users already";
+  return "Clients need a password, but no variable defines a user with one: set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS, unless the cluster has users already";
 }
 
 /** The content of the file that the setting `NAME.file` names, or else the value of the setting `NAME`. */
@@ -50,7 +50,7 @@ function words(text: string | undefined): string[] {
   return (text ?? "").split(/[\s,;]+/).filter((word) => word !== "");
 }
 
-/** Takes the values of all `sasl.jaas.config` settings. */
+/** Returns the values of all `sasl.jaas.config` settings, and removes their variables. */
 function jaasSettings(kafka: KafkaVariables): string[] {
   return kafka.names.filter((name) => name.endsWith("sasl.jaas.config")).flatMap((name) => kafka.take(name) ?? []);
 }

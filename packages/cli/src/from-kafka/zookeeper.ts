@@ -30,16 +30,16 @@ export function joinByZookeeper(kafka: KafkaVariables, zookeeper: ZookeeperAnswe
     kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
     return NODE_PORT;
   }
-  const others = signOfOthers(kafka);
-  if (others === null) return null;
+  const evidence = evidenceOfOtherBrokers(kafka);
+  if (evidence === null) return null;
   throw new UsageError(
-    `${others}, so this is one of several brokers, and without ZooKeeper they do not find each other. Give the service at ${servers} the image ottla as well: it becomes the controller of the cluster. For a single broker remove that variable`,
+    `${evidence}, so this is one of several brokers, and without ZooKeeper they do not find each other. Use the ottla image for the service at ${servers} too: it becomes the controller of the cluster. For a single broker remove that variable`,
   );
 }
 
 /** Names a setting that suggests several brokers, or returns null. Without a controller each would create its own cluster, and the records would be split
  * between them. */
-function signOfOthers(kafka: KafkaVariables): string | null {
+function evidenceOfOtherBrokers(kafka: KafkaVariables): string | null {
   const id = kafka.get("node.id");
   if (id !== undefined && Number(id) > 1) return `This is broker ${id}`;
   const replicationSettings = [
@@ -53,7 +53,7 @@ function signOfOthers(kafka: KafkaVariables): string | null {
 }
 
 /** If the variables are those of a ZooKeeper container, configures the node as a controller on ZooKeeper's client port, where the brokers look for it.
- * @returns whether they are */
+ * @returns whether the node replaces ZooKeeper */
 export function takeZookeepersPlace(kafka: KafkaVariables): boolean {
   const { env } = kafka;
   const port =
@@ -69,7 +69,7 @@ export function takeZookeepersPlace(kafka: KafkaVariables): boolean {
     .filter((server) => /[a-z]|\d\.\d/i.test(server.replace(/^server\.\d+=/, "")));
   if (servers.length > 1)
     throw new UsageError(
-      `This container was one of ${servers.length} servers of ZooKeeper. One controller in their place is enough to begin with: keep one of these services, and name only that in KAFKA_ZOOKEEPER_CONNECT. Three controllers take KAFKA_CONTROLLER_QUORUM_VOTERS on every node (docs/coming-from-kafka.md)`,
+      `This container was one of ${servers.length} servers of ZooKeeper. One controller in their place is enough to begin with: keep one of these services, and name only that in KAFKA_ZOOKEEPER_CONNECT. For three controllers, set KAFKA_CONTROLLER_QUORUM_VOTERS on every node (docs/coming-from-kafka.md)`,
     );
   kafka.set("process.roles", "controller");
   kafka.set("node.id", String(CONTROLLER_ID_BASE + id));
