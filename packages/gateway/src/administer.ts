@@ -4,7 +4,8 @@ import { ProtocolError } from "@ottla/protocol";
 /** The methods of `Admin`. */
 export const adminMethods = Object.getOwnPropertyNames(Admin.prototype).filter((name) => name !== "constructor");
 
-/** Calls a method of `Admin` of `@ottla/client`. Unlike the calls of client.proto, it takes the names of topics, and finds the leader of each partition.
+/** Serves `POST /api/admin/METHOD` by calling that method of the `Admin` class of `@ottla/client`. Unlike the raw calls of client.proto, these methods accept
+ * topic names and find the leader of each partition.
  * @param args the arguments: an array of them, or a single argument that is not an array
  * @returns undefined for a method that returns nothing
  * @throws ProtocolError, OptionError */
@@ -21,7 +22,7 @@ export async function administer(admin: Admin, method: string, args: unknown): P
     if (error instanceof TypeError)
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `${method} cannot use these arguments. The body is a list of them, so a list of names needs brackets of its own: [["orders"]]; what is created goes by an object: [{"name":"orders"}]`,
+        `${method} cannot use these arguments. The body is the list of arguments, so a list of names needs brackets of its own: [["orders"]]; to create something, pass an object: [{"name":"orders"}]`,
         { cause: error },
       );
     throw error;

@@ -4,7 +4,7 @@ import { createBrotliDecompress, createGunzip, createInflate } from "node:zlib";
 import { onAbort } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
-/** The largest JSON document that a call takes. */
+/** The largest JSON document that is accepted as a request body. */
 const MAX_JSON_BYTES = 16 << 20;
 
 /** The decompressor for each content coding of RFC 9110. */
@@ -17,9 +17,10 @@ const decoders: Readonly<Record<string, () => Transform>> = {
   br: createBrotliDecompress,
 };
 
-/** Returns the decompressed body of a request as a stream of its own. Destroying that stream leaves the connection open, which still has to carry the answer.
+/** Returns the decompressed body of a request as a stream of its own. Destroying that stream leaves the connection open, which still has to carry the
+ * response.
  * @param signal destroys the stream with its reason, because the rest of a body may take hours to arrive
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE; the reason of a signal that has aborted */
+ * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE; the signal's reason if it has already aborted */
 export function bodyOf(request: IncomingMessage, signal: AbortSignal): Readable {
   signal.throwIfAborted();
   const coding = (request.headers["content-encoding"] ?? "").toLowerCase();
@@ -27,7 +28,7 @@ export function bodyOf(request: IncomingMessage, signal: AbortSignal): Readable 
   if (decoder === undefined)
     throw new ProtocolError(
       "UNSUPPORTED_COMPRESSION_TYPE",
-      `The request has content-encoding: ${coding}; this takes gzip, deflate, br, or a body that is not compressed`,
+      `The request has content-encoding: ${coding}; this API accepts gzip, deflate, br, or a body that is not compressed`,
     );
   const body = request.pipe(decoder());
   // A reader of the stream still gets the error. Without this listener, an error while there is no reader would crash the process.
@@ -37,7 +38,7 @@ export function bodyOf(request: IncomingMessage, signal: AbortSignal): Readable 
     "close",
     onAbort(signal, () => body.destroy(signal.reason as Error)),
   );
-  // Some clients read the answer only after they have sent everything, so the rest of the body is read and dropped.
+  // Some clients read the response only after they have sent everything, so the rest of the body is read and dropped.
   return body.once("close", () => request.resume());
 }
 
@@ -47,7 +48,7 @@ export function endSilent(request: IncomingMessage, response: ServerResponse, si
   response.setTimeout(silenceMs, () => {
     if (!request.isPaused()) response.destroy();
   });
-  // After a pause the sender gets its whole time again.
+  // The timeout starts over after a pause.
   request.on("resume", restart);
   request.once("end", () => {
     request.off("resume", restart);

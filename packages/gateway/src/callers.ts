@@ -1,7 +1,7 @@
 import { type Clock, type Host, type Network, silentLogger, type Timer } from "@ottla/host";
 import { Ottla, type Producer } from "@ottla/client";
 
-/** The sender of a request. */
+/** The sender of an HTTP or gRPC request to the gateway. */
 export interface Caller {
   /** The same for all requests of one user from one address. */
   readonly key: string;
@@ -11,7 +11,7 @@ export interface Caller {
   readonly proof: "password" | "token" | "certificate" | null;
   /** Aborts when the login session of the request ends. */
   readonly signal?: AbortSignal;
-  /** Creates a network whose connections to the brokers have the rights and quotas of this user. */
+  /** Creates a network whose connections to the brokers have the permissions and quotas of this user. */
   network(): Network;
   /** Charges CPU time to the quota of this user.
    * @returns for how many milliseconds the user should pause */
@@ -32,7 +32,9 @@ interface Entry {
   readonly ottla: Ottla;
   readonly producer: Producer;
   readonly network: Network;
+  /** How many requests are using the client now. */
   requests: number;
+  /** Closes the client after IDLE_MS without requests. */
   idle: Timer | null;
 }
 
@@ -57,15 +59,15 @@ export class Callers {
       this.#entries.set(caller.key, entry);
     }
     const { ottla, producer, network } = entry;
-    const own = entry;
-    own.requests++;
-    own.idle?.cancel();
+    const acquired = entry;
+    acquired.requests++;
+    acquired.idle?.cancel();
     return {
       ottla,
       producer,
       network,
       countWork: (ms) => caller.countWork(ms),
-      [Symbol.dispose]: () => this.#release(caller.key, own, clock),
+      [Symbol.dispose]: () => this.#release(caller.key, acquired, clock),
     };
   }
 

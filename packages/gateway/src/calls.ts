@@ -2,17 +2,17 @@ import { deadline, type Clock, type Network, NetworkError } from "@ottla/host";
 import { answerToJson, callFromJson, errorName, pb, ProtocolError, services } from "@ottla/protocol";
 
 const DEFAULT_TIMEOUT_MS = 30_000;
-const FRAME_BYTES = 64 << 20;
+const MAX_FRAME_BYTES = 64 << 20;
 
 export interface CallOptions {
-  /** The broker that answers; null for this one. */
+  /** The id of the broker that gets the call; null for the local broker. */
   readonly node: number | null;
   readonly signal: AbortSignal;
 }
 
-/** Carries out a call of client.proto by its name.
- * @param json its request
- * @returns its answer, as JSON
+/** Serves `POST /api/NAME`: sends the client.proto call of that name to a broker.
+ * @param json the request, as JSON
+ * @returns the response, as JSON
  * @throws ProtocolError */
 export async function callByName(
   network: Network,
@@ -26,16 +26,16 @@ export async function callByName(
   const limit = deadline(clock, DEFAULT_TIMEOUT_MS + 5000, name, signal);
   try {
     const attributes = { "ottla-protocol": "1-1", ...(node === null ? {} : { "ottla-node-id": String(node) }) };
-    // The network ignores this address. It finds the broker by `ottla-node-id`, and without that attribute takes this one.
+    // The network ignores this address. It finds the broker by `ottla-node-id`, and without that attribute uses the local broker.
     const address = { host: "localhost", port: 9093 };
-    const session = await network.dial(address, services.call, { attributes, maxFrameBytes: FRAME_BYTES, signal: limit.signal });
+    const session = await network.dial(address, services.call, { attributes, maxFrameBytes: MAX_FRAME_BYTES, signal: limit.signal });
     const end = (): void => session.close();
     limit.signal.addEventListener("abort", end, { once: true });
     try {
       await session.send([request]);
       for await (const frame of session.frames) return answerOf(pb.CallResponse.decode(frame));
       limit.signal.throwIfAborted();
-      throw new ProtocolError("NETWORK_EXCEPTION", `${name} has no answer: ${(await session.closed).message}; it may still take effect`);
+      throw new ProtocolError("NETWORK_EXCEPTION", `${name} got no response: ${(await session.closed).message}; it may still take effect`);
     } finally {
       limit.signal.removeEventListener("abort", end);
       session.close();

@@ -22,17 +22,18 @@ export interface Output {
 
 export interface CopyOptions {
   readonly ottla: Ottla;
+  /** The partitions, offsets and filter to read with. */
   readonly reading: Reading;
   /** Whether the response is for an EventSource. */
   readonly isEvents: boolean;
   readonly output: Output;
   readonly signal: AbortSignal;
-  /** Copying stops after the batch with which this many records have been searched. */
+  /** Copying stops at the end of a batch once this many records have been searched. */
   readonly maxRecords: number;
 }
 
-/** Writes the wanted records as JSON: a line for each, or an event.
- * @returns what is left to read; null if there is nothing */
+/** Reads records from a topic and writes the matching ones to an HTTP response as JSON: one line or one server-sent event for each.
+ * @returns the part that is left to read after `maxRecords`; null if nothing is left */
 export async function copyRecords({ ottla, reading, isEvents, output, signal, maxRecords }: CopyOptions): Promise<Reading | null> {
   const position = new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit);
   const format = (record: ConsumerRecord): string => (isEvents ? position.eventOf(record, recordJson(record)) : `${recordJson(record)}\n`);
@@ -45,7 +46,7 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
   const timer = isEvents ? setInterval(() => writeUnlessFull(position.event), POSITION_EVERY_MS) : undefined;
   // The records searched, the records that matched, and the CPU time that is not yet charged to the quota.
   let [read, found, usedMs] = [0, 0, 0];
-  const count = async (): Promise<void> => {
+  const chargeCpuTime = async (): Promise<void> => {
     const ms = usedMs;
     usedMs = 0;
     if (ms > 0) await output.worked(ms);
@@ -55,7 +56,7 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
       usedMs += workMs;
       for (const rest = records.values(); ;) {
         const beganMs = performance.now();
-        const text = pieceOf(rest, format);
+        const text = formatNextPiece(rest, format);
         usedMs += performance.now() - beganMs;
         if (text === "") break;
         // Waiting for a slow reader holds up only the consumer of this request.
@@ -64,19 +65,19 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
       position.advance(partition, next);
       read += searched;
       found += records.length;
-      if (usedMs >= CHARGE_EVERY_MS) await count();
+      if (usedMs >= CHARGE_EVERY_MS) await chargeCpuTime();
       if (read >= maxRecords) break;
     }
     // The remaining CPU time is charged, too. Otherwise many short searches would use nothing of the quota.
-    await count();
-    return read >= maxRecords ? restOf(reading, position.offsets, found) : null;
+    await chargeCpuTime();
+    return read >= maxRecords ? remainingPlan(reading, position.offsets, found) : null;
   } finally {
     clearInterval(timer);
   }
 }
 
-/** Takes records until their text is long enough; empty when none is left. */
-function pieceOf(records: ArrayIterator<ConsumerRecord>, format: (record: ConsumerRecord) => string): string {
+/** Formats records from the iterator until the text reaches PIECE_LENGTH. Returns "" when no record is left. */
+function formatNextPiece(records: ArrayIterator<ConsumerRecord>, format: (record: ConsumerRecord) => string): string {
   let text = "";
   for (const record of records) {
     text += format(record);
@@ -86,11 +87,11 @@ function pieceOf(records: ArrayIterator<ConsumerRecord>, format: (record: Consum
 }
 
 /** What is left to read from `offsets` on, after `found` matching records; null if the limit or the end of every partition is reached. */
-function restOf(reading: Reading, offsets: ReadonlyMap<number, number>, found: number): Reading | null {
+function remainingPlan(reading: Reading, offsets: ReadonlyMap<number, number>, found: number): Reading | null {
   const limit = reading.limit - found;
-  // A topic that is followed may have gained partitions.
+  // The starts are rebuilt from `offsets`, because a topic that is followed may have gained partitions.
   const topic = reading.starts[0]?.topic ?? "";
   const starts = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
-  const isRead = reading.ends !== null && reading.ends.every(({ offset }, at) => offset <= (starts[at]?.offset ?? 0));
-  return limit === 0 || isRead ? null : { ...reading, starts, limit };
+  const isAtEnd = reading.ends !== null && reading.ends.every(({ offset }, at) => offset <= (starts[at]?.offset ?? 0));
+  return limit === 0 || isAtEnd ? null : { ...reading, starts, limit };
 }

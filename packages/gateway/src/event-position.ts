@@ -2,18 +2,19 @@ import type { ConsumerRecord } from "@ottla/client";
 import { UsageError } from "@ottla/records";
 
 /** With more partitions than this, event ids use the short form. */
-const MAX_NAMED = 32;
+const MAX_PARTITIONS_IN_LONG_ID = 32;
 
 /** The read position of an EventSource, encoded in the id of each event, such as `0:15,1:22,left:7`: the next offset of each partition, and how many
  * records may still follow if there is a limit. The browser sends the last id when it connects again, and misses nothing.
  *
- * Servers and proxies limit the length of a header, so the id for many partitions is shorter: `all:f.m..1`, their offsets in order and in base 36, with nothing for 0. */
+ * Servers and proxies limit the length of a header, so the id for many partitions is shorter: `all:f.m..1`, their offsets in order and in base 36,
+ * with nothing for 0. */
 export class EventPosition {
   /** The next offset of each partition. */
   readonly #offsets: Map<number, number>;
   #left: number;
   /** A cache of the short id: the text before and after the offset of the last event's partition. Usually the next event changes only that offset. */
-  #around: { readonly partition: number; readonly before: string; readonly after: string } | null = null;
+  #shortIdCache: { readonly partition: number; readonly before: string; readonly after: string } | null = null;
 
   /** @param left the most records that may still follow */
   constructor(offsets: ReadonlyMap<number, number>, left: number) {
@@ -30,7 +31,8 @@ export class EventPosition {
     return `id: ${this.#idAfter(0)}\n\n`;
   }
 
-  /** @param json the record */
+  /** Advances past a record, and returns its server-sent event.
+   * @param json the record as JSON */
   eventOf({ partition, offset }: Pick<ConsumerRecord, "partition" | "offset">, json: string): string {
     this.advance(partition, offset + 1);
     this.#left--;
@@ -39,23 +41,24 @@ export class EventPosition {
 
   advance(partition: number, next: number): void {
     this.#offsets.set(partition, next);
-    if (this.#around?.partition !== partition) this.#around = null;
+    if (this.#shortIdCache?.partition !== partition) this.#shortIdCache = null;
   }
 
-  /** @param partition the one that has advanced last */
+  /** Returns the event id for the current position.
+   * @param partition the partition that advanced last */
   #idAfter(partition: number): string {
     const left = this.#left === Infinity ? "" : `,left:${this.#left}`;
-    if (this.#offsets.size <= MAX_NAMED) return `${Array.from(this.#offsets, (pair) => pair.join(":")).join()}${left}`;
-    if (this.#around?.partition !== partition) {
+    if (this.#offsets.size <= MAX_PARTITIONS_IN_LONG_ID) return `${Array.from(this.#offsets, (pair) => pair.join(":")).join()}${left}`;
+    if (this.#shortIdCache?.partition !== partition) {
       const all: string[] = [];
-      for (const [at, offset] of this.#offsets) all[at] = short(offset);
-      this.#around = { partition, before: [...all.slice(0, partition), ""].join("."), after: ["", ...all.slice(partition + 1)].join(".") };
+      for (const [at, offset] of this.#offsets) all[at] = shortOffset(offset);
+      this.#shortIdCache = { partition, before: [...all.slice(0, partition), ""].join("."), after: ["", ...all.slice(partition + 1)].join(".") };
     }
-    return `all:${this.#around.before}${short(this.#offsets.get(partition) ?? 0)}${this.#around.after}${left}`;
+    return `all:${this.#shortIdCache.before}${shortOffset(this.#offsets.get(partition) ?? 0)}${this.#shortIdCache.after}${left}`;
   }
 }
 
-function short(offset: number): string {
+function shortOffset(offset: number): string {
   return offset === 0 ? "" : offset.toString(36);
 }
 
@@ -70,7 +73,8 @@ export interface Resumed {
   readonly left: number | undefined;
 }
 
-/** @param id of the last event; empty without one
+/** Parses the event id from which a request resumes.
+ * @param id the id of the last event received; empty if there is none
  * @throws UsageError for a malformed id */
 export function resumedFrom(id: string): Resumed {
   const offsets = new Map<number, number>();
@@ -81,13 +85,13 @@ export function resumedFrom(id: string): Resumed {
     else if (name !== undefined) offsets.set(Number(name), Number(number));
     else if (/^all:[\da-z.]+$/.test(part))
       for (const [partition, text] of part.slice("all:".length).split(".").entries()) offsets.set(partition, parseInt(text || "0", 36));
-    else throw noId(id);
+    else throw invalidIdError(id);
   }
-  if (![...offsets.values(), left ?? 0].every(Number.isSafeInteger)) throw noId(id);
+  if (![...offsets.values(), left ?? 0].every(Number.isSafeInteger)) throw invalidIdError(id);
   return { offsets, left };
 }
 
-function noId(id: string): UsageError {
+function invalidIdError(id: string): UsageError {
   const shown = JSON.stringify(id.length > 60 ? `${id.slice(0, 60)}…` : id);
-  return new UsageError(`${shown} is not the id of an event; after and Last-Event-ID take one as the node has sent it, such as 0:15,1:22`);
+  return new UsageError(`${shown} is not the id of an event; the "after" parameter and the Last-Event-ID header need an id exactly as the node sent it, such as 0:15,1:22`);
 }

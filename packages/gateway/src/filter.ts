@@ -11,15 +11,16 @@ export interface Filter {
   readonly where: readonly string[];
 }
 
-/** @throws UsageError for a condition that cannot be read */
+/** Compiles a filter into a predicate on records.
+ * @throws UsageError for a condition that cannot be parsed */
 export function matching({ key, contains, where }: Filter): Condition {
   const conditions = where.map(parseCondition);
   if (contains !== undefined) conditions.push(containing(contains));
-  if (key !== undefined) conditions.push(ofKey(key));
+  if (key !== undefined) conditions.push(hasKey(key));
   return (record) => conditions.every((isFulfilled) => isFulfilled(record));
 }
 
-function ofKey(key: string): Condition {
+function hasKey(key: string): Condition {
   const wanted = Buffer.from(key);
   return (record) => record.key !== null && wanted.equals(record.key);
 }

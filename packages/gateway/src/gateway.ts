@@ -40,9 +40,9 @@ interface GatewayOptions {
   readonly permittedOrigins: readonly string[];
   /** Whether requests that write or change something are refused. */
   readonly isReadOnly: boolean;
-  /** Whether the cluster checks rights (`authorizer.class.name`). */
+  /** Whether the cluster checks ACLs (`authorizer.class.name`). */
   readonly hasRights: boolean;
-  /** The setting `grpc.security.protocol`, from which the console knows what its commands need to connect. */
+  /** The setting `grpc.security.protocol`, from which the console derives the connection options of the commands that it shows. */
   readonly grpcSecurityProtocol: string;
   /** Called with each unexpected error, for the node's log. */
   failed(error: unknown): void;
@@ -55,11 +55,11 @@ const MAX_TAILING_REQUESTS = 120;
 /** The connection is closed if a request body stalls for this long. */
 const BODY_TIMEOUT_MS = 60_000;
 
-const SESSION = /^\/api\/log(in|out)$/;
-const ADMIN = /^\/api\/admin\/([^/]+)$/;
-const RECORDS = /^\/api\/topics\/([^/]+)\/records$/;
+const LOGIN_PATH = /^\/api\/log(in|out)$/;
+const ADMIN_PATH = /^\/api\/admin\/([^/]+)$/;
+const RECORDS_PATH = /^\/api\/topics\/([^/]+)\/records$/;
 
-/** Serves the console and the HTTP API of a node: records as JSON, text or CSV, and every call of client.proto by its name. */
+/** Serves the web console and the HTTP API of a node: records as JSON, text or CSV, and every call of client.proto by its name. */
 export class Gateway {
   readonly #options: GatewayOptions;
   readonly #callers: Callers;
@@ -84,8 +84,8 @@ export class Gateway {
     const file = isRead ? pageFiles.get(url.pathname) : undefined;
     // Any page may link to the console, because a page cannot read what its links open.
     const isLink = file !== undefined && request.headers["sec-fetch-mode"] === "navigate";
-    const foreign = isLink ? null : foreignPage(request.method ?? "", request.headers, origins);
-    if (foreign !== null) return fail(response, { status: 403, error: "CLUSTER_AUTHORIZATION_FAILED", message: foreign });
+    const originError = isLink ? null : foreignPage(request.method ?? "", request.headers, origins);
+    if (originError !== null) return fail(response, { status: 403, error: "CLUSTER_AUTHORIZATION_FAILED", message: originError });
     for (const [name, value] of Object.entries(crossOriginHeaders(request.headers, origins))) response.setHeader(name, value);
     if (file !== undefined) return sendPageFile(request, response, file);
     if (request.method === "OPTIONS") return void response.writeHead(204).end();
@@ -93,7 +93,7 @@ export class Gateway {
       return refuse(received, {
         status: 503,
         error: "BROKER_NOT_AVAILABLE",
-        message: `This node answers ${MAX_REQUESTS} requests at a time; try again`,
+        message: `This node handles at most ${MAX_REQUESTS} requests at a time; try again`,
       });
     const answered = this.#answer(received).catch((error: unknown) => {
       if (response.destroyed) return;
@@ -127,31 +127,31 @@ export class Gateway {
 
   async #answer(received: GatewayRequest): Promise<void> {
     const { request, response, url } = received;
-    const gone = new AbortController();
-    response.once("close", () => gone.abort(new Error("the client has gone")));
-    const ending = [gone.signal, this.#closed.signal];
-    if (request.method === "POST" && SESSION.test(url.pathname))
-      return answerLogIn(received, this.#options.host.clock, AbortSignal.any(ending));
+    const disconnected = new AbortController();
+    response.once("close", () => disconnected.abort(new Error("the client has gone")));
+    const abortSignals = [disconnected.signal, this.#closed.signal];
+    if (request.method === "POST" && LOGIN_PATH.test(url.pathname))
+      return answerLogIn(received, this.#options.host.clock, AbortSignal.any(abortSignals));
     const caller = await received.authenticate();
     using client = this.#callers.connect(caller);
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.
     if (request.method === "POST") endSilent(request, response, BODY_TIMEOUT_MS);
     else request.resume();
-    const signal = AbortSignal.any(caller.signal === undefined ? ending : [...ending, caller.signal]);
+    const signal = AbortSignal.any(caller.signal === undefined ? abortSignals : [...abortSignals, caller.signal]);
     await this.#route({ request, response, url, caller, client, signal });
   }
 
   async #route(exchange: Exchange): Promise<void> {
     const { response, url, caller } = exchange;
-    const topic = RECORDS.exec(url.pathname)?.[1];
-    if (topic !== undefined) return this.#answerRecords(decoded(topic), exchange);
-    const method = ADMIN.exec(url.pathname)?.[1];
+    const topic = RECORDS_PATH.exec(url.pathname)?.[1];
+    if (topic !== undefined) return this.#answerRecords(decodePathSegment(topic), exchange);
+    const method = ADMIN_PATH.exec(url.pathname)?.[1];
     if (method !== undefined) return this.#answerAdmin(method, exchange);
     const name = url.pathname.replace(/^\/api\/?/, "");
     if (name === "") return this.#answerOverview(exchange);
     // Where a login is optional, a browser asks for name and password only after a 401, which this path gives it.
     if (name === "login") {
-      if (caller.user === null) throw new ProtocolError("SASL_AUTHENTICATION_FAILED", "This takes a user of the cluster");
+      if (caller.user === null) throw new ProtocolError("SASL_AUTHENTICATION_FAILED", "Log in as a user of the cluster");
       return reply(response, 200, { user: caller.user });
     }
     if (name === "logout") return refuseMethod(response, url.pathname, "POST");
@@ -189,7 +189,7 @@ export class Gateway {
     if (this.#tailing >= MAX_TAILING_REQUESTS)
       throw new ProtocolError(
         "BROKER_NOT_AVAILABLE",
-        `This node lets ${MAX_TAILING_REQUESTS} requests follow topics at a time; ask another node, or try again`,
+        `This node lets at most ${MAX_TAILING_REQUESTS} requests follow topics at a time; ask another node, or try again`,
       );
     this.#tailing++;
     try {
@@ -211,19 +211,19 @@ export class Gateway {
     const isCall = callNames.includes(name);
     if (isCall && request.method !== "POST") return refuseMethod(response, `/api/${name}`, "POST");
     // An unknown name without a slash may be a misspelt call: `callByName` then suggests the right name.
-    if (!isCall && (request.method !== "POST" || name.includes("/") || adminMethods.includes(name))) throw nothingAt(url.pathname, name);
+    if (!isCall && (request.method !== "POST" || name.includes("/") || adminMethods.includes(name))) throw notFoundError(url.pathname, name);
     const call = await jsonOf(request, signal);
     if (isReadOnly) requireRead(name, call);
     reply(response, 200, await callByName(client.network, host.clock, name, call, { node, signal }));
   }
 }
 
-function nothingAt(path: string, name: string): ProtocolError {
+function notFoundError(path: string, name: string): ProtocolError {
   const topic = /^topics\/([^/]+)\/?$/.exec(name)?.[1];
-  const places = adminMethods.includes(name)
-    ? `POST /api/admin/${name} does this`
-    : `records are at /api/topics/${topic ?? "TOPIC"}/records, /api names the calls, and POST /api/admin/listTopics lists the topics`;
-  return new ProtocolError("UNSUPPORTED_VERSION", `There is nothing at ${path}: ${places}`);
+  const hint = adminMethods.includes(name)
+    ? `use POST /api/admin/${name}`
+    : `records are at /api/topics/${topic ?? "TOPIC"}/records, /api lists the calls, and POST /api/admin/listTopics lists the topics`;
+  return new ProtocolError("UNSUPPORTED_VERSION", `There is nothing at ${path}: ${hint}`);
 }
 
 /** Whether a request may follow a topic, and so stay open indefinitely. */
@@ -232,7 +232,7 @@ function mayTail({ headers }: IncomingMessage, query: URLSearchParams): boolean 
 }
 
 /** @throws ProtocolError INVALID_REQUEST */
-function decoded(part: string): string {
+function decodePathSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch (cause) {
@@ -240,7 +240,7 @@ function decoded(part: string): string {
   }
 }
 
-/** Sends an error, or breaks the connection where that tells the client more. */
+/** Sends an error response. Destroys the connection instead if the response has already begun, or to make an EventSource reconnect. */
 function refuse(received: GatewayRequest, failure: Failure): void {
   const { request, response } = received;
   // An EventSource gives up at an error status, but connects again when its connection breaks.

@@ -5,8 +5,8 @@ import { jsonOf } from "./body.ts";
 import { reply } from "./reply.ts";
 
 /** The sender of a login request is not authenticated yet, so its body is limited in size and time. */
-const MAX_BYTES = 16 << 10;
-const ARRIVES_WITHIN_MS = 10_000;
+const MAX_BODY_BYTES = 16 << 10;
+const BODY_TIMEOUT_MS = 10_000;
 
 type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };
 
@@ -38,8 +38,8 @@ interface LogInRequest extends BrowserSession {
  * @throws ProtocolError */
 export async function answerLogIn(received: LogInRequest, clock: Clock, signal: AbortSignal): Promise<void> {
   const { request, response, url } = received;
-  const limit = deadline(clock, ARRIVES_WITHIN_MS, "Sending the request", signal);
-  const sent = await jsonOf(request, limit.signal, MAX_BYTES).finally(() => limit.cancel());
+  const limit = deadline(clock, BODY_TIMEOUT_MS, "Sending the request", signal);
+  const sent = await jsonOf(request, limit.signal, MAX_BODY_BYTES).finally(() => limit.cancel());
   if (url.pathname === "/api/logout") {
     response.setHeader("set-cookie", received.logOut());
     return reply(response, 200, {});
@@ -70,6 +70,6 @@ function credentialsOf(sent: unknown): Credentials | null {
   }
   throw new ProtocolError(
     "INVALID_REQUEST",
-    'This takes {"user":"ann","password":"…"}, {"token":"…"}, or {} from a client with a certificate',
+    'The body must be {"user":"ann","password":"…"}, {"token":"…"}, or {} from a client with a certificate',
   );
 }

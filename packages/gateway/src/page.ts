@@ -13,7 +13,7 @@ const HEADERS = {
   "cache-control": "no-cache",
 } as const;
 
-/** Sends a file of the console. */
+/** Sends a static file of the web console. The files are stored gzipped. */
 export function sendPageFile({ headers }: IncomingMessage, response: ServerResponse, { type, gzip }: PageFile): void {
   response.appendHeader("vary", "Accept-Encoding");
   // Every browser accepts gzip; curl does so only with --compressed.

@@ -28,7 +28,7 @@ export class Parameters {
     if (text === undefined) return undefined;
     if (text === "" || text === "true") return true;
     if (text === "false") return false;
-    throw new UsageError(`${name} is ${JSON.stringify(text)}; it takes true or false`);
+    throw new UsageError(`${name} is ${JSON.stringify(text)}; it must be true or false`);
   }
 
   whole(name: string, min: number): number | undefined {
@@ -36,6 +36,6 @@ export class Parameters {
     if (text === undefined) return undefined;
     const number = Number(text);
     if (/^\d+$/.test(text) && Number.isSafeInteger(number) && number >= min) return number;
-    throw new UsageError(`${name} is ${JSON.stringify(text)}; it takes a whole number from ${min} on`);
+    throw new UsageError(`${name} is ${JSON.stringify(text)}; it must be a whole number of at least ${min}`);
   }
 }

@@ -8,7 +8,7 @@ import { Parameters } from "./parameters.ts";
 import { readingOf } from "./reading.ts";
 import { ReadingThread } from "./reading-thread.ts";
 
-/** The most records that a request searches in the main thread, which takes some milliseconds. The rest is read in the ReadingThread. */
+/** The most records that a request searches in the main thread, which takes some milliseconds. The rest is read in a worker thread. */
 const MAX_RECORDS_IN_MAIN_THREAD = 2000;
 
 const parameterNames = ["from", "until", "partition", "key", "contains", "limit", "follow", "after", "progress"];
@@ -19,8 +19,8 @@ interface Reader {
   readonly thread: ReadingThread;
 }
 
-/** Answers a request for the records of a topic: with a line of JSON for each, or with events for an EventSource. After the first records, an error can only break the
- * connection.
+/** Answers a request for the records of a topic: with a line of JSON for each, or with events for an EventSource. Once the response has begun, an
+ * error can only be reported by closing the connection.
  * @throws UsageError, ProtocolError */
 export async function readRecords(
   { client, clock, thread }: Reader,

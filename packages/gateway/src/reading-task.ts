@@ -2,11 +2,13 @@ import type { Reading } from "./reading.ts";
 
 /** A read request that the main thread hands to the worker of ReadingThread. */
 export interface ReadingTask {
+  /** The partitions, offsets and filter to read with. */
   readonly reading: Reading;
   /** Whether the response is for an EventSource. */
   readonly isEvents: boolean;
 }
 
+// For each task the worker opens two sessions to the main thread over a message port, and names the service that it wants.
 /** The main thread's service to which the worker sends the text of the response. */
 export const OUTPUT = "output";
 /** The main thread's service to which the worker reports its CPU time in ms. It responds once the user is no longer throttled. */

@@ -10,7 +10,7 @@ const MAX_FRAME_BYTES = 68 << 20;
 
 const file = new ThreadFile(import.meta.url, "reading-worker");
 
-/** What {@link ReadingThread.read} reads, and for whom. */
+/** A read request, with the network and the output of the user who sent it. */
 interface Task extends ReadingTask {
   /** Connects to the brokers with the identity of the requesting user. */
   readonly network: Network;
@@ -36,7 +36,7 @@ export class ReadingThread {
     this.#failed = failed;
   }
 
-  /** Writes the wanted records to the output.
+  /** Has the worker read the requested records, and writes them to the output.
    * @throws ProtocolError, or the reason of the signal */
   async read({ reading, isEvents, network, output, signal }: Task): Promise<void> {
     signal.throwIfAborted();
@@ -55,7 +55,7 @@ export class ReadingThread {
         });
         port1.once("close", () => reject(new Error("The thread that reads records has ended")));
         removeAbortListener = onAbort(signal, () => reject(signal.reason as Error));
-        this.#started().postMessage({ reading, isEvents, port: port2 }, [port2]);
+        this.#ensureWorker().postMessage({ reading, isEvents, port: port2 }, [port2]);
       });
     } finally {
       removeAbortListener();
@@ -72,7 +72,7 @@ export class ReadingThread {
     await worker?.terminate();
   }
 
-  #started(): Worker {
+  #ensureWorker(): Worker {
     if (this.#worker !== null) return this.#worker;
     const worker = file.start();
     this.#worker = worker;
@@ -100,10 +100,11 @@ async function copy(session: Session, output: Output): Promise<void> {
 async function chargeWork(session: Session, output: Output): Promise<void> {
   for await (const ms of session.frames) {
     await output.worked(Number(Buffer.from(ms).toString()));
-    await session.send([ms]).catch(ignoreEnd);
+    await session.send([ms]).catch(ignoreSessionClosed);
   }
 }
 
+/** Connects a session of the worker to a broker, and forwards the frames both ways. The address is a placeholder: the network finds brokers by id. */
 async function relay(session: Session, network: Network, signal: AbortSignal): Promise<Session["attributes"]> {
   const { service, attributes } = session;
   const broker = await network.dial({ host: "localhost", port: 9093 }, service, { attributes, maxFrameBytes: MAX_FRAME_BYTES, signal });
@@ -116,13 +117,13 @@ async function forward(from: Session, to: Session): Promise<void> {
   try {
     for await (const frame of from.frames) await to.send([frame]);
   } catch (error) {
-    ignoreEnd(error);
+    ignoreSessionClosed(error);
   }
   const { kind, code = "NETWORK_EXCEPTION", message } = await from.closed;
   to.close(kind === "finished" ? undefined : { code, message });
 }
 
 /** Ignores the error of a closed session, whose peer already knows the reason. Rethrows other errors. */
-function ignoreEnd(error: unknown): void {
+function ignoreSessionClosed(error: unknown): void {
   if (!(error instanceof NetworkError)) throw error;
 }

@@ -13,9 +13,9 @@ const ADDRESS = { host: "localhost", port: 9093 };
 parentPort?.on("message", (task: ReadingTask & { port: MessagePort }) => void run(task));
 
 async function run({ reading, isEvents, port }: ReadingTask & { port: MessagePort }): Promise<void> {
-  const gone = new AbortController();
-  port.on("close", () => gone.abort(new Error("the request has ended")));
-  const { signal } = gone;
+  const requestEnded = new AbortController();
+  port.on("close", () => requestEnded.abort(new Error("the request has ended")));
+  const { signal } = requestEnded;
   const network = new PortNetwork(port);
   const dial = (service: string): Promise<Session> => network.dial(ADDRESS, service, { attributes: {}, maxFrameBytes: Infinity, signal });
   try {
@@ -42,20 +42,21 @@ async function run({ reading, isEvents, port }: ReadingTask & { port: MessagePor
   }
 }
 
+/** An output that sends the response text to the main thread on the session `text`, and reports CPU time for the user's quota on `work`. */
 function outputTo(text: Session, work: Session): Output {
-  const counted = work.frames[Symbol.asyncIterator]();
-  let waiting = 0;
+  const acknowledgements = work.frames[Symbol.asyncIterator]();
+  let pendingWrites = 0;
   return {
     get isFull() {
-      return waiting > 0;
+      return pendingWrites > 0;
     },
     async write(part) {
-      waiting++;
-      await text.send([Buffer.from(part)]).finally(() => waiting--);
+      pendingWrites++;
+      await text.send([Buffer.from(part)]).finally(() => pendingWrites--);
     },
     async worked(ms) {
       await work.send([Buffer.from(String(ms))]);
-      await counted.next();
+      await acknowledgements.next();
     },
   };
 }

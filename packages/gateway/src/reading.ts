@@ -1,4 +1,4 @@
-import { setImmediate as otherEvents } from "node:timers/promises";
+import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Consumer, ConsumerRecord, Ottla, TopicPartition } from "@ottla/client";
 import { partitionOfKey } from "@ottla/protocol";
 import { Ends, endsOf, parsePosition, startsOf, UsageError } from "@ottla/records";
@@ -12,7 +12,7 @@ const PREFETCH_BYTES = 2 << 20;
 /** The records of a topic that a request asks for. */
 export interface RecordSelection {
   readonly topic: string;
-  /** The first record, as `ottla consume --from` takes it. */
+  /** The first record, in any form that `ottla consume --from` accepts. */
   readonly from: string;
   /** The first record that is not read, in the same forms; by default the end that the topic has now. */
   readonly until?: string | undefined;
@@ -39,7 +39,7 @@ export interface Reading {
   readonly ends: readonly Offset[] | null;
   readonly filter: Filter;
   readonly limit: number;
-  /** The offsets that progress is measured by; null if no progress was requested. */
+  /** The offset range of each partition against which progress is measured; null if no progress was requested. */
   readonly measured: readonly (Offset & { readonly end: number })[] | null;
 }
 
@@ -62,15 +62,15 @@ export interface ReadBatch {
   readonly workMs: number;
 }
 
-/** Finds the offsets between which the wanted records are.
+/** Resolves a selection to the partitions to read, with their start and end offsets.
  * @throws UsageError, ProtocolError */
 export async function readingOf(ottla: Ottla, wanted: RecordSelection, signal: AbortSignal): Promise<Reading> {
   const { topic, partition, from, until, follow, limit, filter, resumed, progress = false } = wanted;
-  // A wrong condition is refused before anything is read.
+  // The filter is compiled here only so that an invalid condition throws before anything is read.
   matching(filter);
   const [first, end] = [parsePosition("from", from), parsePosition("until", until ?? "end")];
   if (follow && until !== undefined)
-    throw new UsageError("follow reads without end, so it cannot stand beside until; leave one of them out");
+    throw new UsageError("follow and until cannot be combined, because follow never stops reading; leave one of them out");
   const partitions = await partitionsOf(ottla, wanted, signal);
   const options = { signal, isolation: ISOLATION } as const;
   const ends = follow && !progress ? null : await endsOf(ottla, partitions, end, options);
@@ -107,19 +107,19 @@ async function partitionsOf(
  * @param progressed called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { whole, starts, ends: last, filter, limit, measured }: Reading,
+  { whole: followedTopic, starts, ends: endOffsets, filter, limit, measured }: Reading,
   signal: AbortSignal,
   progressed: (progress: Progress) => void = () => {},
 ): AsyncGenerator<ReadBatch> {
-  const ends = last === null ? null : new Ends(last);
+  const ends = endOffsets === null ? null : new Ends(endOffsets);
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.reached(start, start.offset);
   if (ends?.finished === true) return;
   const isWanted = matching(filter);
   const until = ends === null ? {} : { until: "end" as const };
   await using consumer = ottla.consumer({
-    // The topic's name adds the partitions that are created later.
-    assign: whole === null ? starts : [...starts, whole],
+    // Assigning the topic by name makes the consumer also read partitions that are created later.
+    assign: followedTopic === null ? starts : [...starts, followedTopic],
     offsetReset: "earliest",
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,
@@ -139,7 +139,7 @@ export async function* readBatches(
     ends?.reached({ topic, partition }, next);
     if (ends !== null && ends.finished) return;
     // A search through many records must not hold up other requests.
-    await otherEvents();
+    await yieldToEventLoop();
   }
   signal.throwIfAborted();
 }
@@ -150,15 +150,15 @@ function watchProgress(
   measured: NonNullable<Reading["measured"]>,
   progressed: (progress: Progress) => void,
 ): Disposable {
-  const of = measured.reduce((sum, { offset, end }) => sum + end - offset, 0);
+  const total = measured.reduce((sum, { offset, end }) => sum + end - offset, 0);
   const searchedUntil = (positions: readonly number[]): number =>
     measured.reduce((sum, { offset, end }, at) => sum + Math.max(0, Math.min(positions[at] ?? 0, end) - offset), 0);
   let searched = searchedUntil(starts.map(({ offset }) => offset));
-  progressed({ searched, of });
+  progressed({ searched, of: total });
   const report = async (): Promise<void> => {
     // The consumer's positions are used because they also advance past transaction markers.
     const now = searchedUntil(await Promise.all(measured.map((each) => consumer.position(each))));
-    if (now > searched) progressed({ searched: (searched = now), of });
+    if (now > searched) progressed({ searched: (searched = now), of: total });
   };
   // The positions cannot be read once the consumer is closed. Nobody needs the progress then.
   const timer = setInterval(() => void report().catch(() => {}), PROGRESS_EVERY_MS);

@@ -5,25 +5,25 @@ import type { ConnectedClient } from "./callers.ts";
 import { failureOf, unexpectedFailure } from "./reply.ts";
 import { readBatches, readingOf } from "./reading.ts";
 
-/** Clients of gRPC refuse messages above 4 MiB unless they are told otherwise. */
+/** Stays well below 4 MiB, the default message limit of gRPC clients. */
 const MAX_MESSAGE_BYTES = 1 << 20;
 /** An upper bound for the protobuf overhead of one record or header. */
 const FIELD_BYTES = 64;
 
-type Answer = (client: ConnectedClient, request: Uint8Array, session: Session, signal: AbortSignal) => Promise<void>;
+type Handler = (client: ConnectedClient, request: Uint8Array, session: Session, signal: AbortSignal) => Promise<void>;
 
-const answers: Readonly<Record<string, Answer>> = { [services.write]: write, [services.read]: read };
+const handlers: Readonly<Record<string, Handler>> = { [services.write]: write, [services.read]: read };
 
-/** Answers one call of `ottla.v1.Records`, and ends its session.
+/** Answers one call of the gRPC service `ottla.v1.Records` (write or read records), and closes its session.
  * @param closing aborts when the node stops
- * @throws unexpected errors, for the node's log; the client gets every other one */
+ * @throws unexpected errors, for the node's log; expected errors are only sent to the client */
 export async function answerRecordCall(session: Session, client: ConnectedClient, closing: AbortSignal): Promise<void> {
   using _ = client;
-  const gone = new AbortController();
-  void session.closed.then((reason) => gone.abort(new NetworkError(reason)));
+  const disconnected = new AbortController();
+  void session.closed.then((reason) => disconnected.abort(new NetworkError(reason)));
   try {
     for await (const request of session.frames) {
-      await answers[session.service]?.(client, request, session, AbortSignal.any([gone.signal, closing]));
+      await handlers[session.service]?.(client, request, session, AbortSignal.any([disconnected.signal, closing]));
       break;
     }
     session.close();
@@ -31,13 +31,13 @@ export async function answerRecordCall(session: Session, client: ConnectedClient
     const failure = failureOf(error);
     const { error: code, message } = failure ?? unexpectedFailure;
     session.close({ code, message });
-    if (failure === null && !gone.signal.aborted) throw error;
+    if (failure === null && !disconnected.signal.aborted) throw error;
   }
 }
 
 async function write({ producer }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
   const { topic, records } = pb.WriteRequest.decode(bytes);
-  const places = await producer.sendAll(topic, records.map(outgoing), { signal }).catch(throwWithOutcomes);
+  const places = await producer.sendAll(topic, records.map(toProducerRecord), { signal }).catch(throwWithOutcomes);
   await session.send([pb.WriteResponse.encode({ places: places.map(({ partition, offset }) => ({ partition, offset })) })]);
 }
 
@@ -49,25 +49,25 @@ async function read({ ottla }: ConnectedClient, bytes: Uint8Array, session: Sess
     signal,
   );
   for await (const { records } of readBatches(ottla, reading, signal))
-    for (const part of inParts(records)) await session.send([pb.ReadResponse.encode({ records: part.map(incoming) })]);
+    for (const part of inParts(records)) await session.send([pb.ReadResponse.encode({ records: part.map(toRecordMessage) })]);
 }
 
 /** Rethrows the error of a partly failed write with the outcome of each record, because a client that retried all of them would create duplicates.
  * @throws ProtocolError */
 function throwWithOutcomes(error: unknown): never {
   if (!(error instanceof SendAllError)) throw error;
-  const numbersOf = (outcome: string): number[] =>
+  const indexesOf = (outcome: string): number[] =>
     error.results.flatMap((result, at) => (("outcome" in result ? result.outcome : "written") === outcome ? [at] : []));
   const outcomes = [
-    ["written", numbersOf("written")],
-    ["perhaps written", numbersOf("unknown")],
-    ["not written", numbersOf("not-appended")],
+    ["written", indexesOf("written")],
+    ["perhaps written", indexesOf("unknown")],
+    ["not written", indexesOf("not-appended")],
   ] as const;
   const parts = outcomes.filter(([, numbers]) => numbers.length > 0).map(([what, numbers]) => `${what}: ${rangesOf(numbers)}`);
   throw new ProtocolError(error.error, `${error.message}. Of the records, counted from 0, ${parts.join("; ")}`, { cause: error });
 }
 
-/** Such as `0-4, 7`. */
+/** Formats ascending numbers as ranges, such as `0-4, 7`. */
 function rangesOf(numbers: readonly number[]): string {
   const ranges: [first: number, last: number][] = [];
   for (const number of numbers) {
@@ -100,7 +100,7 @@ function bytesOf({ key, value, headers }: ConsumerRecord): number {
   return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders + FIELD_BYTES;
 }
 
-function outgoing({ key, value, headers, partition, timestampMs }: pb.RecordMessage): OutgoingRecord {
+function toProducerRecord({ key, value, headers, partition, timestampMs }: pb.RecordMessage): OutgoingRecord {
   return {
     value: value ?? null,
     ...(key === undefined ? {} : { key }),
@@ -110,7 +110,7 @@ function outgoing({ key, value, headers, partition, timestampMs }: pb.RecordMess
   };
 }
 
-function incoming({ key, value, headers, partition, offset, timestamp }: ConsumerRecord): pb.RecordMessage {
+function toRecordMessage({ key, value, headers, partition, offset, timestamp }: ConsumerRecord): pb.RecordMessage {
   return {
     key: key ?? undefined,
     value: value ?? undefined,

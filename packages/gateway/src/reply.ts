@@ -3,6 +3,7 @@ import { OptionError } from "@ottla/client";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import { InputError, UsageError } from "@ottla/records";
 
+/** The HTTP status for each Kafka error. Errors that are not listed get 503 if they are retriable, else 500. */
 const statuses: Partial<Record<ErrorName, number>> = {
   INVALID_REQUEST: 400,
   INVALID_RECORD: 400,
@@ -50,7 +51,7 @@ const statuses: Partial<Record<ErrorName, number>> = {
   REQUEST_TIMED_OUT: 504,
 };
 
-/** An error as the body of an answer. */
+/** The HTTP status and the JSON body of an error response. */
 export interface Failure {
   readonly status: number;
   /** An error name from docs/formats/errors.md. */
@@ -65,7 +66,8 @@ export const unexpectedFailure: Failure = {
   message: "The request failed unexpectedly; the log of this node says more",
 };
 
-/** @returns null for an unexpected error, which goes into the node's log */
+/** Maps an error to its HTTP response.
+ * @returns null for an unexpected error, which goes into the node's log */
 export function failureOf(error: unknown): Failure | null {
   if (error instanceof UsageError || error instanceof InputError)
     return { status: 400, error: "INVALID_REQUEST", message: asParameters(error.message) };
@@ -79,7 +81,7 @@ export function failureOf(error: unknown): Failure | null {
   return { status: statuses[error.error] ?? (error.retriable ? 503 : 500), error: error.error, message: error.message };
 }
 
-/** Turns the options that a message of `ottla produce` or `ottla consume` names into parameters of a URL: `--key-column id` into `key-column=id`. */
+/** Rewrites an error message of `ottla produce` or `ottla consume` for HTTP: the option `--key-column id` becomes the URL parameter `key-column=id`. */
 export function asParameters(message: string): string {
   // The word after an option is its value, unless it is one of the listed words, which continue the sentence.
   return message
@@ -96,8 +98,8 @@ export function fail(response: ServerResponse, { status, error, message }: Failu
   reply(response, status, { error, message, ...more });
 }
 
-/** @param allow the methods that the path takes */
+/** @param allow the methods that the path accepts */
 export function refuseMethod(response: ServerResponse, path: string, allow: string): void {
   response.setHeader("allow", allow);
-  fail(response, { status: 405, error: "INVALID_REQUEST", message: `${path} takes ${allow}` });
+  fail(response, { status: 405, error: "INVALID_REQUEST", message: `${path} accepts only ${allow}` });
 }

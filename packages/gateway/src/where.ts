@@ -2,8 +2,8 @@ import type { ConsumerRecord } from "@ottla/client";
 import { asBuffer, partsOf, UsageError } from "@ottla/records";
 import { formsOf } from "./text-forms.ts";
 
-/** One condition. Its groups are the field, the path of members (`.a.b`, may be empty), and optionally the operator and the wanted value. */
-const FORM = /^\s*(value|key|headers|timestamp|partition|offset)((?:\.[^\s=!<>~.]+)*)\s*(?:(==?|!=|<=|>=|<|>|~)\s*(.*?)\s*)?$/s;
+/** Matches one condition. The capture groups are the field, the path of members (`.a.b`, may be empty), and optionally the operator and the wanted value. */
+const CONDITION = /^\s*(value|key|headers|timestamp|partition|offset)((?:\.[^\s=!<>~.]+)*)\s*(?:(==?|!=|<=|>=|<|>|~)\s*(.*?)\s*)?$/s;
 /** Matches an `and` or `&&` only if another condition follows, so `value~salt and pepper` is not split. */
 const AND =
   /(?:\s+and\s+|\s*&&\s*)(?=(?:value|key|headers|timestamp|partition|offset)(?:(?:\.[^\s=!<>~.]+)*\s*(?:!=|[=<>~])|(?:\.[^\s=!<>~.]+)+(?:\s+and\s|\s*&&|\s*$)))/i;
@@ -18,7 +18,7 @@ interface FieldValue {
   readonly isNumber: boolean;
 }
 
-/** A null of JSON, or a record without key or value: `key=null` finds it. */
+/** Stands for a JSON null, or a missing key or value. A condition such as `key=null` matches it. */
 const NULL: FieldValue = { text: "null", isNumber: false };
 
 /** Parses a condition such as `value.total>100`, `headers.source=web`, `value~tea` (contains) or `value.error` (exists). Numbers are compared numerically.
@@ -31,11 +31,11 @@ export function parseCondition(text: string): Condition {
 }
 
 function parseOne(text: string): Condition {
-  const match = FORM.exec(text);
+  const match = CONDITION.exec(text);
   const [, field = "", path = "", operator, wanted = ""] = match ?? [];
   if (match === null)
     throw new UsageError(
-      `where is ${JSON.stringify(text)}; it takes value, key, headers, timestamp, partition or offset, members such as value.total, then =, !=, <, >, <=, >= or ~ (contains) and a value`,
+      `where is ${JSON.stringify(text)}; a condition is a field (value, key, headers, timestamp, partition or offset) or a member such as value.total, then =, !=, <, >, <=, >= or ~ (contains) and a value`,
     );
   const members = path.split(".").slice(1);
   return (record) => {
@@ -76,11 +76,11 @@ function memberOf(text: string | null, members: readonly string[]): FieldValue |
   if (typeof found === "boolean") return { text: String(found), isNumber: false };
   if (typeof found === "number" && Math.abs(found) <= Number.MAX_SAFE_INTEGER) return { text: String(found), isNumber: true };
   // JSON.parse rounds large numbers, also inside objects and arrays. Taking the value from the source text is slower, so it is done only in these cases.
-  return { text: writtenAt(text, members), isNumber: typeof found === "number" };
+  return { text: sourceTextAt(text, members), isNumber: typeof found === "number" };
 }
 
 /** The source text of a JSON member. Of members with the same name the last one counts, as for `JSON.parse`. */
-function writtenAt(json: string, members: readonly string[]): string {
+function sourceTextAt(json: string, members: readonly string[]): string {
   return members.reduce((inside, member) => {
     // The items of an array have no names, so there the member is an index.
     const parts = [...partsOf(inside)];
@@ -108,7 +108,7 @@ function compare({ text, isNumber }: FieldValue, operator: string, wanted: strin
   }
 }
 
-/** Compares texts. A whole value such as `"tea"` of JSON has quotes of its own, so the wanted text counts with and without them. */
+/** Compares texts. A record value that is the JSON string `"tea"` includes its quotes, so `wanted` is tried both with and without its quotes. */
 function equals(text: string, wanted: string): boolean {
   return text === wanted || text === QUOTED.exec(wanted)?.[2];
 }

@@ -22,17 +22,17 @@ import { asParameters, type Failure, failureOf } from "./reply.ts";
 
 /** The most input that is buffered whole: for a multi-line JSON value, or to detect the numeric columns of a CSV table. Longer JSON is read line by line. */
 const MAX_WHOLE_BYTES = 16 << 20;
-/** The most hints about the input in an answer. */
+/** The maximum number of hints about the input in one response. */
 const MAX_HINTS = 10;
 
 /** Advice for `curl -d`, which sends the body as a form. */
-const AS_FILE =
+const SEND_FILE_ADVICE =
   "curl -d @file joins the lines of a file: send it with --data-binary @file, and CSV or plain text with -H 'content-type: text/csv' or text/plain";
 
 /** Advice for JSON that a shell has changed. */
-const AS_QUOTED = `put single quotes around the JSON, so that the shell leaves its double quotes alone: -d '{"id":1}'`;
+const QUOTE_JSON_ADVICE = `put single quotes around the JSON, so that the shell leaves its double quotes alone: -d '{"id":1}'`;
 
-/** The records that were written, as the answer lists them. */
+/** The records that were written, as the response lists them. */
 interface WriteResult {
   readonly written: number;
   /** Runs of consecutive offsets. */
@@ -42,7 +42,7 @@ interface WriteResult {
 
 export interface WriteOutcome {
   readonly written: WriteResult;
-  /** Why the rest is not written; null if all is. */
+  /** Why the remaining records were not written; null if all were written. */
   readonly failure: Failure | null;
 }
 
@@ -56,7 +56,7 @@ export async function writeRecords(
 ): Promise<WriteOutcome> {
   const format = formatOf(query, (request.headers["content-type"] ?? "").toLowerCase());
   const body = bodyOf(request, signal);
-  const source = { name: "the request", ...(await readable(body, format)) };
+  const source = { name: "the request", ...(await sourceBytesOf(body, format)) };
   const hints: string[] = [];
   const written = new WrittenOffsets();
   const unsent = new UnsentLines(format.lines);
@@ -74,7 +74,7 @@ export async function writeRecords(
       void producer
         .send(topic, record, { signal })
         .then(
-          (place) => written.add(place),
+          (metadata) => written.add(metadata),
           (error: Error | ProduceError) => {
             unsent.failed(line, "outcome" in error ? error.outcome : "not-appended");
             failed.abort(error);
@@ -88,25 +88,25 @@ export async function writeRecords(
     failed.abort(error);
   }
   await inFlight.none();
-  const account = { ...written.account, ...(hints.length === 0 ? {} : { hints }) };
-  if (!failed.signal.aborted) return { written: account, failure: null };
+  const result = { ...written.result, ...(hints.length === 0 ? {} : { hints }) };
+  if (!failed.signal.aborted) return { written: result, failure: null };
   const failure = failureOf(failed.signal.reason);
   if (failure === null) throw failed.signal.reason;
-  return { written: account, failure: { ...failure, message: `${failure.message}${adviceOn(failed.signal.reason)}` } };
+  return { written: result, failure: { ...failure, message: `${failure.message}${adviceOn(failed.signal.reason)}` } };
 
   function adviceOn(reason: unknown): string {
     // A client that retried the whole request would write these records twice.
-    if (account.written > 0) return `. ${unsent.advice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
+    if (result.written > 0) return `. ${unsent.advice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
     const isForm = request.headers["content-type"]?.startsWith("application/x-www-form-urlencoded") === true;
     if (!isForm || !(reason instanceof InputError) || !reason.message.includes("is not valid JSON")) return "";
-    // A shell that was given {"id":1} without quotes around it leaves {id:1}; that of Windows also leaves single quotes as they are.
-    return `. ${/Expected property name|Unexpected token '?'/.test(reason.message) ? AS_QUOTED : AS_FILE}`;
+    // A shell that was given {"id":1} without quotes around it leaves {id:1}; the Windows shell also passes single quotes through.
+    return `. ${/Expected property name|Unexpected token '?'/.test(reason.message) ? QUOTE_JSON_ADVICE : SEND_FILE_ADVICE}`;
   }
 }
 
 /** Buffers the body if its format cannot be read line by line. */
-async function readable(body: Readable, { format, csv }: InputFormat): Promise<Pick<SourceBytes, "bytes" | "again">> {
-  if (format === "json" || format === "json-values") return { bytes: await wholeOrLines(body) };
+async function sourceBytesOf(body: Readable, { format, csv }: InputFormat): Promise<Pick<SourceBytes, "bytes" | "again">> {
+  if (format === "json" || format === "json-values") return { bytes: await wrapMultilineObject(body) };
   if (format !== "csv" || csv.numbers !== true) return { bytes: body };
   const chunks: Buffer[] = [];
   let length = 0;
@@ -114,7 +114,7 @@ async function readable(body: Readable, { format, csv }: InputFormat): Promise<P
     length += chunk.length;
     if (length > MAX_WHOLE_BYTES)
       throw new InputError(
-        `numbers looks at the whole table first, to find the columns that have only numbers, and takes one of at most ${MAX_WHOLE_BYTES} bytes; name the columns instead, such as numbers=price,count`,
+        `The parameter numbers reads the whole table first to find the numeric columns, so the table may have at most ${MAX_WHOLE_BYTES} bytes; name the columns instead, such as numbers=price,count`,
       );
     chunks.push(chunk);
   }
@@ -124,7 +124,7 @@ async function readable(body: Readable, { format, csv }: InputFormat): Promise<P
 }
 
 /** Wraps a single pretty-printed JSON object in an array, because the reader would otherwise parse each of its lines as a value. */
-async function wholeOrLines(request: Readable): Promise<Readable> {
+async function wrapMultilineObject(request: Readable): Promise<Readable> {
   const chunks: Buffer[] = [];
   let length = 0;
   const body = request[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
@@ -137,8 +137,8 @@ async function wholeOrLines(request: Readable): Promise<Readable> {
   const whole = Buffer.concat(chunks);
   // Skips the three bytes of a UTF-8 byte-order mark.
   const json = whole.subarray(markedEncoding(whole)?.name === "utf-8" ? 3 : 0);
-  const isOne = json.includes("\n") && json.toString("latin1", 0, 64).trimStart().startsWith("{") && isJson(json);
-  return Readable.from(isOne ? [Buffer.concat([Buffer.from("["), json, Buffer.from("]")])] : [whole]);
+  const isMultilineObject = json.includes("\n") && json.toString("latin1", 0, 64).trimStart().startsWith("{") && isJson(json);
+  return Readable.from(isMultilineObject ? [Buffer.concat([Buffer.from("["), json, Buffer.from("]")])] : [whole]);
 }
 
 async function* joined(before: readonly Buffer[], rest: AsyncIterator<Buffer>): AsyncIterable<Buffer> {
@@ -170,16 +170,16 @@ const parameterNames = [
 
 /** @throws UsageError */
 function formatOf(query: URLSearchParams, type: string): InputFormat {
-  // Stored as it is, this body would be one record that has all others in it.
+  // Without this check, such a body would be stored as a single record that contains all the others.
   if (/^application\/vnd\.kafka\b/.test(type))
     throw new UsageError(
-      `The content type ${type} is that of Kafka's REST Proxy, whose {"records":[…]} this API does not take; send the list alone, as application/json: [{"key":"7","value":{"id":1}}]`,
+      `The content type ${type} belongs to Kafka's REST Proxy, whose {"records":[…]} format this API does not accept; send only the list, as application/json: [{"key":"7","value":{"id":1}}]`,
     );
   const given = new Parameters(query, parameterNames, ["header"]);
   const formats = ["json", "json-values", "line", "csv"] as const;
   const byType = type.startsWith("text/csv") ? "csv" : type.startsWith("text/plain") ? "line" : "json";
   const format = formats.find((each) => each === (given.text("format") ?? byType));
-  if (format === undefined) throw new UsageError(`format is ${JSON.stringify(given.text("format"))}; it takes ${formats.join(", ")}`);
+  if (format === undefined) throw new UsageError(`format is ${JSON.stringify(given.text("format"))}; it must be one of ${formats.join(", ")}`);
   const [separator, delimiter, lines] = [given.text("key-separator"), given.text("delimiter"), given.text("lines")];
   // `charset=utf-8` is ignored: without an explicit encoding, the body may also contain bytes that are not valid text.
   const charset = /^text\/.*;\s*charset="?(?!utf-?8\b)([^\s;"]+)/.exec(type)?.[1];
@@ -196,7 +196,7 @@ function formatOf(query: URLSearchParams, type: string): InputFormat {
     },
     headers: given.texts("header").map((text) => {
       const at = text.indexOf("=");
-      if (at < 1) throw new UsageError(`header is ${JSON.stringify(text)}; it takes name=value`);
+      if (at < 1) throw new UsageError(`header is ${JSON.stringify(text)}; it must have the form name=value`);
       return [text.slice(0, at), text.slice(at + 1)] as const;
     }),
     partition: given.whole("partition", 0),
@@ -209,7 +209,7 @@ function formatOf(query: URLSearchParams, type: string): InputFormat {
 function numbersOf(given: Parameters, format: InputFormat["format"]): boolean | readonly string[] {
   const text = given.text("numbers");
   if (text === undefined || text === "false") return false;
-  if (format !== "csv") throw new UsageError(`numbers goes with text/csv or format=csv, not with ${format}`);
+  if (format !== "csv") throw new UsageError(`The parameter numbers works only with text/csv or format=csv, not with ${format}`);
   return text === "" || text === "true" ? true : text.split(",").map((name) => name.trim());
 }
 
@@ -227,7 +227,7 @@ class WrittenOffsets {
     this.#written++;
   }
 
-  get account(): WriteResult {
+  get result(): WriteResult {
     const offsets = [...this.#runs.values()].flat().sort((a, b) => a.partition - b.partition || a.offset - b.offset);
     return { written: this.#written, offsets };
   }

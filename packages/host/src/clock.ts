@@ -12,7 +12,7 @@ export interface Clock {
   wallMs(): number;
   /** Runs `run` once, `delayMs` or more from now. */
   after(delayMs: number, run: () => void): Timer;
-  /** Runs `run` once, between `fromMs` and `untilMs` from now: as soon as the process is awake for something else, at the latest after `untilMs`. This
+  /** Runs `run` once, between `fromMs` and `untilMs` from now: as soon as the process wakes up for other work, at the latest after `untilMs`. This
    * way an idle node wakes up less often. */
   between(fromMs: number, untilMs: number, run: () => void): Timer;
   /** Runs `run` once after the current turn of the event loop, as `setImmediate` does: for work that is collected during a turn and done in one go. */

@@ -45,8 +45,8 @@ export interface DirectoryLock {
   release(): Promise<void>;
 }
 
-/** The file system; all paths are absolute. Methods reject with {@link DiskError}. A created, renamed or removed name survives a power failure only after
- * `syncDirectory` of its parent directory. */
+/** The file system, real or simulated; all paths are absolute. Methods reject with {@link DiskError}. A created, renamed or removed name survives a
+ * power failure only after `syncDirectory` of its parent directory. */
 export interface Disk {
   open(path: string, mode: OpenMode, options?: OpenOptions): Promise<DiskFile>;
   exists(path: string): Promise<boolean>;

@@ -2,7 +2,7 @@ import { FrameGroup } from "./frame-queue.ts";
 import { type MemoryBudget, LARGE_FRAME_BYTES } from "./network.ts";
 
 const SIZE_BYTES = 4;
-/** How many of the first bytes are kept to tell what a malformed message is. */
+/** How many of the first bytes of a malformed message are kept, so that the error can describe it. */
 const HEAD_BYTES = 64;
 
 export interface AssemblerOptions {
@@ -29,6 +29,7 @@ export class FrameAssembler {
   readonly #scratch: Uint8Array;
   /** One to three bytes of an incomplete length prefix. */
   #partialPrefix: Uint8Array | null = null;
+  /** The message that is being received, allocated at its full size. */
   #frame: Uint8Array | null = null;
   #received = 0;
   /** The bytes of the memory budget that are reserved for {@link #frame}. */
@@ -46,6 +47,7 @@ export class FrameAssembler {
     this.#options.maxFrameBytes = bytes;
   }
 
+  /** The size of the partly received message and how much of it has arrived; null between messages. */
   get arriving(): { readonly bytes: number; readonly received: number } | null {
     return this.#frame === null ? null : { bytes: this.#frame.byteLength, received: this.#received };
   }
@@ -163,7 +165,7 @@ export class FrameAssembler {
   }
 }
 
-/** The reason for closing a connection, as a sentence whose subject is the client. */
+/** The reason for closing a connection after a failed allocation. It is worded to follow the name of the client. */
 export function noMemoryFor(bytes: number): string {
   return `sends a message of ${bytes} bytes, for which this machine has no memory`;
 }

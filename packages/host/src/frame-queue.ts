@@ -1,16 +1,20 @@
 import assert from "node:assert";
 
+/** Consumed entries are removed from the front of a {@link FrameQueue} once there are this many. */
+const COMPACT_AFTER_ENTRIES = 64;
+
 /** Small frames that arrived with one read and share its memory. They are split only when they are taken: thousands of views made at once would be promoted
  * to the old generation of V8's heap. */
 export class FrameGroup {
   readonly #chunk: Uint8Array;
+  /** The offset in the chunk at which each frame ends. */
   readonly #ends: readonly number[];
   /** The length of the prefix before each frame, which is skipped. */
   readonly #prefixBytes: number;
   #next = 0;
 
   constructor(chunk: Uint8Array, ends: readonly number[], prefixBytes: number) {
-    assert(ends.length > 0, "a group has a frame");
+    assert(ends.length > 0, "a FrameGroup needs at least one frame");
     this.#chunk = chunk;
     this.#ends = ends;
     this.#prefixBytes = prefixBytes;
@@ -41,7 +45,7 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
   #bytes = 0;
   #ended = false;
   #iterated = false;
-  #waiting: ((result: IteratorResult<Uint8Array>) => void) | null = null;
+  #waitingReader: ((result: IteratorResult<Uint8Array>) => void) | null = null;
 
   /** @param taken called with the size of each frame that the reader takes */
   constructor(taken: (bytes: number) => void) {
@@ -54,9 +58,9 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
 
   push(frame: Uint8Array): void {
     if (this.#ended) return;
-    const waiting = this.#waiting;
+    const waiting = this.#waitingReader;
     if (waiting !== null) {
-      this.#waiting = null;
+      this.#waitingReader = null;
       waiting({ done: false, value: frame });
       this.#onTaken(frame.byteLength);
       return;
@@ -67,7 +71,7 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
 
   pushGroup(group: FrameGroup): void {
     if (this.#ended) return;
-    const waiting = this.#waiting;
+    const waiting = this.#waitingReader;
     // A reader that is waiting gets the first frame at once; only the rest is queued.
     const first = waiting === null ? null : group.take();
     if (!group.isEmpty) {
@@ -75,7 +79,7 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
       this.#bytes += group.bytes - (first?.byteLength ?? 0);
     }
     if (waiting === null || first === null) return;
-    this.#waiting = null;
+    this.#waitingReader = null;
     waiting({ done: false, value: first });
     this.#onTaken(first.byteLength);
   }
@@ -83,8 +87,8 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
   /** Ends the iteration after the queued frames. */
   end(): void {
     this.#ended = true;
-    this.#waiting?.({ done: true, value: undefined });
-    this.#waiting = null;
+    this.#waitingReader?.({ done: true, value: undefined });
+    this.#waitingReader = null;
   }
 
   /** Drops the queued frames and ends the iteration.
@@ -112,7 +116,7 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
       if (this.#head === this.#frames.length) {
         this.#frames = [];
         this.#head = 0;
-      } else if (this.#head === 64) {
+      } else if (this.#head === COMPACT_AFTER_ENTRIES) {
         this.#frames.splice(0, this.#head);
         this.#head = 0;
       }
@@ -121,9 +125,9 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
       return Promise.resolve({ done: false, value: frame });
     }
     if (this.#ended) return Promise.resolve({ done: true, value: undefined });
-    assert(this.#waiting === null, "the frames of a session have one reader, which waits for one frame at a time");
+    assert(this.#waitingReader === null, "the frames of a session have one reader, which waits for one frame at a time");
     return new Promise((resolve) => {
-      this.#waiting = resolve;
+      this.#waitingReader = resolve;
     });
   }
 }

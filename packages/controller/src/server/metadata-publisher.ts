@@ -13,19 +13,21 @@ export interface Position {
   readonly controllerId: number;
 }
 
-/** Sends committed cluster records to the brokers. Entries that are committed together share a message, which is encoded once for all brokers. */
+/** Sends committed cluster metadata records to the brokers, as deltas. Log entries that are committed together share one delta, which is encoded once for
+ * all brokers. */
 export class MetadataPublisher {
   readonly #streams = new Set<MetadataStream>();
   readonly #position: () => Position;
-  readonly #facts: () => readonly pb.MetadataRecord[];
+  readonly #snapshotRecords: () => readonly pb.MetadataRecord[];
   #pending: pb.MetadataRecord[] = [];
   #pendingIndex = 0;
 
-  constructor(position: () => Position, facts: () => readonly pb.MetadataRecord[]) {
+  constructor(position: () => Position, snapshotRecords: () => readonly pb.MetadataRecord[]) {
     this.#position = position;
-    this.#facts = facts;
+    this.#snapshotRecords = snapshotRecords;
   }
 
+  /** The number of brokers that are being served. */
   get count(): number {
     return this.#streams.size;
   }
@@ -53,6 +55,7 @@ export class MetadataPublisher {
     }
   }
 
+  /** Adds the records of a committed entry to the next delta, except those that only controllers keep. */
   committed(index: number, records: readonly pb.MetadataRecord[]): void {
     if (this.#streams.size === 0) return;
     for (const each of records) if (isClusterRecord(each.record)) this.#pending.push(each);
@@ -84,6 +87,6 @@ export class MetadataPublisher {
   }
 
   #snapshot(): Snapshot {
-    return { ...this.#position(), records: this.#facts() };
+    return { ...this.#position(), records: this.#snapshotRecords() };
   }
 }

@@ -22,7 +22,7 @@ import { MetadataLag } from "../brokers/metadata-lag.ts";
 import { MetadataPublisher } from "./metadata-publisher.ts";
 import { viewOf } from "../commands/quorum-view.ts";
 
-/** The leader ticks often, to notice silent brokers. */
+/** The leader ticks often, to notice brokers that have stopped sending heartbeats. */
 const TICK_MS = 250;
 /** Controllers that do not lead only expire commands that wait for a leader. */
 const IDLE_TICK_MS = 500;
@@ -37,7 +37,8 @@ export interface ServerOptions {
   readonly metadataVersions: MetadataVersions;
 }
 
-/** The part of a controller that serves brokers: it takes commands on sessions and sends the cluster's metadata on streams. */
+/** The part of a controller that serves brokers: each broker opens one session for its heartbeats and commands, and one on which it receives the
+ * cluster's metadata. While this controller leads, the server also runs the periodic checks of brokers, groups and transactions. */
 export class Server {
   readonly #options: ServerOptions;
   readonly #replica: Replica;
@@ -56,8 +57,8 @@ export class Server {
   readonly #appliedWaits = new AppliedWaits();
   readonly #sessions = new Set<BrokerSession>();
   readonly #commands: Commands;
-  #timer: Timer | null = null;
-  #publishing: Timer | null = null;
+  #tickTimer: Timer | null = null;
+  #publishIndexTimer: Timer | null = null;
   #closed = false;
   #sessionsAccepted = 0;
 
@@ -71,6 +72,7 @@ export class Server {
     const environment: Environment = {
       config,
       metadataVersions,
+      // Brokers with lagging metadata or a nearly full disk are elected partition leader only as a last resort.
       lastResort: { has: (nodeId) => this.#metadataLag.lagging.has(nodeId) || this.#lowSpace.has(nodeId) },
     };
     this.#lowSpace = new LowSpace({ state, proposer, environment: () => environment });
@@ -103,7 +105,7 @@ export class Server {
       clock: host.clock,
       state,
       proposer,
-      limits: (present) => transactionTimeLimits(present, config),
+      limits: (currentState) => transactionTimeLimits(currentState, config),
       changes: ({ transactions }) => transactions.changes,
     });
     this.#housekeeping = new Housekeeping({ state, proposer, environment, liveSinceMs: (nodeId) => this.#brokerWatch.liveSinceMs(nodeId) });
@@ -112,7 +114,7 @@ export class Server {
       () => ({ index: replica.appliedIndex, term: replica.quorum.status.term, controllerId: replica.quorum.status.leader }),
       () => replica.committedFacts().flatMap(([, fact]) => (isClusterRecord(fact) ? [{ record: fact }] : [])),
     );
-    this.#tickLater();
+    this.#scheduleTick();
   }
 
   get sessionCount(): number {
@@ -130,11 +132,12 @@ export class Server {
     const brokerId = brokerIdOf(session.attributes);
     if (session.service === services.session) void this.#serveBroker(session, brokerId);
     else if (session.service === services.metadata)
-      void this.#publisher.serve(session, brokerId, (index) => this.#applied(brokerId, index));
+      void this.#publisher.serve(session, brokerId, (index) => this.#recordAppliedIndex(brokerId, index));
     else throw new NetworkError({ kind: "rejected", code: "INVALID_REQUEST", message: `Controllers have no service ${session.service}` });
     return {};
   }
 
+  /** Called for each committed log entry. Publishes its records to the brokers, and retries the commands that were waiting for them. */
   committed(index: number, records: readonly pb.MetadataRecord[]): void {
     this.#publisher.committed(index, records);
     this.#endingTransactions.committed(records);
@@ -145,21 +148,21 @@ export class Server {
   caughtUp(): void {
     this.#publisher.flush();
     if (this.#publisher.count === 0) return;
-    this.#publishing ??= this.#options.host.clock.after(PUBLISH_INDEX_MS, () => {
-      this.#publishing = null;
+    this.#publishIndexTimer ??= this.#options.host.clock.after(PUBLISH_INDEX_MS, () => {
+      this.#publishIndexTimer = null;
       this.#publisher.publishIndex();
     });
   }
 
   leadershipGained(): void {
     const { nodeId } = this.#options;
-    const writeLeader = (draft: Draft): void =>
+    const writeLeaderEvent = (draft: Draft): void =>
       writeEvent(draft, "controller", { nodeId }, `Node ${nodeId} leads the controllers in term ${this.#replica.quorum.status.term}`);
-    this.#replica.proposer.decide(writeLeader, { place: "first" });
+    this.#replica.proposer.decide(writeLeaderEvent, { place: "first" });
     this.#brokerWatch.leadershipGained();
     this.#groupWatch.leadershipGained();
-    this.#timer?.cancel();
-    this.#tickLater();
+    this.#tickTimer?.cancel();
+    this.#scheduleTick();
   }
 
   leadershipLost(): void {
@@ -185,8 +188,8 @@ export class Server {
 
   close(): void {
     this.#closed = true;
-    this.#timer?.cancel();
-    this.#publishing?.cancel();
+    this.#tickTimer?.cancel();
+    this.#publishIndexTimer?.cancel();
     this.#brokerWatch.leadershipLost();
     this.#groupWatch.leadershipLost();
     for (const session of this.#sessions) session.close();
@@ -199,41 +202,41 @@ export class Server {
       leaderless: !this.#replica.proposer.leading,
     }));
     this.#sessions.add(broker);
-    await broker.receive((request, bytes) => this.#received(broker, request, bytes));
+    await broker.receive((request, bytes) => this.#handleRequest(broker, request, bytes));
     await broker.closed;
     this.#sessions.delete(broker);
     this.#commands.closed(broker);
     if (!this.#closed) this.#brokerWatch.closed(broker);
   }
 
-  #received(session: BrokerSession, request: pb.SessionRequest, bytes: number): void {
+  #handleRequest(session: BrokerSession, request: pb.SessionRequest, bytes: number): void {
     const { leader } = this.#replica.quorum.status;
     if (!this.#replica.proposer.leading && leader !== -1 && leader !== this.#options.nodeId) return session.redirect(leader);
-    this.#applied(session.nodeId, request.appliedIndex);
-    if (this.#replica.proposer.leading) this.#heard(session, request);
+    this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
+    if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);
     if (request.commands.length === 0) session.acknowledge();
     for (const command of request.commands) this.#commands.take(session, request, command, Math.ceil(bytes / request.commands.length));
   }
 
-  #heard(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace }: pb.SessionRequest): void {
+  #recordHeartbeat(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace }: pb.SessionRequest): void {
     const { nodeId } = session;
     this.#brokerWatch.heard(session, brokerEpoch, appliedIndex);
     const broker = this.#replica.state.brokers.get(nodeId);
     if (broker?.brokerEpoch === brokerEpoch) this.#lowSpace.heard(nodeId, lowSpace, this.#options.host.clock.monotonicMs());
   }
 
-  #applied(nodeId: number, index: number): void {
+  #recordAppliedIndex(nodeId: number, index: number): void {
     this.#appliedWaits.applied(nodeId, index);
     if (!this.#replica.proposer.leading) return;
     this.#metadataLag.applied(nodeId, index);
     this.#brokerWatch.applied(nodeId, index);
   }
 
-  #tickLater(): void {
+  #scheduleTick(): void {
     const tickMs = this.#replica.proposer.leading ? TICK_MS : IDLE_TICK_MS;
-    this.#timer = this.#options.host.clock.between(0.6 * tickMs, tickMs, () => {
+    this.#tickTimer = this.#options.host.clock.between(0.6 * tickMs, tickMs, () => {
       this.#tick();
-      if (!this.#closed) this.#tickLater();
+      if (!this.#closed) this.#scheduleTick();
     });
   }
 

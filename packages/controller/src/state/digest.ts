@@ -1,5 +1,6 @@
 import { DIGEST_BYTES } from "@ottla/quorum";
 
+/** The digest is split into 32-bit words, called lanes. */
 const LANES = DIGEST_BYTES / 4;
 
 /** A hash of the whole state that does not depend on the order of changes and is cheap to update: the sum, lane by lane modulo 2^32, of a nonlinear
@@ -34,7 +35,7 @@ export function digestText(digest: Uint8Array): string {
   return Buffer.from(digest.buffer, digest.byteOffset, digest.length).toString("hex");
 }
 
-/** The state of this replica differs from the state on which the leader decided an entry. */
+/** The state of this replica differs from the state that the leader had when it wrote a log entry. */
 export class DigestMismatch extends Error {
   override readonly name = "DigestMismatch";
   readonly index: number;

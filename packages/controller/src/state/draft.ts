@@ -11,7 +11,8 @@ export interface Mark {
   readonly holdsClusterRecords: boolean;
 }
 
-/** A log entry that is being decided. Its records are replayed as they are written, so that the next decision in the same entry sees them. */
+/** A log entry that the leading controller is still building. Its records are applied to the state as they are written, so that the next decision in the
+ * same entry sees them. */
 export class Draft {
   readonly state: State;
   readonly random: Random;
@@ -73,5 +74,5 @@ export class Draft {
   }
 }
 
-/** The encoded tag and length of a record, and the value of a record that removes something. */
+/** An estimate of the bytes that `State.replay` does not count: the tag and length of a record, and the content of a record that removes something. */
 const RECORD_OVERHEAD_BYTES = 16;

@@ -1,4 +1,4 @@
-/** Recent events, numbered from 1: those of the cluster, that `ottla cluster events` shows, or those of one group. */
+/** Recent events, numbered from 1: either the events of the cluster, which `ottla cluster events` shows, or the events of one group. */
 export class Events<E extends { readonly number: number }> {
   readonly #byNumber = new Map<number, E>();
   #last = 0;
@@ -8,7 +8,7 @@ export class Events<E extends { readonly number: number }> {
     return this.#last;
   }
 
-  /** The events with a higher number, oldest first. */
+  /** The events whose number is higher than `number`, oldest first. */
   *after(number: number): Iterable<E> {
     const oldest = this.#last - this.#byNumber.size;
     for (let at = Math.max(number, oldest) + 1; at <= this.#last; at++) {
@@ -17,6 +17,7 @@ export class Events<E extends { readonly number: number }> {
     }
   }
 
+  /** Replaces the event `before` by `after`; either may be null. Also called with the two swapped, to undo a change that was not committed. */
   change(before: E | null, after: E | null): void {
     if (before) this.#byNumber.delete(before.number);
     if (after) this.#byNumber.set(after.number, after);

@@ -11,8 +11,8 @@ import { transactionFacts } from "./transactions.ts";
 /** How many events of the cluster the state keeps. Event 1001 has the key of event 1 and so replaces it. */
 const MAX_EVENTS = 1000;
 
-/** How each record type changes the controllers' state: the types that brokers replay too, and those that only controllers keep. A fact is a record that sets
- * the value of a key. */
+/** How each type of metadata record changes the controllers' state, with one row per type. A fact is a record that sets the value of a key: its row gives the
+ * key and updates the lookup tables. The row of a record that removes facts lists their keys. Brokers replay only the types in `clusterFacts`. */
 export const factRows: FactRows<State> = {
   ...clusterFacts,
   ...groupFacts,
@@ -62,6 +62,6 @@ export function decodeFact(bytes: Uint8Array): Fact {
   const { record } = pb.MetadataRecord.decode(bytes);
   // The row of a record that removes facts is a function; the row of a fact is an object.
   if (record.case === undefined || typeof factRows[record.case] === "function")
-    throw new Error(`Cannot keep a record of type ${record.case ?? "unknown to this version"} as a value`);
+    throw new Error(`Cannot load a record of type ${record.case ?? "unknown to this version"} into the state: it does not set a value`);
   return record as Fact;
 }

@@ -10,6 +10,7 @@ export interface Group {
   readonly members: ReadonlyMap<string, pb.GroupMemberRecord>;
   /** Recent events: members that joined or left, and rebalances. */
   readonly history: Events<pb.GroupEvent>;
+  /** Which partitions the members hold, and which they should hold. */
   readonly holdings: Holdings;
 }
 
@@ -33,7 +34,7 @@ export class Groups {
     return this.#byId.values();
   }
 
-  /** Rises with each change of a group or of a member. */
+  /** A counter that increases with each change of a group or of a member. */
   get changes(): number {
     return this.#changes;
   }
@@ -64,14 +65,14 @@ export class Groups {
   changeMember({ value: { group: id, memberId }, before, after }: FactChange<pb.GroupMemberRecord>): void {
     this.#changes++;
     const group = this.#byId.get(id);
-    assert(group !== undefined, `member ${memberId} belongs to group "${id}", which is not there`);
+    assert(group !== undefined, `member ${memberId} belongs to group "${id}", which does not exist`);
     put(group.members, memberId, after);
     if (before?.consumer || after?.consumer) group.holdings.change(before, after);
   }
 
   changeEvent({ value: { group: id }, before, after }: FactChange<pb.GroupEventRecord>): void {
     const group = this.#byId.get(id);
-    assert(group !== undefined, `an event belongs to group "${id}", which is not there`);
+    assert(group !== undefined, `an event belongs to group "${id}", which does not exist`);
     this.#eventCount += (after ? 1 : 0) - (before ? 1 : 0);
     group.history.change(before?.event ?? null, after?.event ?? null);
   }
@@ -94,6 +95,7 @@ const memberKey = (group: string, memberId: string): FactKey => `c/group-member/
 const eventKey = (group: string, number: number): FactKey =>
   `d/group-event/${group.length}/${group}/${sortable(number % MAX_GROUP_EVENTS)}`;
 
+/** How group records change the state. A record that sets a value (a fact) has a key and updates {@link Groups}; a removal lists the keys to delete. */
 export const groupFacts: FactRows<
   State,
   "group" | "groupMember" | "groupEvent" | "removeGroup" | "removeGroupMember" | "removeGroupEvent"

@@ -11,7 +11,8 @@ export interface Appended {
   readonly changes: readonly Change[];
 }
 
-/** The entries that the leader has replayed and that are not committed yet. With them the committed state can be derived from the present one. */
+/** The log entries that the leading controller has already applied to its state, but that are not committed yet. They allow deriving the committed state
+ * from the current one. The state is a map of facts: records that each set the value of one key. */
 export class InFlight {
   readonly #state: State;
   readonly #entries: Appended[] = [];
@@ -46,7 +47,7 @@ export class InFlight {
     return first;
   }
 
-  /** Returns the state to what is committed, after leadership is lost. */
+  /** Rolls the state back to the last committed entry, after leadership is lost. */
   undo(): void {
     for (let entry = this.#entries.pop(); entry; entry = this.#entries.pop()) this.#state.undo(entry.changes);
     this.#bytes = 0;

@@ -9,7 +9,7 @@ export function blockOf(partition: number): number {
   return Math.floor(partition / PARTITIONS_PER_BLOCK);
 }
 
-/** The block that a record changes. */
+/** The number of the block that a record changes. All partitions of a record are in the same block. */
 export function changedBlock({ partitions, removed }: pb.GroupOffsetsRecord): number {
   return blockOf(partitions[0] ?? removed[0] ?? 0);
 }
@@ -18,8 +18,8 @@ export function changedBlock({ partitions, removed }: pb.GroupOffsetsRecord): nu
  * @returns all offsets of the block, null when none is left */
 export function changeBlock(before: pb.GroupOffsetsRecord | null, change: pb.GroupOffsetsRecord): pb.GroupOffsetsRecord | null {
   const { removed } = change;
-  const isOverwritten = before === null || (removed.length === 0 && hasAll(change.partitions, before.partitions));
-  if (isOverwritten) {
+  const replacesWholeBlock = before === null || (removed.length === 0 && hasAll(change.partitions, before.partitions));
+  if (replacesWholeBlock) {
     if (change.partitions.length === 0) return null;
     return removed.length === 0 ? change : { ...change, removed: [] };
   }

@@ -3,7 +3,8 @@ import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
 import { blockOf, changeBlock, changedBlock, offsetAt } from "./offset-blocks.ts";
 import type { State } from "./state.ts";
 
-/** A fact with committed offsets: of several partitions, or of a single one if its metadata is long or it was committed before metadata.version 5. */
+/** A record in the state (a fact) with committed offsets. Usually it is a block with the offsets of several partitions. An offset has a record of its own if
+ * its metadata is long or it was committed before metadata.version 5. */
 type OffsetsFact = pb.GroupOffsetsRecord | pb.OffsetRecord;
 
 /** Committed offsets, indexed by group and by topic, so that the cost of a commit does not grow with their number. */
@@ -72,7 +73,7 @@ function* offsetsIn(facts: Iterable<OffsetsFact>): Iterable<pb.OffsetRecord> {
   }
 }
 
-/** Adds a record to an index with two levels, or removes it. */
+/** Adds a record to an index with two levels, or removes the entry if `record` is null. */
 export function putNested<Outer, Value>(index: Map<Outer, Map<FactKey, Value>>, outer: Outer, key: FactKey, record: Value | null): void {
   let inner = index.get(outer);
   if (record) {
@@ -94,6 +95,7 @@ function groupOffsetsKey(topicId: Uuid, block: number, group: string): FactKey {
   return `8/group-offsets/${topicId}/${sortable(block)}/${group}`;
 }
 
+/** How offset records change the state: the key that each one sets or removes. `next` merges a record into the stored block. */
 export const offsetFacts: FactRows<State, "offset" | "groupOffsets" | "removeOffset"> = {
   offset: {
     key: ({ topicId, partition, group }) => offsetKey(uuidFromBytes(topicId), partition, group),

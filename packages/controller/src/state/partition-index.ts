@@ -10,7 +10,7 @@ interface Load {
 }
 
 const noLoad: Readonly<Load> = { replicas: 0, leaders: 0, preferred: 0 };
-const none: ReadonlySet<pb.PartitionRecord> = new Set();
+const noPartitions: ReadonlySet<pb.PartitionRecord> = new Set();
 
 /** Indexes partitions by broker and by condition (leaderless, imbalanced, moving), so that the cost of an election or reassignment depends on what it changes
  * and not on the size of the cluster. */
@@ -23,14 +23,14 @@ export class PartitionIndex {
 
   /** Partitions with a replica on the broker, including replicas that are still being copied. */
   on(nodeId: number): ReadonlySet<pb.PartitionRecord> {
-    return this.#byNode.get(nodeId) ?? none;
+    return this.#byNode.get(nodeId) ?? noPartitions;
   }
 
   get leaderless(): ReadonlySet<pb.PartitionRecord> {
     return this.#leaderless;
   }
 
-  /** Partitions that are led by another replica than the preferred one. */
+  /** Partitions that are led by a replica other than the preferred one. */
   get imbalanced(): ReadonlySet<pb.PartitionRecord> {
     return this.#imbalanced;
   }

@@ -20,7 +20,7 @@ export class PendingOffsets {
     return this.#byTransaction.get(transactionalId)?.values() ?? [];
   }
 
-  /** The pending offsets that would replace the group's offset for the partition, of all transactions. */
+  /** The pending offsets of all transactions for this group and partition. */
   at(group: string, topicId: Uuid, partition: number): Iterable<PendingOffset> {
     return this.#byOffset.get(offsetKey(topicId, partition, group))?.values() ?? [];
   }
@@ -29,7 +29,7 @@ export class PendingOffsets {
     for (const pending of this.#byTransaction.values()) yield* pending.values();
   }
 
-  /** The keys of all facts with pending offsets for a topic. */
+  /** The keys under which the controller's state stores the pending offsets of a topic. */
   *keysOf(topicId: Uuid): Iterable<FactKey> {
     for (const pending of this.#byTransaction.values())
       for (const [key, { offset }] of pending) if (uuidFromBytes(offset.topicId) === topicId) yield key;
@@ -45,16 +45,17 @@ export class PendingOffsets {
 }
 
 function offsetOf({ transactionalId, offset }: pb.PendingOffsetRecord): pb.OffsetRecord {
-  assert(offset !== undefined, `a pending offset of transaction "${transactionalId}" without an offset`);
+  assert(offset !== undefined, `a pending offset record of transaction "${transactionalId}" has no offset`);
   return offset;
 }
 
-type OffsetPlace = Pick<pb.OffsetRecord, "group" | "topicId" | "partition">;
+type GroupPartition = Pick<pb.OffsetRecord, "group" | "topicId" | "partition">;
 
-function pendingOffsetKey(transactionalId: string, { group, topicId, partition }: OffsetPlace): FactKey {
+function pendingOffsetKey(transactionalId: string, { group, topicId, partition }: GroupPartition): FactKey {
   return `f/pending-offset/${uuidFromBytes(topicId)}/${sortable(partition)}/${group.length}/${group}/${transactionalId}`;
 }
 
+/** How the records of pending offsets change the state: the key that each one sets or removes. */
 export const pendingOffsetFacts: FactRows<State, "pendingOffset" | "removePendingOffset"> = {
   pendingOffset: {
     key: (record) => pendingOffsetKey(record.transactionalId, offsetOf(record)),

@@ -2,7 +2,7 @@ import { type FactChange, type FactKey, type FactRows, put } from "@ottla/metada
 import type { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
-/** Cached replies to decided commands, which answer a broker that resends a command. Sorted by sequence for each node. */
+/** The controller's cached replies, by broker and command sequence number. A broker that resends a command gets the cached reply. */
 export class Replies {
   readonly #byNode = new Map<number, Map<number, pb.ReplyRecord>>();
 
@@ -26,9 +26,10 @@ export class Replies {
   }
 }
 
-/** The key of a reply among all facts. Its digit puts replies behind the facts of other kinds, as `packages/metadata/src/facts/facts.ts` explains. */
+/** The key of a reply in the controller's state. The first character sets the sort order of the record types: see `packages/metadata/src/facts/facts.ts`. */
 const replyKey = (nodeId: number, sequence: number): FactKey => `9/reply/${nodeId}/${sequence}`;
 
+/** How reply records change the state: the key that each one sets, or the keys that it removes. */
 export const replyFacts: FactRows<State, "reply" | "removeReply"> = {
   reply: { key: ({ nodeId, sequence }) => replyKey(nodeId, sequence), updateTables: (change, { replies }) => replies.change(change) },
   *removeReply({ nodeId, belowSequence }, { replies }) {

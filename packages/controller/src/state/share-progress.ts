@@ -5,7 +5,7 @@ import type { State } from "./state.ts";
 /** The progress of a share group in one partition: every record below `record.end` is finished, except those listed in `blocks`. */
 export interface PartitionProgress {
   readonly record: pb.ShareProgressRecord | null;
-  /** By the number of the block. */
+  /** The unfinished records, by block number. A block covers 1024 consecutive offsets. */
   readonly blocks: ReadonlyMap<number, pb.ShareBlockRecord>;
 }
 
@@ -14,14 +14,14 @@ interface MutableProgress extends PartitionProgress {
   readonly blocks: Map<number, pb.ShareBlockRecord>;
 }
 
-type Place = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition">;
+type GroupPartition = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition">;
 
 /** The progress of all share groups, by group and partition. */
 export class ShareProgress {
   readonly #byGroup = new Map<string, Map<string, MutableProgress>>();
 
-  get({ group, topicId, partition }: Place): PartitionProgress | undefined {
-    return this.#byGroup.get(group)?.get(placeOf(uuidFromBytes(topicId), partition));
+  get({ group, topicId, partition }: GroupPartition): PartitionProgress | undefined {
+    return this.#byGroup.get(group)?.get(partitionKey(uuidFromBytes(topicId), partition));
   }
 
   /** The group's progress in each partition; undefined if it has none in any partition. */
@@ -29,18 +29,18 @@ export class ShareProgress {
     return this.#byGroup.get(group)?.values();
   }
 
-  /** The keys of a group's facts about one partition. */
-  *keysOf(place: Place): Iterable<FactKey> {
-    const { record, blocks } = this.get(place) ?? {};
+  /** The keys under which the controller's state stores a group's progress in one partition. */
+  *keysOf(groupPartition: GroupPartition): Iterable<FactKey> {
+    const { record, blocks } = this.get(groupPartition) ?? {};
     if (record) yield progressKey(record);
     for (const block of blocks?.values() ?? []) yield blockKey(block);
   }
 
-  /** The keys of all facts about a topic. */
+  /** The keys under which the controller's state stores the progress of all groups in a topic. */
   *keysOfTopic(topicId: Uuid): Iterable<FactKey> {
     for (const partitions of this.#byGroup.values())
-      for (const [place, { record, blocks }] of partitions) {
-        if (!place.startsWith(topicId)) continue;
+      for (const [key, { record, blocks }] of partitions) {
+        if (!key.startsWith(topicId)) continue;
         if (record) yield progressKey(record);
         for (const block of blocks.values()) yield blockKey(block);
       }
@@ -57,31 +57,32 @@ export class ShareProgress {
     });
   }
 
-  #change({ group, topicId, partition }: Place, change: (progress: MutableProgress) => void): void {
+  #change({ group, topicId, partition }: GroupPartition, change: (progress: MutableProgress) => void): void {
     let partitions = this.#byGroup.get(group);
     if (!partitions) this.#byGroup.set(group, (partitions = new Map()));
-    const place = placeOf(uuidFromBytes(topicId), partition);
-    const progress = partitions.get(place) ?? { record: null, blocks: new Map() };
+    const key = partitionKey(uuidFromBytes(topicId), partition);
+    const progress = partitions.get(key) ?? { record: null, blocks: new Map() };
     change(progress);
-    if (progress.record || progress.blocks.size > 0) partitions.set(place, progress);
-    else partitions.delete(place);
+    if (progress.record || progress.blocks.size > 0) partitions.set(key, progress);
+    else partitions.delete(key);
     if (partitions.size === 0) this.#byGroup.delete(group);
   }
 }
 
-function placeOf(topicId: Uuid, partition: number): string {
+function partitionKey(topicId: Uuid, partition: number): string {
   return `${topicId}/${partition}`;
 }
 
-function progressKey({ group, topicId, partition }: Place): FactKey {
+function progressKey({ group, topicId, partition }: GroupPartition): FactKey {
   return `8/share-progress/${uuidFromBytes(topicId)}/${sortable(partition)}/${group}`;
 }
 
-/** The length tells where the group's id ends, which may contain any character. */
-function blockKey({ group, topicId, partition, block }: Place & Pick<pb.ShareBlockRecord, "block">): FactKey {
+/** A group id may contain any character, even the separator, so the key includes its length. */
+function blockKey({ group, topicId, partition, block }: GroupPartition & Pick<pb.ShareBlockRecord, "block">): FactKey {
   return `8/share-block/${uuidFromBytes(topicId)}/${sortable(partition)}/${group.length}/${group}/${sortable(block)}`;
 }
 
+/** How share group records change the state: the key that each one sets, or the keys that it removes. */
 export const shareFacts: FactRows<State, "shareProgress" | "shareBlock" | "removeShareProgress"> = {
   shareProgress: { key: progressKey, updateTables: (change, { shareProgress }) => shareProgress.changeProgress(change) },
   shareBlock: {
@@ -90,5 +91,5 @@ export const shareFacts: FactRows<State, "shareProgress" | "shareBlock" | "remov
     next: (_, block) => (block.starts.length === 0 ? null : block),
     updateTables: (change, { shareProgress }) => shareProgress.changeBlock(change),
   },
-  removeShareProgress: (place, { shareProgress }) => [...shareProgress.keysOf(place)],
+  removeShareProgress: (record, { shareProgress }) => [...shareProgress.keysOf(record)],
 };

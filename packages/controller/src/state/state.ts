@@ -27,7 +27,7 @@ export class State extends ClusterTables {
   readonly events = new Events<pb.EventRecord>();
   nextProducerId = 0;
 
-  /** The present voters as a record; at first those that founded the cluster. */
+  /** The current voters as a record. Until the voters are first changed, they are the cluster's initial voters. */
   get votersRecord(): pb.VotersRecord {
     return this.changedVoters ?? { voters: [...this.voters], replacing: [] };
   }
@@ -49,8 +49,8 @@ export class State extends ClusterTables {
   }
 
   /** Applies a record and adds what it changed to `changes`.
-   * @returns the size of the value that it set
-   * @throws Error for a record of a type that this version does not know: a node that cannot follow must stop */
+   * @returns the encoded size in bytes of the value that the record set
+   * @throws Error for a record of a type that this version does not know: a node that cannot replay the log must stop */
   replay({ record }: pb.MetadataRecord, changes: Change[]): number {
     let bytes = 0;
     for (const change of this.#facts.changesOf(record)) {
@@ -61,7 +61,7 @@ export class State extends ClusterTables {
   }
 
   /** Loads a fact from a checkpoint. The state must have no value for its key yet.
-   * @param encoded the fact as {@link encodeFact} made it */
+   * @param encoded the fact as {@link encodeFact} encoded it */
   restore(fact: Fact, encoded: Uint8Array): void {
     for (const change of this.#facts.changesOf(fact)) this.#apply(change, encoded);
   }

@@ -27,7 +27,7 @@ export class Transactions {
     return this.#byId.size;
   }
 
-  /** Rises with each change of a transaction. */
+  /** A counter that increases with each change of a transaction. */
   get changes(): number {
     return this.#changes;
   }
@@ -52,6 +52,7 @@ export class Transactions {
 
 const transactionKey = (transactionalId: string): FactKey => `e/transaction/${transactionalId}`;
 
+/** How transaction records change the controller's state: the key that each one sets or removes. */
 export const transactionFacts: FactRows<State, "transaction" | "removeTransaction"> = {
   transaction: {
     key: ({ transactionalId }) => transactionKey(transactionalId),

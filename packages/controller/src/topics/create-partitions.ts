@@ -35,7 +35,7 @@ function addPartitions(
   if (added <= 0)
     throw new ProtocolError(
       "INVALID_PARTITIONS",
-      `Cannot bring topic "${topic.name}" to ${wanted.total} partitions: it has ${currentCount}, and partitions cannot be taken away; ask for more than ${currentCount}`,
+      `Cannot increase topic "${topic.name}" to ${wanted.total} partitions: it already has ${currentCount}, and partitions cannot be removed; ask for more than ${currentCount}`,
     );
   if (wanted.assignments.length > 0 && wanted.assignments.length !== added)
     throw new ProtocolError(
@@ -45,15 +45,16 @@ function addPartitions(
   if (added > budget.partitions)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot add ${added} partitions to topic "${topic.name}": one request may create ${MAX_PARTITIONS_PER_COMMAND} partitions; split the request`,
+      `Cannot add ${added} partitions to topic "${topic.name}": one request may create at most ${MAX_PARTITIONS_PER_COMMAND} partitions; split the request`,
     );
   if (state.topics.partitionCount + added > MAX_PARTITIONS_PER_CLUSTER)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot add ${added} partitions to topic "${topic.name}": the cluster has ${state.topics.partitionCount}, at most ${MAX_PARTITIONS_PER_CLUSTER} may be`,
+      `Cannot add ${added} partitions to topic "${topic.name}": the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}`,
     );
   const [first] = topic.partitions;
   assert(first !== undefined, `topic ${topic.name} has no partitions`);
+  // New partitions get the replication factor that partition 0 will have after any reassignment in progress.
   const factor = targetOf(first).length;
   wanted.assignments.forEach(({ nodes }, at) => checkAssignment(state, currentCount + at, nodes, factor));
   const replicas = wanted.assignments.length > 0 ? wanted.assignments.map(({ nodes }) => nodes) : placeReplicas(state, added, factor);

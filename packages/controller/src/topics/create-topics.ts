@@ -8,10 +8,10 @@ import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 export const MAX_PARTITIONS_PER_COMMAND = 10_000;
 export const MAX_PARTITIONS_PER_CLUSTER = 200_000;
 /** A voter counts as running if the leader has heard from it within this time, which is longer than the heartbeat interval. */
-const RUNS_WITHIN_MS = 1000;
+const MAX_VOTER_SILENCE_MS = 1000;
 
-/** Creates topics. Brokers that are down get replicas too and copy them once they return.
- * @throws NotYet while brokers that a topic needs are about to be live */
+/** Creates topics. Brokers that are down are assigned replicas too, and catch up when they return.
+ * @throws NotYet to have the command retried later, while brokers that a topic needs are still starting */
 export function createTopics(context: Context, call: pb.CreateTopicsCall): pb.CreateTopicsAnswer {
   const budget = { partitions: MAX_PARTITIONS_PER_COMMAND };
   const plans = call.topics.map((topic) => planOrRefuse(context, topic, budget));
@@ -30,6 +30,7 @@ export function createTopics(context: Context, call: pb.CreateTopicsCall): pb.Cr
   return { topics };
 }
 
+/** A requested topic with its partition count and replication factor resolved. */
 interface Plan {
   readonly topic: pb.NewTopic;
   readonly partitions: number;
@@ -43,7 +44,7 @@ function planOrRefuse(context: Context, topic: pb.NewTopic, budget: { partitions
     if (budget.partitions < 0)
       throw new ProtocolError(
         "POLICY_VIOLATION",
-        `Cannot create topic "${topic.name}": one request may create ${MAX_PARTITIONS_PER_COMMAND} partitions, with this topic it has ${MAX_PARTITIONS_PER_COMMAND - budget.partitions}; split the request`,
+        `Cannot create topic "${topic.name}": one request may create at most ${MAX_PARTITIONS_PER_COMMAND} partitions, and this topic brings the total to ${MAX_PARTITIONS_PER_COMMAND - budget.partitions}; split the request`,
       );
     return plan;
   } catch (error) {
@@ -69,45 +70,45 @@ function planOf(context: Context, topic: pb.NewTopic): Plan {
   if (partitions < 1)
     throw new ProtocolError(
       "INVALID_PARTITIONS",
-      `Cannot create topic "${topic.name}" with ${partitions} partitions: at least 1, or -1 for the default of ${context.config.numPartitions}`,
+      `Cannot create topic "${topic.name}" with ${partitions} partitions: specify at least 1, or -1 for the default of ${context.config.numPartitions}`,
     );
   return { topic, partitions, factor: replicationFactor(context, topic) };
 }
 
 /** Returns the replication factor of a new topic. If neither the request nor the configuration gives one (-1), it is 3, or the size of a smaller cluster.
- * @throws NotYet while too few brokers are live and more are about to be; ProtocolError INVALID_REPLICATION_FACTOR */
+ * @throws NotYet while too few brokers are live and more are starting; ProtocolError INVALID_REPLICATION_FACTOR */
 function replicationFactor(context: Context, { name, replicationFactor }: pb.NewTopic): number {
   const { brokers } = context.draft.state;
   const requested = replicationFactor === -1 ? context.config.defaultReplicationFactor : replicationFactor;
   if (requested !== -1 && requested < 1)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
-      `Cannot create topic "${name}" with replication factor ${requested}: at least 1, or -1 for the default`,
+      `Cannot create topic "${name}" with replication factor ${requested}: specify at least 1, or -1 for the default`,
     );
   const factor = requested === -1 ? Math.min(3, Math.max(brokers.size, context.voterCount)) : requested;
-  const staying = brokers.notDraining();
-  const live = staying.filter(isActive).length;
+  const eligible = brokers.notDraining();
+  const live = eligible.filter(isActive).length;
   if (live >= factor) return factor;
-  const unregistered = runningVoters(context);
+  const unregistered = countUnregisteredVoters(context);
   const moreBrokersExpected =
-    unregistered > 0 || staying.some((broker) => broker.fenced && !broker.shuttingDown && context.isConnected(broker.nodeId));
-  if (context.mayWait && moreBrokersExpected && factor <= staying.length + unregistered) throw new NotYet(LIVE_BROKERS);
+    unregistered > 0 || eligible.some((broker) => broker.fenced && !broker.shuttingDown && context.isConnected(broker.nodeId));
+  if (context.mayWait && moreBrokersExpected && factor <= eligible.length + unregistered) throw new NotYet(LIVE_BROKERS);
   // Brokers that are down may get replicas too, as long as one broker is live to lead.
-  if (live > 0 && factor <= staying.length) return factor;
-  const draining = brokers.size - staying.length;
-  const drained = draining === 0 ? "" : `, ${draining} being drained`;
+  if (live > 0 && factor <= eligible.length) return factor;
+  const draining = brokers.size - eligible.length;
+  const drainingText = draining === 0 ? "" : `, ${draining} being drained`;
   throw new ProtocolError(
     "INVALID_REPLICATION_FACTOR",
-    `Cannot create topic "${name}" with ${factor} ${factor === 1 ? "replica" : "replicas"}: ${live} of ${brokers.size} registered brokers ${live === 1 ? "is" : "are"} live${drained}; start more brokers or ask for a replication factor of at most ${Math.max(1, staying.length)}`,
+    `Cannot create topic "${name}" with ${factor} ${factor === 1 ? "replica" : "replicas"}: ${live} of ${brokers.size} registered brokers ${live === 1 ? "is" : "are"} live${drainingText}; start more brokers or ask for a replication factor of at most ${Math.max(1, eligible.length)}`,
   );
 }
 
 /** Counts the running voters that have never registered as brokers. They may be about to, or may be controllers only. */
-function runningVoters({ draft, quorum }: Context): number {
+function countUnregisteredVoters({ draft, quorum }: Context): number {
   return quorum
     .members()
     .filter(
-      ({ nodeId, voter, silentMs }) => voter && silentMs >= 0 && silentMs < RUNS_WITHIN_MS && draft.state.brokers.get(nodeId) === undefined,
+      ({ nodeId, voter, silentMs }) => voter && silentMs >= 0 && silentMs < MAX_VOTER_SILENCE_MS && draft.state.brokers.get(nodeId) === undefined,
     ).length;
 }
 
@@ -122,7 +123,7 @@ function create({ draft }: Context, { topic, partitions, factor }: Plan, validat
   if (state.topics.partitionCount + partitions > MAX_PARTITIONS_PER_CLUSTER)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, at most ${MAX_PARTITIONS_PER_CLUSTER} may be`,
+      `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}`,
     );
   topic.assignments.forEach(({ nodes }, partition) => checkAssignment(state, partition, nodes, factor));
   const replicas = topic.assignments.length > 0 ? topic.assignments.map(({ nodes }) => nodes) : placeReplicas(state, partitions, factor);

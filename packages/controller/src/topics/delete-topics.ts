@@ -14,7 +14,7 @@ export function deleteTopics(context: Context, call: pb.DeleteTopicsCall): pb.De
   return { topics: [...byName, ...byId] };
 }
 
-/** Notes that a broker has removed the logs of deleted topics. A deleted topic is forgotten once every data directory that held it has confirmed. */
+/** Records that a broker has removed the logs of deleted topics. A deleted topic is forgotten once every data directory that held it has confirmed. */
 export function confirmDeletion({ draft, nodeId }: Context, command: pb.ConfirmDeletionCommand): pb.ConfirmDeletionReply {
   const broker = draft.state.brokers.get(nodeId);
   for (const topicId of command.topicIds) {
@@ -26,7 +26,8 @@ export function confirmDeletion({ draft, nodeId }: Context, command: pb.ConfirmD
   return {};
 }
 
-/** Forgets replicas of a deleted topic whose logs are gone. If no others are left, the topic itself is forgotten. */
+/** Forgets replicas of a deleted topic whose logs are gone. If no others are left, the topic itself is forgotten. A home is a broker's data
+ * directory that holds logs of the topic. */
 export function forgetReplicas(draft: Draft, { topicId, homes }: pb.DeletedTopicRecord, isGone: (home: pb.ReplicaHome) => boolean): void {
   const left = homes.filter((home) => !isGone(home));
   if (left.length === homes.length) return;
@@ -34,12 +35,11 @@ export function forgetReplicas(draft: Draft, { topicId, homes }: pb.DeletedTopic
   else draft.write({ case: "deletedTopic", value: { topicId, homes: left } });
 }
 
-function deleteTopic(context: Context, asked: { name: string; topicId: Uint8Array }, find: () => Topic): pb.TopicOutcome {
+function deleteTopic(context: Context, requested: { name: string; topicId: Uint8Array }, find: () => Topic): pb.TopicOutcome {
   const { draft } = context;
   try {
     const topic = find();
     const nodes = new Set(topic.partitions.flatMap(({ replicas }) => replicas));
-    // A home is a broker's data directory that holds logs of the topic.
     const homes = [...nodes].flatMap((nodeId) => {
       const broker = draft.state.brokers.get(nodeId);
       return broker ? [{ nodeId, directoryId: broker.directoryId }] : [];
@@ -50,6 +50,6 @@ function deleteTopic(context: Context, asked: { name: string; topicId: Uint8Arra
     if (homes.length > 0) draft.write({ case: "deletedTopic", value: { topicId, homes } });
     return { name, topicId, ...success };
   } catch (error) {
-    return { ...asked, ...failure(error) };
+    return { ...requested, ...failure(error) };
   }
 }

@@ -4,7 +4,9 @@ import type { State } from "../state/state.ts";
 
 interface Candidate {
   readonly broker: pb.BrokerRecord;
+  /** How many replicas the broker has. */
   replicas: number;
+  /** For how many partitions the broker is the preferred leader. */
   preferred: number;
 }
 
@@ -32,18 +34,18 @@ export function placeReplicas(state: State, count: number, factor: number): numb
 }
 
 /** Chooses a live broker for one more replica.
- * @param beside brokers that have a replica already, live or not
+ * @param current brokers that have a replica already, live or not
  * @param leaving brokers whose replica is being removed: they are not chosen, and their racks count as free
- * @returns undefined when every live broker that may hold new replicas has one */
-export function placeOneMore(state: State, beside: readonly number[], leaving: readonly number[] = []): number | undefined {
-  const present = beside.flatMap((nodeId): Candidate[] => {
+ * @returns undefined when no live broker is left that could take the replica */
+export function placeOneMore(state: State, current: readonly number[], leaving: readonly number[] = []): number | undefined {
+  const existing = current.flatMap((nodeId): Candidate[] => {
     const broker = state.brokers.get(nodeId);
     return broker ? [{ broker, ...state.partitions.load(nodeId) }] : [];
   });
   const free = state.brokers
     .notDraining()
-    .filter((broker) => isActive(broker) && !beside.includes(broker.nodeId) && !leaving.includes(broker.nodeId));
-  return nextReplica(candidatesOf(state, free), present, 0)?.broker.nodeId;
+    .filter((broker) => isActive(broker) && !current.includes(broker.nodeId) && !leaving.includes(broker.nodeId));
+  return nextReplica(candidatesOf(state, free), existing, 0)?.broker.nodeId;
 }
 
 function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candidate[] {
@@ -52,8 +54,8 @@ function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candid
     .sort((a, b) => a.broker.nodeId - b.broker.nodeId);
 }
 
-/** @param turn the index at which to begin among equal candidates, so that the same brokers are not always chosen together */
-function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidate[], turn: number): Candidate | undefined {
+/** @param startIndex the index at which to begin among equal candidates, so that the same brokers are not always chosen together */
+function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidate[], startIndex: number): Candidate | undefined {
   const rackTaken = ({ broker }: Candidate): boolean => broker.rack !== "" && chosen.some((other) => other.broker.rack === broker.rack);
   const isBetter = (a: Candidate, b: Candidate): boolean => {
     if (isActive(a.broker) !== isActive(b.broker)) return isActive(a.broker);
@@ -62,7 +64,7 @@ function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidat
   };
   let best: Candidate | undefined;
   for (let at = 0; at < candidates.length; at++) {
-    const candidate = candidates[(at + turn) % candidates.length];
+    const candidate = candidates[(at + startIndex) % candidates.length];
     if (!candidate || chosen.includes(candidate)) continue;
     if (!best || isBetter(candidate, best)) best = candidate;
   }
@@ -97,7 +99,7 @@ export function checkCount({ brokers }: State, action: string, nodes: readonly n
     );
 }
 
-/** Makes the record of a new partition. Its live replicas are in sync, because there are no records yet, and the first of them leads.
+/** Creates the record of a new partition. Its live replicas are in sync, because the partition is still empty, and the first of them leads.
  * @throws ProtocolError INVALID_REPLICA_ASSIGNMENT when none of them is live */
 export function newPartition(state: State, topicId: Uint8Array, partition: number, replicas: number[]): pb.PartitionRecord {
   const isr = replicas.filter((nodeId) => state.brokers.isActive(nodeId));

@@ -8,7 +8,7 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
   const confirmed = new Map<pb.MarkersRecord, PartitionSet>();
   for (const { producerId, producerEpoch, number, topicId, partition } of markers) {
     const record = draft.state.markers.get(producerId);
-    // A confirmation for another transaction than the one that is ending is ignored.
+    // A confirmation for any transaction but the one that is ending is ignored. `number` counts a producer's transactions within one epoch.
     if (record?.producerEpoch !== producerEpoch || record.number !== number) continue;
     const partitions = confirmed.get(record) ?? new PartitionSet();
     confirmed.set(record, partitions.add(uuidFromBytes(topicId), partition));
@@ -17,7 +17,7 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
     const confirmedSoFar = endingTransactions.confirmed(record, partitions);
     const unconfirmed = PartitionSet.of(record.partitions).filter((topic, partition) => !confirmedSoFar.has(topic, partition));
     // With `tellsNextLeader` the broker repeats its confirmations to the next leader of the controllers, so partial progress need not be written.
-    if (unconfirmed.size === 0 || !tellsNextLeader) write(context, record, unconfirmed);
+    if (unconfirmed.size === 0 || !tellsNextLeader) writeProgress(context, record, unconfirmed);
   }
   return {};
 }
@@ -26,7 +26,7 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
 export function forgetMarkersOf(context: Context, topicId: Uuid): void {
   for (const record of [...context.draft.state.markers.values()])
     if (record.partitions.some((each) => uuidFromBytes(each.topicId) === topicId))
-      write(
+      writeProgress(
         context,
         record,
         PartitionSet.of(record.partitions).filter((topic) => topic !== topicId),
@@ -34,7 +34,7 @@ export function forgetMarkersOf(context: Context, topicId: Uuid): void {
 }
 
 /** Writes which partitions have not confirmed yet, or completes the transaction when there are none. */
-function write({ draft, endingTransactions }: Context, record: pb.MarkersRecord, unconfirmed: PartitionSet): void {
+function writeProgress({ draft, endingTransactions }: Context, record: pb.MarkersRecord, unconfirmed: PartitionSet): void {
   if (unconfirmed.size > 0) return draft.write({ case: "markers", value: { ...record, partitions: unconfirmed.toTopics() } });
   draft.write({ case: "removeMarkers", value: { producerId: record.producerId } });
   endingTransactions.ended(record.producerId);

@@ -8,7 +8,7 @@ import { completePendingOffsets } from "./pending-offsets.ts";
 const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionState;
 
 /** Commits or aborts a producer's transaction. A repeated request waits until the leaders of all its partitions have written the marker.
- * @throws NotYet; ProtocolError INVALID_TXN_STATE, and as {@link transactionOf} */
+ * @throws NotYet to have the command retried later; ProtocolError INVALID_TXN_STATE, and the errors of {@link transactionOf} */
 export function endTransaction(context: Context, { producer, commit, raiseEpoch }: pb.EndTransactionCommand): pb.EndTransactionReply {
   const { draft } = context;
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot end a transaction: the request names no producer");
@@ -19,6 +19,7 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
   const sameOutcome: readonly pb.TransactionState[] = commit ? [COMMITTING, COMMITTED] : [ABORTING, ABORTED];
   const isRepeated = raiseEpoch && existing && isFormer(existing, producer) && sameOutcome.includes(existing.state);
   const record = isRepeated ? existing : transactionOf(context, producer);
+  // `ending` in the reply means that the outcome is decided, but not all partitions have written their marker yet.
   if (record.state === ONGOING) {
     const ended = endTransactionOf(draft, record, { commit, raiseEpoch });
     if (isEnding(ended)) context.endingTransactions.awaited(record.producerId, context.nodeId);
@@ -48,7 +49,7 @@ function abortEmptyTransaction(context: Context, record: pb.TransactionRecord): 
   return { ending: false, ...identityOf(after) };
 }
 
-/** Aborts an open transaction for an operator, and fences its producer.
+/** Aborts an open transaction at an operator's request, and fences its producer.
  * @throws ProtocolError TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE */
 export function abortTransaction({ draft }: Context, { transactionalId }: pb.AbortTransactionCall): pb.AbortTransactionAnswer {
   checkTransactionalId(draft.state, transactionalId);
@@ -95,5 +96,5 @@ export function endTransactionOf(
 function whyNotOpen({ state }: pb.TransactionRecord): string {
   if (state === COMMITTING || state === COMMITTED) return "the last one was committed";
   if (state === ABORTING || state === ABORTED) return "the last one was aborted";
-  return "it has begun none";
+  return "the producer has not begun one";
 }

@@ -3,6 +3,7 @@ import { PartitionSet } from "../partitions/partition-set.ts";
 
 interface Confirmed {
   readonly producerEpoch: number;
+  /** Counts the producer's transactions within one epoch. */
   readonly number: number;
   readonly partitions: PartitionSet;
 }
@@ -20,12 +21,12 @@ export class EndingTransactions {
     this.#notify = notify;
   }
 
-  /** Notes that a client of this broker waits until all partitions have confirmed the end of the producer's transaction. */
+  /** Records that a client of this broker waits until all partitions have confirmed the end of the producer's transaction. */
   awaited(producerId: number, nodeId: number): void {
     this.#waiting.set(producerId, nodeId);
   }
 
-  /** Notes partitions that have confirmed the end of the transaction.
+  /** Records partitions that have confirmed the end of the transaction.
    * @returns all partitions that have confirmed so far */
   confirmed({ producerId, producerEpoch, number }: pb.MarkersRecord, partitions: PartitionSet): PartitionSet {
     let confirmed = this.#confirmed.get(producerId);

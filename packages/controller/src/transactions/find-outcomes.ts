@@ -20,9 +20,11 @@ export function findOutcomes({ draft }: Context, { topicId, partition, transacti
   return { outcomes: transactions.map(outcomeOf) };
 }
 
-/** Whether the transaction that is open in the log is older than the producer's latest transaction, within the same epoch. This is known only if the latest
- * one began under a metadata.version at which logs record transaction numbers; `formerState` is set in that case. At lower versions, `lastEnded` also lags
- * when the partition merely took no part in some transactions. */
+/** Whether the transaction that is open in the log is older than the producer's latest transaction, within the same epoch.
+ *
+ * A producer's transactions are numbered within an epoch: `number` is the latest, and `lastEnded` is the last one whose marker is in the partition's log.
+ * Comparing them works only from the metadata.version at which logs record these numbers; `formerState`, the outcome of the previous transaction, is set
+ * only then. At lower versions, `lastEnded` also lags when the partition merely took no part in some transactions. */
 function isEarlier({ producerEpoch, number, formerState }: pb.TransactionRecord, open: pb.OpenTransaction): boolean {
   return formerState !== NO_TRANSACTION && producerEpoch === open.producerEpoch && open.lastEnded + 1 < number;
 }

@@ -9,7 +9,7 @@ const MAX_ID_LENGTH = 1000;
 
 /** @throws ProtocolError INVALID_REQUEST, UNSUPPORTED_VERSION */
 export function checkTransactionalId(state: State, id: string): void {
-  requireLevel(state, LEVEL_OF_TRANSACTIONS, "There are transactions");
+  requireLevel(state, LEVEL_OF_TRANSACTIONS, "Transactions are supported");
   if (id === "") throw new ProtocolError("INVALID_REQUEST", "A transactional id must not be empty");
   if (id.length > MAX_ID_LENGTH)
     throw new ProtocolError(
@@ -19,7 +19,7 @@ export function checkTransactionalId(state: State, id: string): void {
 }
 
 /** Returns the record of a transactional producer, unless a newer producer has replaced it.
- * @throws ProtocolError INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, and as {@link checkTransactionalId} */
+ * @throws ProtocolError INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, and the errors of {@link checkTransactionalId} */
 export function transactionOf({ draft: { state } }: Pick<Context, "draft">, producer: pb.TransactionalProducer): pb.TransactionRecord {
   const { transactionalId: id, producerId, producerEpoch } = producer;
   checkTransactionalId(state, id);
@@ -27,12 +27,12 @@ export function transactionOf({ draft: { state } }: Pick<Context, "draft">, prod
   if (record?.producerId !== producerId && record?.formerProducerId !== producerId)
     throw new ProtocolError(
       "INVALID_PRODUCER_ID_MAPPING",
-      `Transactional id "${id}" ${record ? `belongs to producer ${record.producerId}` : "is not known"}, not to producer ${producerId}; begin anew with InitProducerId`,
+      `Transactional id "${id}" ${record ? `belongs to producer ${record.producerId}` : "is not known"}, so producer ${producerId} cannot use it; start again with InitProducerId`,
     );
   if (record.producerId !== producerId || record.producerEpoch !== producerEpoch)
     throw new ProtocolError(
       "PRODUCER_FENCED",
-      `Producer ${producerId} in epoch ${producerEpoch} is fenced: transactional id "${id}" is in epoch ${record.producerEpoch}, because another instance has begun with it, or its transaction ran out of time or was aborted by an operator`,
+      `Producer ${producerId} in epoch ${producerEpoch} is fenced: transactional id "${id}" is in epoch ${record.producerEpoch}, because another instance has started with the same id, or its transaction timed out or was aborted by an operator`,
     );
   return record;
 }
@@ -43,16 +43,16 @@ export function isEnding({ state }: pb.TransactionRecord): boolean {
 }
 
 /** Makes the command wait until all partitions have confirmed the marker of the producer's last transaction.
- * @throws NotYet; ProtocolError CONCURRENT_TRANSACTIONS once the command has waited long enough */
+ * @throws NotYet to have the command retried later; ProtocolError CONCURRENT_TRANSACTIONS once the command has waited long enough */
 export function awaitEnd({ mayWait }: Pick<Context, "mayWait">, { transactionalId }: pb.TransactionRecord): never {
   if (mayWait) throw new NotYet(transactionEndKey(transactionalId));
   throw new ProtocolError(
     "CONCURRENT_TRANSACTIONS",
-    `The last transaction of "${transactionalId}" is decided, but not all of its partitions have a leader that could be told; try again`,
+    `The last transaction of "${transactionalId}" is decided, but not all of its partitions have a reachable leader to write the marker; try again`,
   );
 }
 
-/** The wait key of commands that wait for a transaction to complete. */
+/** The key under which commands wait for a transaction to complete. */
 export function transactionEndKey(transactionalId: string): string {
   return `transaction ${transactionalId}`;
 }

@@ -1,7 +1,7 @@
 import type { pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 
-/** The last epoch that a producer gets. The marker that fences it has the next one. */
+/** The highest epoch that a producer gets. Epochs are int16, and the transaction marker that fences the producer needs one more. */
 const MAX_EPOCH = 32_766;
 
 /** The id and epoch with which a transactional producer writes. */
@@ -17,7 +17,7 @@ export function identityOf({ producerId, producerEpoch }: pb.TransactionRecord):
   return { producerId, producerEpoch };
 }
 
-/** The next epoch, or another producer id once the epochs are used up. */
+/** The next epoch, or a new producer id with epoch 0 once the epochs are used up. */
 export function successorOf(draft: Draft, { producerId, producerEpoch }: pb.TransactionRecord): Identity {
   if (producerEpoch < MAX_EPOCH) return { producerId, producerEpoch: producerEpoch + 1 };
   return { producerId: newProducerId(draft), producerEpoch: 0 };

@@ -7,7 +7,7 @@ import { identityOf, isFormer, newProducerId, successorOf } from "./identity.ts"
 
 /** Handles InitProducerId: gives the producer the next epoch of its transactional id, which fences all earlier producers. A transaction that they left open
  * is aborted first.
- * @throws NotYet; ProtocolError INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, POLICY_VIOLATION */
+ * @throws NotYet to have the command retried later; ProtocolError INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, POLICY_VIOLATION */
 export function initProducer(context: Context, { transactionalId, timeoutMs, former }: pb.InitProducerCommand): pb.InitProducerReply {
   const { draft, config, requester } = context;
   const { transactions } = draft.state;
@@ -27,7 +27,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
     if (former.producerId !== existing.producerId || former.producerEpoch !== existing.producerEpoch)
       throw new ProtocolError(
         "PRODUCER_FENCED",
-        `Producer ${former.producerId} in epoch ${former.producerEpoch} cannot begin anew: another instance with transactional id "${transactionalId}" has taken over`,
+        `Producer ${former.producerId} in epoch ${former.producerEpoch} cannot be reinitialized: another instance with transactional id "${transactionalId}" has taken over`,
       );
   }
   // `ending: true` tells the broker to send the command again, which then waits until the abort is complete.

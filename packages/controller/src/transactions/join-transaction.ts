@@ -7,7 +7,7 @@ import { findPartition } from "../topics/find.ts";
 import { awaitEnd, isEnding, transactionOf } from "./find.ts";
 
 /** Adds partitions and a group to a producer's transaction (Kafka's AddPartitionsToTxn and AddOffsetsToTxn). The first addition begins the transaction.
- * @throws NotYet while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and as
+ * @throws NotYet while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and the errors of
  * {@link transactionOf} */
 export function joinTransaction(context: Context, command: pb.JoinTransactionCommand): pb.JoinTransactionReply {
   const { draft, requester } = context;
@@ -17,18 +17,20 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
   if (isEnding(record)) awaitEnd(context, record);
   const isOpen = record.state === pb.TransactionState.ONGOING;
   const joined = PartitionSet.of(isOpen ? record.partitions : []);
-  const { size } = joined;
+  const { size: sizeBefore } = joined;
+  // `findPartition` throws for a partition that does not exist.
   for (const { topicId, partitions } of command.partitions)
     for (const partition of partitions) findPartition(draft.state, topicId, partition);
   joined.addAll(PartitionSet.of(command.partitions));
   const groups = isOpen ? record.groups : [];
-  const addsSomething = joined.size > size || (group !== "" && !groups.includes(group));
+  const addsSomething = joined.size > sizeBefore || (group !== "" && !groups.includes(group));
   // `number` counts the producer's transactions in its epoch.
   if (isOpen && !addsSomething) return { number: record.number };
+  // With `onlyCheck` the broker only verifies that they were added earlier.
   if (onlyCheck)
     throw new ProtocolError(
       "INVALID_TXN_STATE",
-      `The ${group === "" ? "partition" : "group"} is no part of an open transaction of "${record.transactionalId}": it was not added, or the transaction has ended since`,
+      `The ${group === "" ? "partition" : "group"} is not part of an open transaction of "${record.transactionalId}": it was not added, or the transaction has ended since`,
     );
   const number = isOpen ? record.number : record.number + 1;
   // `formerState` keeps how the previous transaction ended, for findOutcomes. Below this metadata.version it is not recorded.

@@ -4,7 +4,7 @@ import type { Draft } from "../state/draft.ts";
 import type { PendingOffset } from "../state/pending-offsets.ts";
 import type { State } from "../state/state.ts";
 
-/** Writes an offset that is committed together with its transaction. */
+/** Writes a pending offset: a consumer offset that takes effect only when its transaction commits. */
 export function addPendingOffset(draft: Draft, transactionalId: string, offset: pb.OffsetRecord): void {
   draft.write({ case: "pendingOffset", value: { transactionalId, offset, index: draft.index } });
 }

@@ -24,7 +24,7 @@ export function* transactionTimeLimits({ transactions }: State, config: NodeConf
 }
 
 /** Aborts a transaction, if it is still the open one of its transactional id.
- * @returns false, because nothing is left for another entry of the log */
+ * @returns always false, which tells the caller that no work is left for a further log entry */
 function abortIfOpen(draft: Draft, transactionalId: string, producerEpoch: number, transactionNumber: number): false {
   const record = draft.state.transactions.get(transactionalId);
   if (record?.state === pb.TransactionState.ONGOING && record.producerEpoch === producerEpoch && record.number === transactionNumber)

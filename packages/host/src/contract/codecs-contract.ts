@@ -14,11 +14,11 @@ export function codecsContract(name: string, codecs: Codecs): void {
       },
     );
 
-  const absent = "this codec is not installed";
+  const skipReason = "this codec is not installed";
 
   describe.each(names)(`%s (${name})`, (codec) => {
     test("decompresses what it compressed", async ({ skip }) => {
-      if (!(await available(codec))) return skip(absent);
+      if (!(await available(codec))) return skip(skipReason);
       for (const data of [new Uint8Array(0), new Uint8Array([1]), text("hello ".repeat(1000)), noise(300_000)]) {
         const compressed = await codecs.compress(codec, data);
         const expanded = await codecs.decompress(codec, compressed, data.byteLength);
@@ -27,7 +27,7 @@ export function codecsContract(name: string, codecs: Codecs): void {
     });
 
     test("refuses data that expands beyond the limit, without expanding it", async ({ skip }) => {
-      if (!(await available(codec))) return skip(absent);
+      if (!(await available(codec))) return skip(skipReason);
       const bomb = await codecs.compress(codec, new Uint8Array(64 << 20));
       const before = process.memoryUsage().rss;
       await expect(codecs.decompress(codec, bomb, 1 << 20)).rejects.toThrow(/1048576 are allowed/);
@@ -36,7 +36,7 @@ export function codecsContract(name: string, codecs: Codecs): void {
     });
 
     test("refuses damaged data with a clear error", async ({ skip }) => {
-      if (!(await available(codec))) return skip(absent);
+      if (!(await available(codec))) return skip(skipReason);
       const compressed = await codecs.compress(codec, text("hello ".repeat(100)));
       for (const data of [
         new Uint8Array(0),

@@ -105,7 +105,7 @@ export function diskContract(name: string, open: () => Promise<{ disk: Disk; dir
       await file.close();
     });
 
-    test("lists, makes and removes directories", async () => {
+    test("lists, creates and removes directories", async () => {
       const { disk, directory } = await open();
       await disk.makeDirectory(`${directory}/x/y/z`);
       await disk.makeDirectory(`${directory}/x/y`);
@@ -120,7 +120,7 @@ export function diskContract(name: string, open: () => Promise<{ disk: Disk; dir
       await expect(disk.remove(`${directory}/x`)).rejects.toMatchObject({ code: "ENOENT" });
     });
 
-    test("renames files and directories, over files too", async () => {
+    test("renames files and directories, also over an existing file", async () => {
       const { disk, directory } = await open();
       for (const name of ["a", "b"]) {
         const file = await disk.open(`${directory}/${name}`, "create");

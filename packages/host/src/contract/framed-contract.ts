@@ -14,14 +14,15 @@ export interface ByteClient {
   readonly closed: Promise<unknown>;
 }
 
-interface Side {
+/** The network under test, with a way to connect a raw client to one of its listeners. */
+interface Setup {
   readonly network: Network;
   readonly host: string;
   readonly tls?: ListenTls;
   dial(listener: Listener): Promise<ByteClient>;
 }
 
-/** A memory budget that shows tests how much is taken. */
+/** A memory budget that shows tests how many bytes are reserved. */
 class TestBudget implements MemoryBudget {
   readonly limit: number;
   held = 0;
@@ -63,31 +64,31 @@ class TestBudget implements MemoryBudget {
 }
 
 /** The tests that every {@link Network} must pass for length-prefixed messages. */
-export function framedContract(name: string, open: () => Side): void {
+export function framedContract(name: string, open: () => Setup): void {
   async function listen(options: { maxFrameBytes?: number; maxConnections?: number; budgetBytes?: number } = {}) {
-    const side = open();
+    const setup = open();
     const accepted: FramedConnection[] = [];
-    const full: string[] = [];
+    const refusedPeers: string[] = [];
     const budget = new TestBudget(options.budgetBytes ?? 64 * MIB);
     const limits = {
       maxFrameBytes: options.maxFrameBytes ?? 8 * MIB,
       maxConnections: options.maxConnections ?? 100,
       largeFrameBudget: budget,
       describeMalformed: (head: Uint8Array) => `no message: ${[...head.subarray(0, 6)].join(" ")}`,
-      onConnectionLimit: (peer: string) => full.push(peer),
-      ...(side.tls === undefined ? {} : { tls: side.tls }),
+      onConnectionLimit: (peer: string) => refusedPeers.push(peer),
+      ...(setup.tls === undefined ? {} : { tls: setup.tls }),
     };
-    const listener = await side.network.listenFramed({ host: side.host, port: 0 }, (connection) => accepted.push(connection), limits);
+    const listener = await setup.network.listenFramed({ host: setup.host, port: 0 }, (connection) => accepted.push(connection), limits);
     return {
-      side,
+      setup,
       listener,
       limits,
       budget,
       accepted,
-      full,
-      dial: () => side.dial(listener),
+      refusedPeers,
+      dial: () => setup.dial(listener),
       async pair(): Promise<[ByteClient, FramedConnection]> {
-        const client = await side.dial(listener);
+        const client = await setup.dial(listener);
         await until(() => accepted.length > 0);
         const connection = accepted.pop();
         if (connection === undefined) throw new Error("nothing was accepted");
@@ -95,57 +96,57 @@ export function framedContract(name: string, open: () => Side): void {
       },
       async [Symbol.asyncDispose]() {
         await listener.close(0);
-        await side.network.close();
+        await setup.network.close();
       },
     };
   }
 
   describe(`a listener for length-prefixed messages (${name})`, () => {
     test("delivers complete messages, however their bytes are split", async () => {
-      await using at = await listen();
+      await using fixture = await listen();
       await fc.assert(
         fc.asyncProperty(
           fc.array(fc.integer({ min: 0, max: 3 * LARGE_FRAME_BYTES }), { minLength: 1, maxLength: 6 }),
           fc.array(fc.integer({ min: 1009, max: 100_000 }), { minLength: 1, maxLength: 8 }),
-          async (sizes, cuts) => {
-            const [client, connection] = await at.pair();
+          async (sizes, pieceSizes) => {
+            const [client, connection] = await fixture.pair();
             const sent = sizes.map((size, i) => new Uint8Array(size).fill(i + 1));
-            void sendCut(client, join(sent.map(withSize)), cuts);
+            void sendInPieces(client, join(sent.map(withLengthPrefix)), pieceSizes);
             const got = await take(connection, sizes.length);
             expect(got.map((frame) => frame.byteLength)).toEqual(sizes);
             got.forEach((frame, i) => expect(frame.every((byte) => byte === i + 1)).toBe(true));
-            for (const { byteLength } of got) if (byteLength > LARGE_FRAME_BYTES) at.budget.give(byteLength);
+            for (const { byteLength } of got) if (byteLength > LARGE_FRAME_BYTES) fixture.budget.give(byteLength);
             client.close();
           },
         ),
         { numRuns: 15 },
       );
-      expect(at.budget.held).toBe(0);
+      expect(fixture.budget.held).toBe(0);
     });
 
     test("delivers messages that arrive one byte at a time", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      void sendCut(client, join([withSize(text("abc")), withSize(text("")), withSize(text("d"))]), [1]);
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      void sendInPieces(client, join([withLengthPrefix(text("abc")), withLengthPrefix(text("")), withLengthPrefix(text("d"))]), [1]);
       expect((await take(connection, 3)).map(asText)).toEqual(["abc", "", "d"]);
     });
 
     test("does not reuse the memory of a delivered message for the next one", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
       const frames = connection.frames[Symbol.asyncIterator]();
-      await client.send(withSize(text("first")));
+      await client.send(withLengthPrefix(text("first")));
       const { value } = await frames.next();
-      await client.send(withSize(text("other")));
+      await client.send(withLengthPrefix(text("other")));
       await frames.next();
       expect(asText(value)).toBe("first");
     });
 
     test("sends the length prefix and then the parts in order", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
       const sent = Promise.all([connection.send([text("a"), text("bc")]), connection.send([]), connection.send([text("d")])]);
-      const expected = join([withSize(text("abc")), withSize(text("")), withSize(text("d"))]);
+      const expected = join([withLengthPrefix(text("abc")), withLengthPrefix(text("")), withLengthPrefix(text("d"))]);
       expect(await receive(client, expected.byteLength)).toEqual(expected);
       await sent;
     });
@@ -155,80 +156,80 @@ export function framedContract(name: string, open: () => Side): void {
       ["one above the limit", 1001],
       ["the beginning of an HTTP request", 0x47455420],
     ])("a length prefix that is %s ends the connection, and the reason describes the first bytes", async (_, size) => {
-      await using at = await listen({ maxFrameBytes: 1000 });
-      const [client, connection] = await at.pair();
-      const bytes = withSize(text("xy"));
+      await using fixture = await listen({ maxFrameBytes: 1000 });
+      const [client, connection] = await fixture.pair();
+      const bytes = withLengthPrefix(text("xy"));
       new DataView(bytes.buffer).setInt32(0, size);
-      await client.send(join([withSize(text("before")), bytes]));
+      await client.send(join([withLengthPrefix(text("before")), bytes]));
       const reason = await connection.closed;
       expect(reason).toMatchObject({ kind: "closed-here", code: "MALFORMED", message: `no message: ${[...bytes].join(" ")}` });
       await client.closed;
-      expect(at.budget.held).toBe(0);
-      const [again, there] = await at.pair();
-      await again.send(withSize(new Uint8Array(1000)));
-      expect(await take(there, 1)).toHaveLength(1);
+      expect(fixture.budget.held).toBe(0);
+      const [again, accepted] = await fixture.pair();
+      await again.send(withLengthPrefix(new Uint8Array(1000)));
+      expect(await take(accepted, 1)).toHaveLength(1);
     });
 
     test("a large message waits for the memory budget, small ones do not", async () => {
-      await using at = await listen({ budgetBytes: 2 * MIB });
-      const [first, firstThere] = await at.pair();
-      const [second, secondThere] = await at.pair();
-      void first.send(withSize(new Uint8Array(2 * MIB)));
-      await take(firstThere, 1);
-      void second.send(join([withSize(text("small")), withSize(new Uint8Array(MIB).fill(7))]));
-      const frames = secondThere.frames[Symbol.asyncIterator]();
+      await using fixture = await listen({ budgetBytes: 2 * MIB });
+      const [first, firstAccepted] = await fixture.pair();
+      const [second, secondAccepted] = await fixture.pair();
+      void first.send(withLengthPrefix(new Uint8Array(2 * MIB)));
+      await take(firstAccepted, 1);
+      void second.send(join([withLengthPrefix(text("small")), withLengthPrefix(new Uint8Array(MIB).fill(7))]));
+      const frames = secondAccepted.frames[Symbol.asyncIterator]();
       expect(asText((await frames.next()).value)).toBe("small");
       const large = frames.next();
-      await until(() => at.budget.waiting === 1);
-      at.budget.give(2 * MIB);
+      await until(() => fixture.budget.waiting === 1);
+      fixture.budget.give(2 * MIB);
       const { value } = await large;
       expect(value).toHaveLength(MIB);
       expect(value?.every((byte: number) => byte === 7)).toBe(true);
-      expect(at.budget.held).toBe(MIB);
+      expect(fixture.budget.held).toBe(MIB);
     });
 
     test("the budget of a message that never becomes complete is given back", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      await client.send(withSize(new Uint8Array(MIB)).subarray(0, MIB / 2));
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      await client.send(withLengthPrefix(new Uint8Array(MIB)).subarray(0, MIB / 2));
       await until(() => connection.arriving !== null && connection.arriving.received === MIB / 2 - 4);
       expect(connection.arriving).toEqual({ bytes: MIB, received: MIB / 2 - 4 });
-      expect(at.budget.held).toBe(MIB);
+      expect(fixture.budget.held).toBe(MIB);
       client.close();
       await connection.closed;
-      await until(() => at.budget.held === 0);
+      await until(() => fixture.budget.held === 0);
       expect(connection.arriving).toBeNull();
       expect(await take(connection, 1)).toEqual([]);
     });
 
     test("the budget of unread messages is given back when the connection is closed here", async () => {
-      await using at = await listen({ budgetBytes: MIB });
-      const [client, connection] = await at.pair();
-      void client.send(withSize(new Uint8Array(MIB)));
-      await until(() => at.budget.held === MIB && connection.arriving === null);
+      await using fixture = await listen({ budgetBytes: MIB });
+      const [client, connection] = await fixture.pair();
+      void client.send(withLengthPrefix(new Uint8Array(MIB)));
+      await until(() => fixture.budget.held === MIB && connection.arriving === null);
       connection.close({ code: "ENOUGH", message: "enough" });
-      expect(at.budget.held).toBe(0);
+      expect(fixture.budget.held).toBe(0);
     });
 
     test("a client is slowed down while its messages are not read", async () => {
-      await using at = await listen({ budgetBytes: 1024 * MIB });
-      const [client, connection] = await at.pair();
-      const one = withSize(new Uint8Array(MIB));
+      await using fixture = await listen({ budgetBytes: 1024 * MIB });
+      const [client, connection] = await fixture.pair();
+      const one = withLengthPrefix(new Uint8Array(MIB));
       let sent = 0;
       void (async () => {
         for (; sent < 64; sent++) await client.send(one);
       })();
       await settled();
-      expect(at.budget.held).toBeLessThan(8 * MIB);
+      expect(fixture.budget.held).toBeLessThan(8 * MIB);
       expect(await take(connection, 64)).toHaveLength(64);
     });
 
-    test("a message does not count as arriving while unread messages keep it from being read", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      const [whole, half] = [withSize(new Uint8Array(MIB)), withSize(new Uint8Array(MIB)).subarray(0, MIB / 2)];
+    test("`arriving` is null while reading is paused because earlier messages are unread", async () => {
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      const [whole, half] = [withLengthPrefix(new Uint8Array(MIB)), withLengthPrefix(new Uint8Array(MIB)).subarray(0, MIB / 2)];
       void client.send(join([whole, half]));
-      await until(() => at.budget.held >= MIB);
+      await until(() => fixture.budget.held >= MIB);
       await settled();
       expect(connection.arriving).toBeNull();
       await take(connection, 1);
@@ -236,26 +237,26 @@ export function framedContract(name: string, open: () => Side): void {
     });
 
     test("send waits while the client does not read, and is rejected when the connection ends", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
       let sent = 0;
       const sends = Array.from({ length: 64 }, () => connection.send([new Uint8Array(MIB)]).then(() => sent++));
       const outcome = Promise.allSettled(sends);
       await settled();
       expect(sent).toBeLessThan(32);
-      connection.close({ code: "STALLED", message: "takes no answers" });
+      connection.close({ code: "STALLED", message: "reads no responses" });
       expect((await outcome).at(-1)).toMatchObject({ status: "rejected" });
       await expect(connection.send([text("late")])).rejects.toBeInstanceOf(NetworkError);
       client.close();
     });
 
-    test("closing delivers what was sent, even if data of the client are unread", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      await client.send(withSize(new Uint8Array(1000)));
+    test("closing delivers what was sent, even if the client's data is still unread", async () => {
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      await client.send(withLengthPrefix(new Uint8Array(1000)));
       await until(() => true);
       void connection.send([new Uint8Array(300_000).fill(5)]);
-      void client.send(withSize(new Uint8Array(1000)));
+      void client.send(withLengthPrefix(new Uint8Array(1000)));
       connection.close();
       connection.close();
       expect((await receive(client, 300_004)).byteLength).toBe(300_004);
@@ -264,45 +265,45 @@ export function framedContract(name: string, open: () => Side): void {
     });
 
     test("messages that a client sent before it disconnected are still delivered", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      await client.send(join([withSize(text("a")), withSize(text("b"))]));
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      await client.send(join([withLengthPrefix(text("a")), withLengthPrefix(text("b"))]));
       client.close();
       expect((await connection.closed).kind).toBe("finished");
       expect((await take(connection, 3)).map(asText)).toEqual(["a", "b"]);
     });
 
     test("connections beyond the limit are refused until another one ends", async () => {
-      await using at = await listen({ maxConnections: 2 });
-      const [first, there] = await at.pair();
-      await at.pair();
-      await at
+      await using fixture = await listen({ maxConnections: 2 });
+      const [first, accepted] = await fixture.pair();
+      await fixture.pair();
+      await fixture
         .dial()
         .then((third) => third.closed)
         .catch(() => {});
-      await until(() => at.full.length === 1);
+      await until(() => fixture.refusedPeers.length === 1);
       first.close();
-      await there.closed;
+      await accepted.closed;
       await settled();
-      const [again, connection] = await at.pair();
-      await again.send(withSize(text("in")));
+      const [again, connection] = await fixture.pair();
+      await again.send(withLengthPrefix(text("in")));
       expect((await take(connection, 1)).map(asText)).toEqual(["in"]);
     });
 
     test("closing the listener breaks open connections and refuses new ones", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      await at.listener.close(0);
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      await fixture.listener.close(0);
       expect((await connection.closed).kind).toBe("reset");
       await client.closed;
-      await expect(at.dial()).rejects.toThrow();
+      await expect(fixture.dial()).rejects.toThrow();
     });
 
-    test("closing the listener with grace lets connections end in order", async () => {
-      await using at = await listen();
-      const [client, connection] = await at.pair();
-      const closing = at.listener.close(5000);
-      await client.send(withSize(text("last")));
+    test("closing the listener with a grace period lets connections close cleanly", async () => {
+      await using fixture = await listen();
+      const [client, connection] = await fixture.pair();
+      const closing = fixture.listener.close(5000);
+      await client.send(withLengthPrefix(text("last")));
       expect((await take(connection, 1)).map(asText)).toEqual(["last"]);
       client.close();
       expect((await connection.closed).kind).toBe("finished");
@@ -310,9 +311,9 @@ export function framedContract(name: string, open: () => Side): void {
     });
 
     test("the error for an address in use names it", async () => {
-      await using at = await listen();
-      const { host, port } = at.listener.address;
-      const again = at.side.network.listenFramed({ host, port }, () => {}, at.limits);
+      await using fixture = await listen();
+      const { host, port } = fixture.listener.address;
+      const again = fixture.setup.network.listenFramed({ host, port }, () => {}, fixture.limits);
       await expect(again).rejects.toThrow(`${host}:${port}`);
       await expect(again).rejects.toBeInstanceOf(NetworkError);
     });
@@ -327,7 +328,7 @@ function asText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-function withSize(message: Uint8Array): Uint8Array {
+function withLengthPrefix(message: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(4 + message.byteLength);
   new DataView(bytes.buffer).setInt32(0, message.byteLength);
   bytes.set(message, 4);
@@ -338,9 +339,9 @@ function join(parts: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(Buffer.concat(parts));
 }
 
-async function sendCut(client: ByteClient, bytes: Uint8Array, cuts: readonly number[]): Promise<void> {
+async function sendInPieces(client: ByteClient, bytes: Uint8Array, pieceSizes: readonly number[]): Promise<void> {
   for (let at = 0, i = 0; at < bytes.byteLength; i++) {
-    const until = at + (cuts[i % cuts.length] ?? 1);
+    const until = at + (pieceSizes[i % pieceSizes.length] ?? 1);
     await client.send(bytes.subarray(at, until));
     await new Promise((resolve) => setImmediate(resolve));
     at = until;

@@ -11,7 +11,7 @@ interface Machines {
   readonly tls?: { readonly listen: ListenTls; readonly dial: DialTls };
 }
 
-/** The tests that every {@link Network} must pass for sessions.
+/** The tests that every {@link Network} must pass for sessions: two-way streams of frames between a side that dials and a side that accepts.
  * @param open returns the networks of two machines; the second one listens */
 export function networkContract(name: string, open: () => Machines): void {
   async function connect(
@@ -66,8 +66,8 @@ export function networkContract(name: string, open: () => Machines): void {
 
   describe(`a network (${name})`, () => {
     test("on the accepting side send copies the parts before it returns", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       const part = new Uint8Array(100_000).fill(1);
       const sent = accepted.send([text("a"), part]);
       part.fill(2);
@@ -79,8 +79,8 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("carries frames in order both ways, parts joined", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       await dialled.send([text("a"), text("bc")]);
       await dialled.send([new Uint8Array()]);
       await dialled.send([]);
@@ -90,18 +90,18 @@ export function networkContract(name: string, open: () => Machines): void {
       expect(await take(dialled, 1)).toEqual(["x"]);
     });
 
-    test("hands over attributes both ways, whatever characters they hold", async () => {
-      await using at = await connect({ accept: () => ({ "ottla-cluster-id": "ü 100% 🙂" }) });
-      const [dialled, accepted] = await at.pair({ "ottla-client-id": "a%20b\nc", authorization: "Basic YTpi" });
+    test("passes attributes both ways, whatever characters they contain", async () => {
+      await using fixture = await connect({ accept: () => ({ "ottla-cluster-id": "ü 100% 🙂" }) });
+      const [dialled, accepted] = await fixture.pair({ "ottla-client-id": "a%20b\nc", authorization: "Basic YTpi" });
       expect(dialled.attributes).toEqual({ "ottla-cluster-id": "ü 100% 🙂" });
       expect(accepted.attributes).toMatchObject({ "ottla-client-id": "a%20b\nc", authorization: "Basic YTpi" });
-      expect(accepted.attributes[":authority"]).toBe(`${at.listener.address.host}:${at.listener.address.port}`);
+      expect(accepted.attributes[":authority"]).toBe(`${fixture.listener.address.host}:${fixture.listener.address.port}`);
       expect(accepted.service).toBe(SERVICE);
     });
 
     test("never shares a buffer between the two sides", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       const frame = text("before");
       await dialled.send([frame]);
       frame.fill(0);
@@ -109,8 +109,8 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("slice copies a received frame, so that a few bytes do not keep the whole message in memory", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       for (const [from, to] of [
         [dialled, accepted],
         [accepted, dialled],
@@ -122,8 +122,8 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test.each(["dialling", "accepting"])("an orderly close by the %s side delivers what was sent", async (side) => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       const [closer, other] = side === "dialling" ? [dialled, accepted] : [accepted, dialled];
       for (let frame = 0; frame < 50; frame += 1) void closer.send([new Uint8Array(50_000).fill(frame)]);
       closer.close();
@@ -138,8 +138,8 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test.each(["dialling", "accepting"])("a close with a reason by the %s side reaches the other with code and text", async (side) => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       const [closer, other] = side === "dialling" ? [dialled, accepted] : [accepted, dialled];
       closer.close({ code: "NOT_CONTROLLER", message: "node 3 leads: ü 50%" });
       expect(await take(other, 1)).toEqual([]);
@@ -148,24 +148,24 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("a service that refuses a session says why", async () => {
-      await using at = await connect({
+      await using fixture = await connect({
         accept: () => {
           throw new NetworkError({ kind: "rejected", code: "WRONG_NODE", message: "this is node 7" });
         },
       });
-      await expect(at.dial()).rejects.toMatchObject({ reason: { kind: "rejected", code: "WRONG_NODE", message: "this is node 7" } });
+      await expect(fixture.dial()).rejects.toMatchObject({ reason: { kind: "rejected", code: "WRONG_NODE", message: "this is node 7" } });
     });
 
     test("the error for an unknown service names it", async () => {
-      await using at = await connect();
-      await expect(at.dial({}, MIB, "test.v1.Test/Other")).rejects.toMatchObject({
+      await using fixture = await connect();
+      await expect(fixture.dial({}, MIB, "test.v1.Test/Other")).rejects.toMatchObject({
         reason: { kind: "rejected", code: "UNIMPLEMENTED", message: expect.stringContaining("test.v1.Test/Other") },
       });
     });
 
     test("send waits until the other side reads", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       for (const [sender, reader] of [
         [dialled, accepted],
         [accepted, dialled],
@@ -190,8 +190,8 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("a send that waits for a reader is rejected when the session ends", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       const sends: Promise<void>[] = [];
       for (let frame = 0; frame < 32; frame += 1) sends.push(accepted.send([new Uint8Array(MIB)]));
       const outcome = Promise.allSettled(sends);
@@ -201,43 +201,43 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("a frame above the listener's limit ends the session, not the listener", async () => {
-      await using at = await connect({ maxFrameBytes: 1000 });
-      const [dialled, accepted] = await at.pair();
+      await using fixture = await connect({ maxFrameBytes: 1000 });
+      const [dialled, accepted] = await fixture.pair();
       await dialled.send([new Uint8Array(1001)]);
       const reason = await dialled.closed;
       expect(reason).toMatchObject({ kind: "rejected", code: "RESOURCE_EXHAUSTED" });
       expect(reason.message).toMatch(/1001.*1000/);
       await accepted.closed;
-      const [again, there] = await at.pair();
+      const [again, againAccepted] = await fixture.pair();
       await again.send([new Uint8Array(1000)]);
-      expect(await take(there, 1)).toHaveLength(1);
+      expect(await take(againAccepted, 1)).toHaveLength(1);
     });
 
     test("each dial's own frame limit is honoured", async () => {
-      await using at = await connect({
+      await using fixture = await connect({
         accept: (session) => {
           void session.send([new Uint8Array(2000)]);
           return {};
         },
       });
-      const small = await at.dial({}, 1000);
-      const large = await at.dial({}, 3000);
+      const small = await fixture.dial({}, 1000);
+      const large = await fixture.dial({}, 3000);
       expect(await take(large, 1)).toHaveLength(1);
       expect(await take(small, 1)).toEqual([]);
       expect(await small.closed).toMatchObject({ code: "RESOURCE_EXHAUSTED", message: expect.stringMatching(/2000.*1000/) });
     });
 
     test("sessions beyond the limit are refused until another one ends", async () => {
-      await using at = await connect({ maxSessions: 2 });
-      const [first, firstThere] = await at.pair();
-      await at.dial();
-      await expect(at.dial()).rejects.toMatchObject({
+      await using fixture = await connect({ maxSessions: 2 });
+      const [first, firstAccepted] = await fixture.pair();
+      await fixture.dial();
+      await expect(fixture.dial()).rejects.toMatchObject({
         reason: { kind: "rejected", code: "RESOURCE_EXHAUSTED", message: expect.stringContaining("2 sessions") },
       });
       first.close();
-      await firstThere.closed;
+      await firstAccepted.closed;
       await settled();
-      await at.dial();
+      await fixture.dial();
     });
 
     test("dialling an address without a listener is refused, and works as soon as there is one", async () => {
@@ -263,39 +263,39 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("dial rejects when its signal aborts", async () => {
-      await using at = await connect();
+      await using fixture = await connect();
       const controller = new AbortController();
-      const dialling = at.networks.dialling.dial(at.listener.address, SERVICE, {
+      const dialling = fixture.networks.dialling.dial(fixture.listener.address, SERVICE, {
         attributes: {},
         maxFrameBytes: MIB,
         signal: controller.signal,
-        ...dialTls(at.networks),
+        ...dialTls(fixture.networks),
       });
       controller.abort();
       await expect(dialling).rejects.toMatchObject({ reason: { kind: "closed-here" } });
     });
 
     test("the error for an address in use names it", async () => {
-      await using at = await connect();
-      const { host, port } = at.listener.address;
-      const again = at.networks.listening.listen({ host, port }, [], { maxFrameBytes: MIB, maxSessions: 1 });
+      await using fixture = await connect();
+      const { host, port } = fixture.listener.address;
+      const again = fixture.networks.listening.listen({ host, port }, [], { maxFrameBytes: MIB, maxSessions: 1 });
       await expect(again).rejects.toThrow(`${host}:${port}`);
       await expect(again).rejects.toBeInstanceOf(NetworkError);
     });
 
     test("closing a listener breaks the sessions that do not end by themselves", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
-      await at.listener.close(0);
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
+      await fixture.listener.close(0);
       expect((await dialled.closed).kind).toBe("reset");
       expect((await accepted.closed).kind).toBe("reset");
-      await expect(at.dial()).rejects.toMatchObject({ reason: { kind: "refused" } });
+      await expect(fixture.dial()).rejects.toMatchObject({ reason: { kind: "refused" } });
     });
 
-    test("closing a listener with grace lets sessions end in order", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
-      const closing = at.listener.close(5000);
+    test("closing a listener with a grace period lets sessions close cleanly", async () => {
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
+      const closing = fixture.listener.close(5000);
       await dialled.send([text("last")]);
       dialled.close();
       expect(await take(accepted, 2)).toEqual(["last"]);
@@ -303,15 +303,15 @@ export function networkContract(name: string, open: () => Machines): void {
       await closing;
     });
 
-    test("closing the dialling network ends its sessions in order", async () => {
-      await using at = await connect();
-      const [dialled, accepted] = await at.pair();
+    test("closing the dialling network closes its sessions cleanly", async () => {
+      await using fixture = await connect();
+      const [dialled, accepted] = await fixture.pair();
       await dialled.send([text("last")]);
-      const closing = at.networks.dialling.close();
+      const closing = fixture.networks.dialling.close();
       expect(await take(accepted, 2)).toEqual(["last"]);
       expect((await accepted.closed).kind).toBe("finished");
       await closing;
-      await expect(at.dial()).rejects.toBeInstanceOf(NetworkError);
+      await expect(fixture.dial()).rejects.toBeInstanceOf(NetworkError);
     });
   });
 }

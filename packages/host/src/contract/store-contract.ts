@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Store, StoreFactory } from "../store.ts";
 
-/** The tests that every {@link StoreFactory} must pass.
+/** The tests that every {@link StoreFactory} (ordered key-value stores, such as LevelDB) must pass.
  * @param open returns a factory and an existing, empty directory */
 export function storeContract(name: string, open: () => Promise<{ stores: StoreFactory; directory: string }>): void {
   describe(`a store (${name})`, () => {
@@ -21,7 +21,7 @@ export function storeContract(name: string, open: () => Promise<{ stores: StoreF
       await again.close();
     });
 
-    test("a scan may be left early", async () => {
+    test("a scan can be stopped early", async () => {
       const { stores, directory } = await open();
       const store = await stores.open(`${directory}/s`, { create: true });
       await store.batch([put([1], "a"), put([2], "b")]);
@@ -43,7 +43,7 @@ export function storeContract(name: string, open: () => Promise<{ stores: StoreF
       await expect(stores.open(path, { create: true })).rejects.toMatchObject({ code: "EEXIST" });
     });
 
-    test("a cache is made where there is none, and is there again when it is opened the next time", async () => {
+    test("a cache is created if it is missing, and keeps its entries when it is reopened", async () => {
       const { stores, directory } = await open();
       const path = `${directory}/a/b`;
       const store = await stores.openCache(path);

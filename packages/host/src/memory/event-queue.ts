@@ -5,8 +5,8 @@ export interface Event {
   cancelled: boolean;
 }
 
-/** The scheduled events, ordered by time in a heap. Cancelling only marks an event, because most timers are cancelled; `next` drops it when it reaches the
- * top. */
+/** The timers of the simulated clock, ordered by time in a heap. Cancelling only marks an event, because most timers are cancelled; `next` drops it when it
+ * reaches the top. */
 export class EventQueue {
   readonly #heap: Event[] = [];
   #sequence = 0;
@@ -17,17 +17,17 @@ export class EventQueue {
     const heap = this.#heap;
     let at = heap.length;
     while (at > 0) {
-      const above = (at - 1) >>> 1;
-      const parent = heap[above];
+      const parentIndex = (at - 1) >>> 1;
+      const parent = heap[parentIndex];
       if (parent === undefined || isBefore(parent, event)) break;
       heap[at] = parent;
-      at = above;
+      at = parentIndex;
     }
     heap[at] = event;
     return event;
   }
 
-  /** Removes and returns the next event; events of the same time come in the order in which they were added. Null when none is due until `untilMs`. */
+  /** Removes and returns the next event; events of the same time come in the order in which they were added. Null when none is due by `untilMs`. */
   next(untilMs: number): Event | null {
     for (;;) {
       const first = this.#heap[0];
@@ -47,17 +47,17 @@ export class EventQueue {
     if (last === undefined || heap.length === 0) return;
     let at = 0;
     for (;;) {
-      let below = 2 * at + 1;
-      let child = heap[below];
+      let childIndex = 2 * at + 1;
+      let child = heap[childIndex];
       if (child === undefined) break;
-      const other = heap[below + 1];
+      const other = heap[childIndex + 1];
       if (other !== undefined && isBefore(other, child)) {
-        below += 1;
+        childIndex += 1;
         child = other;
       }
       if (isBefore(last, child)) break;
       heap[at] = child;
-      at = below;
+      at = childIndex;
     }
     heap[at] = last;
   }

@@ -5,7 +5,8 @@ import { checkSnappy } from "../node/codecs/limits.ts";
 import { checkLz4 } from "../node/codecs/lz4-size.ts";
 import { atLeastOne, gzipOptions, zlibError, zlibZstd, zstdOptions } from "../node/codecs/zlib-codecs.ts";
 
-/** The real codecs, called synchronously, because the timing of the thread pool is not deterministic. Zstd is missing where node:zlib does not have it. */
+/** The codecs of a simulated host: the real ones, called synchronously, because the timing of the thread pool is not deterministic. Zstd is missing where
+ * node:zlib does not have it. */
 export const memoryCodecs: Codecs = {
   compress: async (codec, data, level) => sync[codec]().compress(data, level),
   decompress: async (codec, data, maxOutputBytes) => sync[codec]().decompress(data, maxOutputBytes),
@@ -22,26 +23,26 @@ const sync: Record<CodecName, () => SyncCodec> = {
   gzip: () => ({
     compress: (data, level) => zlib.gzipSync(data, gzipOptions(level)),
     decompress: (data, maxOutputBytes) =>
-      bounded("gzip", maxOutputBytes, () => zlib.gunzipSync(data, { maxOutputLength: atLeastOne(maxOutputBytes) })),
+      withCodecErrors("gzip", maxOutputBytes, () => zlib.gunzipSync(data, { maxOutputLength: atLeastOne(maxOutputBytes) })),
   }),
   snappy() {
-    const snappy: typeof import("snappy") = optional("snappy", "snappy");
+    const snappy: typeof import("snappy") = requireOptional("snappy", "snappy");
     return {
       compress: (data) => snappy.compressSync(data),
       decompress(data, maxOutputBytes) {
         checkSnappy(data, maxOutputBytes);
-        const expanded = bounded("snappy", maxOutputBytes, () => snappy.uncompressSync(data, { asBuffer: true }));
+        const expanded = withCodecErrors("snappy", maxOutputBytes, () => snappy.uncompressSync(data, { asBuffer: true }));
         return typeof expanded === "string" ? Buffer.from(expanded) : expanded;
       },
     };
   },
   lz4() {
-    const lz4: typeof import("lz4-napi") = optional("lz4", "lz4-napi");
+    const lz4: typeof import("lz4-napi") = requireOptional("lz4", "lz4-napi");
     return {
       compress: (data) => lz4.compressFrameSync(asBuffer(data)),
       decompress(data, maxOutputBytes) {
         checkLz4(data, maxOutputBytes);
-        return bounded("lz4", maxOutputBytes, () => lz4.decompressFrameSync(asBuffer(data)));
+        return withCodecErrors("lz4", maxOutputBytes, () => lz4.decompressFrameSync(asBuffer(data)));
       },
     };
   },
@@ -51,12 +52,12 @@ const sync: Record<CodecName, () => SyncCodec> = {
     return {
       compress: (data, level) => zstd.zstdCompressSync(data, zstdOptions(level)),
       decompress: (data, maxOutputBytes) =>
-        bounded("zstd", maxOutputBytes, () => zstd.zstdDecompressSync(data, { maxOutputLength: atLeastOne(maxOutputBytes) })),
+        withCodecErrors("zstd", maxOutputBytes, () => zstd.zstdDecompressSync(data, { maxOutputLength: atLeastOne(maxOutputBytes) })),
     };
   },
 };
 
-function optional<T>(codec: CodecName, packageName: string): T {
+function requireOptional<T>(codec: CodecName, packageName: string): T {
   try {
     return require(packageName);
   } catch (error) {
@@ -64,7 +65,7 @@ function optional<T>(codec: CodecName, packageName: string): T {
   }
 }
 
-function bounded<T>(codec: CodecName, maxOutputBytes: number, expand: () => T): T {
+function withCodecErrors<T>(codec: CodecName, maxOutputBytes: number, expand: () => T): T {
   try {
     return expand();
   } catch (error) {

@@ -12,9 +12,10 @@ import {
   type Session,
 } from "../network.ts";
 
-/** The service name with which a simulated machine is dialled for a byte stream instead of a session. */
+/** The simulated network has only sessions. A session with this service name stands in for a raw TCP byte stream. */
 export const BYTES = "bytes";
 
+/** Reading pauses while this many received bytes wait for the reader. */
 const MAX_UNREAD_BYTES = 65_536;
 
 /** A connection with length-prefixed messages on top of a simulated byte stream. */
@@ -29,7 +30,7 @@ export class MemoryFramedConnection implements FramedConnection {
   readonly #assembler: FrameAssembler;
   readonly #queue: FrameQueue;
   readonly #scratch = new Uint8Array(65_536);
-  #endedHere: Reason | null = null;
+  #localCloseReason: Reason | null = null;
   #waitsForMemory = false;
   /** Resumes reading the byte stream after a pause. */
   #wakeReader: (() => void) | null = null;
@@ -46,15 +47,15 @@ export class MemoryFramedConnection implements FramedConnection {
       budget: options.largeFrameBudget,
       onFrame: (frame) => this.#queue.push(frame),
       onGroup: (group) => this.#queue.pushGroup(group),
-      onMalformed: (head) => this.#break({ kind: "closed-here", code: "MALFORMED", message: options.describeMalformed(head) }),
-      onNoMemory: (bytes) => this.#break({ kind: "closed-here", code: "MALFORMED", message: noMemoryFor(bytes) }),
+      onMalformed: (head) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: options.describeMalformed(head) }),
+      onNoMemory: (bytes) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: noMemoryFor(bytes) }),
       onWaiting: () => (this.#waitsForMemory = true),
       onResumed: () => {
         this.#waitsForMemory = false;
         this.#wakeReader?.();
       },
     });
-    this.closed = session.closed.then((reason) => this.#endedHere ?? reason);
+    this.closed = session.closed.then((reason) => this.#localCloseReason ?? reason);
     void session.closed.then(() => this.#wakeReader?.());
     void this.#read();
   }
@@ -63,16 +64,17 @@ export class MemoryFramedConnection implements FramedConnection {
     return this.#queue;
   }
 
-  get #full(): boolean {
+  get #isPaused(): boolean {
     return this.#waitsForMemory || this.#queue.bytes >= MAX_UNREAD_BYTES;
   }
 
+  /** The size of the partly received message and how much of it has arrived; null between messages and while reading is paused. */
   get arriving(): { readonly bytes: number; readonly received: number } | null {
-    return this.#full ? null : this.#assembler.arriving;
+    return this.#isPaused ? null : this.#assembler.arriving;
   }
 
   send(frame: Frame): Promise<void> {
-    if (this.#endedHere !== null) return Promise.reject(new NetworkError(this.#endedHere));
+    if (this.#localCloseReason !== null) return Promise.reject(new NetworkError(this.#localCloseReason));
     let bytes = 0;
     for (const part of frame) bytes += part.byteLength;
     const size = new Uint8Array(4);
@@ -85,18 +87,18 @@ export class MemoryFramedConnection implements FramedConnection {
   }
 
   close(reason?: { code: string; message: string }): void {
-    if (reason !== undefined) return this.#break({ kind: "closed-here", ...reason });
+    if (reason !== undefined) return this.#abort({ kind: "closed-here", ...reason });
     this.#close({ kind: "closed-here", message: `the connection to ${this.peer} was closed here` }, () => this.#session.close());
   }
 
   /** Closes the connection at once; messages in flight are lost. */
-  #break(reason: Reason & { readonly code: string }): void {
+  #abort(reason: Reason & { readonly code: string }): void {
     this.#close(reason, () => this.#session.close(reason));
   }
 
   #close(reason: Reason, end: () => void): void {
-    if (this.#endedHere !== null) return;
-    this.#endedHere = reason;
+    if (this.#localCloseReason !== null) return;
+    this.#localCloseReason = reason;
     this.#assembler.end();
     this.#wakeReader?.();
     const { largeFrameBudget } = this.#options;
@@ -107,8 +109,8 @@ export class MemoryFramedConnection implements FramedConnection {
 
   async #read(): Promise<void> {
     for await (const bytes of this.#session.frames) {
-      for (let at = 0; at < bytes.byteLength && this.#endedHere === null;) {
-        while (this.#full && this.#endedHere === null) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
+      for (let at = 0; at < bytes.byteLength && this.#localCloseReason === null;) {
+        while (this.#isPaused && this.#localCloseReason === null) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
         const { readBuffer: target } = this.#assembler;
         const chunk = bytes.subarray(at, at + target.byteLength);
         target.set(chunk);

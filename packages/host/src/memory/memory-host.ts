@@ -19,7 +19,7 @@ export interface MemoryHostOptions {
   /** The host name of this machine; `localhost` by default. Machines with the same name share their ports. */
   readonly hostName?: string;
   readonly capacityBytes?: number;
-  /** What makes a change of directory entries durable on this machine's disk; by default a directory sync, as in POSIX. */
+  /** Which kind of sync makes a change of directory entries durable on this machine's disk; by default a directory sync, as in POSIX. */
   readonly durableNames?: DurableNames;
 }
 
@@ -52,6 +52,7 @@ export interface MachineImage {
   killed(options: { seed: number }): MemoryHost;
 }
 
+/** Creates a simulated machine, with a virtual clock and an in-memory disk and network. */
 export function memoryHost(options: MemoryHostOptions = {}): MemoryHost {
   const random = new SeededRandom(options.seed ?? 1);
   const clock = new ManualClock(options.beside?.clock.timeline);
@@ -109,20 +110,20 @@ function imageOf(clock: ManualClock, disk: MemoryDisk, hostName: string): Machin
   const { ignoreSyncs } = disk;
   const { nowMs, wallOffsetMs } = clock.timeline;
   const snapshot = disk.content.copy(new SeededRandom(1));
-  const next = (seed: number, end: (content: DiskContent) => void): MemoryHost => {
+  const startFromSnapshot = (seed: number, simulateFailure: (content: DiskContent) => void): MemoryHost => {
     const random = new SeededRandom(seed);
     const content = snapshot.copy(random.fork());
-    end(content);
+    simulateFailure(content);
     const timeline = new Timeline();
     timeline.nowMs = nowMs;
     timeline.wallOffsetMs = wallOffsetMs;
-    const own = new ManualClock(timeline);
-    const revived = new MemoryDisk({ clock: own }, content);
+    const newClock = new ManualClock(timeline);
+    const revived = new MemoryDisk({ clock: newClock }, content);
     revived.ignoreSyncs = ignoreSyncs;
-    return startHost(own, random, revived, new MemoryNetwork(own, hostName));
+    return startHost(newClock, random, revived, new MemoryNetwork(newClock, hostName));
   };
   return {
-    boot: ({ keep, seed }) => next(seed, (content) => content.crash(keep)),
-    killed: ({ seed }) => next(seed, (content) => content.killed()),
+    boot: ({ keep, seed }) => startFromSnapshot(seed, (content) => content.crash(keep)),
+    killed: ({ seed }) => startFromSnapshot(seed, (content) => content.killed()),
   };
 }

@@ -10,28 +10,28 @@ interface End {
   readonly wire: MemoryWire;
 }
 
-/** A session between two machines. */
+/** A session between two simulated machines: the end that dialled and the end that accepted. */
 export class MemoryLink {
   readonly dialling: End;
   readonly accepting: End;
 
   constructor(
     service: string,
-    name: string,
+    dialledAddress: string,
     dialling: { readonly machine: MemoryNetwork; readonly wire: MemoryWire; readonly maxFrameBytes: number },
     accepting: { readonly machine: MemoryNetwork; readonly wire: MemoryWire; readonly maxFrameBytes: number },
   ) {
-    const here = new PairedSession(service, name, "dialling", (deliver) => dialling.wire.carry(deliver), dialling.maxFrameBytes);
-    const there = new PairedSession(
+    const diallingSession = new PairedSession(service, dialledAddress, "dialling", (deliver) => dialling.wire.carry(deliver), dialling.maxFrameBytes);
+    const acceptingSession = new PairedSession(
       service,
       dialling.machine.hostName,
       "accepting",
       (deliver) => accepting.wire.carry(deliver),
       accepting.maxFrameBytes,
     );
-    connect(here, there);
-    this.dialling = { machine: dialling.machine, session: here, wire: dialling.wire };
-    this.accepting = { machine: accepting.machine, session: there, wire: accepting.wire };
+    connect(diallingSession, acceptingSession);
+    this.dialling = { machine: dialling.machine, session: diallingSession, wire: dialling.wire };
+    this.accepting = { machine: accepting.machine, session: acceptingSession, wire: accepting.wire };
   }
 
   /** The end that is not on `machine`; the accepting end if both ends are on it. */

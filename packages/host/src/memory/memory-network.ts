@@ -30,7 +30,8 @@ export class MemoryNetwork implements Network {
   readonly #faults = new Map<string, NetworkFault>();
   readonly #wires = new Set<MemoryWire>();
   readonly #links = new Set<MemoryLink>();
-  #closed: string | null = null;
+  /** Why this network is closed; null while it is open. */
+  #closedReason: string | null = null;
 
   constructor(clock: ManualClock, hostName = "localhost", registry = new ListenerRegistry()) {
     this.#clock = clock;
@@ -95,13 +96,14 @@ export class MemoryNetwork implements Network {
     return link.dialling.session;
   }
 
+  /** Checks that something listens at the address, without opening a session. */
   async probe(peer: Address, signal: AbortSignal): Promise<void> {
     const { machine } = await this.#findListener(peer, signal);
     await machine.#awaitDelivery(this.hostName, addressText(peer), signal);
   }
 
   async listen(at: Address, services: readonly Service[], options: ListenOptions): Promise<Listener> {
-    if (this.#closed !== null) throw this.#closedError();
+    if (this.#closedReason !== null) throw this.#closedError();
     if (!LOOPBACK.has(at.host) && at.host !== this.hostName)
       throw cannotListen(at, "unreachable", "EADDRNOTAVAIL", "it is not an address of this machine");
     const { registry } = this;
@@ -124,7 +126,7 @@ export class MemoryNetwork implements Network {
       accept: (session) => {
         if (connections === options.maxConnections) {
           options.onConnectionLimit(session.peer);
-          throw rejection("RESOURCE_EXHAUSTED", `${connections} connections are the limit`);
+          throw rejection("RESOURCE_EXHAUSTED", `the limit of ${connections} connections is reached`);
         }
         connections++;
         void session.closed.then(() => connections--);
@@ -143,7 +145,7 @@ export class MemoryNetwork implements Network {
 
   /** Closes the sessions that were dialled here, gracefully: messages already sent are still delivered. */
   async close(): Promise<void> {
-    this.#closed ??= "this network is closed";
+    this.#closedReason ??= "this network is closed";
     for (const link of this.#links) if (link.dialling.machine === this) link.dialling.session.close();
   }
 
@@ -159,7 +161,7 @@ export class MemoryNetwork implements Network {
   }
 
   #disconnectAll(why: string, noticedAfterMs: (link: MemoryLink) => number): void {
-    this.#closed = why;
+    this.#closedReason = why;
     for (const [key, listener] of this.registry.listeners) if (listener.machine === this) this.registry.listeners.delete(key);
     for (const link of this.#links) {
       const far = link.far(this);
@@ -204,8 +206,9 @@ export class MemoryNetwork implements Network {
     return listener;
   }
 
+  /** Waits for as long as a message from this machine to `host` takes, with any injected fault. */
   async #awaitDelivery(host: string, peer: string, signal: AbortSignal): Promise<void> {
-    if (this.#closed !== null) throw this.#closedError();
+    if (this.#closedReason !== null) throw this.#closedError();
     const wire = this.#wireTo(host);
     let onAbort: () => void = () => {};
     try {
@@ -221,10 +224,10 @@ export class MemoryNetwork implements Network {
       this.#wires.delete(wire);
     }
     if (signal.aborted) throw aborted(peer, signal);
-    if (this.#closed !== null) throw this.#closedError();
+    if (this.#closedReason !== null) throw this.#closedError();
   }
 
   #closedError(): NetworkError {
-    return new NetworkError({ kind: "closed-here", message: this.#closed ?? "this network is closed" });
+    return new NetworkError({ kind: "closed-here", message: this.#closedReason ?? "this network is closed" });
   }
 }

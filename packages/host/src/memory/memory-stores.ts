@@ -5,7 +5,7 @@ import type { MemoryDisk } from "./disk/memory-disk.ts";
 import { FileNode } from "./disk/file-node.ts";
 import { StoreContent } from "./store-content.ts";
 
-/** Stores in directories of a {@link MemoryDisk}. The disk's faults, latency and power failures apply to them. */
+/** Simulated LevelDB stores, each in a directory of a {@link MemoryDisk}. The disk's faults, latency and power failures apply to them. */
 export class MemoryStores implements StoreFactory {
   readonly #disk: MemoryDisk;
   readonly #open = new Set<StoreContent>();
@@ -20,7 +20,7 @@ export class MemoryStores implements StoreFactory {
       if (create && (existing !== null || this.#holdsData(directory))) throw new DiskError("create store", directory, "EEXIST");
       if (!create && existing === null) throw new DiskError("open store", directory, "ENOENT");
       const content = existing ?? this.#create(directory);
-      return this.#opened(directory, content, true);
+      return this.#openHandle(directory, content, true);
     };
     return this.#disk.perform("store open", directory, begin, () => {
       if (create) this.#commitCreation(directory);
@@ -28,10 +28,11 @@ export class MemoryStores implements StoreFactory {
   }
 
   openCache(directory: string): Promise<Store> {
-    const begin = (): Store => this.#opened(directory, this.#find(directory) ?? this.#create(directory), false);
+    const begin = (): Store => this.#openHandle(directory, this.#find(directory) ?? this.#create(directory), false);
     return this.#disk.perform("store open", directory, begin, () => this.#commitCreation(directory));
   }
 
+  /** As in LevelDB, a directory is a store if it has a file CURRENT. */
   async exists(directory: string): Promise<boolean> {
     return this.#disk.exists(`${directory}/CURRENT`);
   }
@@ -40,9 +41,9 @@ export class MemoryStores implements StoreFactory {
     return this.#disk.perform("store remove", directory, () => {
       const { content } = this.#disk;
       if (content.find(directory) === null) return;
-      const place = content.entryLocation("remove store", directory);
-      content.unlink(place);
-      if (!this.#disk.ignoreSyncs) content.commitNames(place.parent);
+      const entry = content.entryLocation("remove store", directory);
+      content.unlink(entry);
+      if (!this.#disk.ignoreSyncs) content.commitNames(entry.parent);
     });
   }
 
@@ -79,7 +80,7 @@ export class MemoryStores implements StoreFactory {
     this.#content(directory).empty();
   }
 
-  #opened(directory: string, content: StoreContent, syncs: boolean): Store {
+  #openHandle(directory: string, content: StoreContent, syncs: boolean): Store {
     if (this.#open.has(content)) throw new DiskError("open store", directory, "LEVEL_LOCKED");
     this.#open.add(content);
     return new MemoryStore({ directory, disk: this.#disk, content, syncs, release: () => this.#open.delete(content) });
@@ -107,14 +108,14 @@ export class MemoryStores implements StoreFactory {
 
   #create(directory: string): StoreContent {
     const { content } = this.#disk;
-    const made = content.makeDirectory(directory);
+    const node = content.makeDirectory(directory);
     const store = new StoreContent();
-    made.store = store;
-    // As in LevelDB, the file CURRENT marks the directory as a store. Its content has no meaning here.
+    node.store = store;
+    // The file CURRENT marks the directory as a store. Its 16 bytes have no meaning here.
     const current = new FileNode();
     current.write(new Uint8Array(16), 0);
     content.usedBytes += 16;
-    content.link({ parent: made, name: "CURRENT" }, current);
+    content.link({ parent: node, name: "CURRENT" }, current);
     return store;
   }
 

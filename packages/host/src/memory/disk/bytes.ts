@@ -1,6 +1,6 @@
 const MIN_CAPACITY_BYTES = 4096;
 
-/** The content of a file. Gaps read as zeros. Copies share their memory until one of them changes. */
+/** The content of a simulated file. Gaps read as zeros. Copies share their memory until one of them changes. */
 export class Bytes {
   /** Bytes beyond the buffer are zero, so a file of zeros, such as reserved space, takes no memory. */
   #buffer = new Uint8Array(0);
@@ -21,9 +21,9 @@ export class Bytes {
 
   read(into: Uint8Array, at: number): number {
     const length = Math.max(0, Math.min(into.byteLength, this.#size - at));
-    const held = this.#buffer.subarray(at, at + length);
-    into.set(held);
-    into.fill(0, held.byteLength, length);
+    const stored = this.#buffer.subarray(at, at + length);
+    into.set(stored);
+    into.fill(0, stored.byteLength, length);
     return length;
   }
 

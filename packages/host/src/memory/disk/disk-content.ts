@@ -5,9 +5,10 @@ import type { SeededRandom } from "../seeded-random.ts";
 import type { FileNode, KeepUnsynced } from "./file-node.ts";
 import type { StoreContent } from "../store-content.ts";
 
+/** A directory of the simulated disk. */
 export class DirectoryNode {
   readonly kind = "directory";
-  /** The entries that running programs see. A power failure may take them back to `durable`. */
+  /** The entries that running programs see. A power failure may revert them to `durable`. */
   cached = new Map<string, Node>();
   durable = new Map<string, Node>();
   /** The entries of a key-value store that lives in this directory. */
@@ -16,7 +17,7 @@ export class DirectoryNode {
 
 export type Node = FileNode | DirectoryNode;
 
-/** What makes a change of directory entries (create, rename, remove) durable.
+/** Which kind of sync makes a change of directory entries (create, rename, remove) durable.
  * - `directories`: a sync of the directory, as POSIX file systems guarantee.
  * - `files`: the minimum that is assumed of NTFS. A directory sync does nothing. All changes are journaled in order, and a sync of a file makes the journal
  * durable up to the last change of that file's name. An open file cannot be replaced, and its directories cannot be renamed. */
@@ -126,16 +127,16 @@ export class DiskContent {
       return this.commitUpTo(this.#journal.findLast((change) => change.some((one) => one.directory === directory)));
     // The journal is read backwards. A rename between two directories makes the earlier changes of both of them durable too.
     const reached = new Set([directory]);
-    const later: NameChange[] = [];
-    const now: NameChange[] = [];
+    const stillPending: NameChange[] = [];
+    const toCommit: NameChange[] = [];
     for (const change of this.#journal.toReversed()) {
       if (change.some(({ directory }) => reached.has(directory))) {
         for (const { directory } of change) reached.add(directory);
-        now.push(change);
-      } else later.push(change);
+        toCommit.push(change);
+      } else stillPending.push(change);
     }
-    for (const change of now.reverse()) apply(change);
-    this.#journal = later.reverse();
+    for (const change of toCommit.reverse()) apply(change);
+    this.#journal = stillPending.reverse();
   }
 
   /** Called when a directory is synced. */
@@ -160,6 +161,7 @@ export class DiskContent {
     return node.kind === "file" ? this.open.has(node) : [...node.cached.values()].some((child) => this.isOpen(child));
   }
 
+  /** Simulates a power failure. `keep` says which unsynced changes survive. */
   crash(keep: KeepUnsynced): void {
     const journal = this.#journal;
     this.#journal = [];
@@ -199,22 +201,22 @@ export class DiskContent {
     const copyOf = (node: Node): Node => {
       const existingCopy = copies.get(node);
       if (existingCopy !== undefined) return existingCopy;
-      const made = node.kind === "file" ? node.copy() : new DirectoryNode();
-      copies.set(node, made);
-      if (node.kind === "directory" && made.kind === "directory") fill(made, node);
-      return made;
+      const copied = node.kind === "file" ? node.copy() : new DirectoryNode();
+      copies.set(node, copied);
+      if (node.kind === "directory" && copied.kind === "directory") fill(copied, node);
+      return copied;
     };
-    const fill = (made: DirectoryNode, from: DirectoryNode): void => {
-      for (const [name, node] of from.cached) made.cached.set(name, copyOf(node));
-      for (const [name, node] of from.durable) made.durable.set(name, copyOf(node));
-      made.store = from.store?.copy() ?? null;
+    const fill = (copied: DirectoryNode, from: DirectoryNode): void => {
+      for (const [name, node] of from.cached) copied.cached.set(name, copyOf(node));
+      for (const [name, node] of from.durable) copied.durable.set(name, copyOf(node));
+      copied.store = from.store?.copy() ?? null;
     };
     copies.set(this.root, copy.root);
     fill(copy.root, this.root);
     const directoryCopy = (directory: DirectoryNode): DirectoryNode => {
-      const made = copyOf(directory);
-      assert(made.kind === "directory", "the copy of a directory is one");
-      return made;
+      const copied = copyOf(directory);
+      assert(copied.kind === "directory", "the copy of a directory must be a directory");
+      return copied;
     };
     copy.#journal = this.#journal.map((change) =>
       change.map(({ directory, name, node }) => ({ directory: directoryCopy(directory), name, node: node === null ? null : copyOf(node) })),
@@ -264,7 +266,7 @@ function apply(change: NameChange): void {
   }
 }
 
-/** Paths that were joined on Windows have its separator. */
+/** On Windows, paths may contain backslashes. */
 const SEPARATOR = sep === "/" ? "/" : /[\\/]/;
 
 function parts(path: string): string[] {

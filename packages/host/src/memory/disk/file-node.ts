@@ -11,7 +11,7 @@ type Change =
   | { readonly kind: "write"; readonly at: number; readonly data: Uint8Array }
   | { readonly kind: "resize"; readonly size: number };
 
-/** A file: its content in the page cache, its durable content, and the changes that are not synced yet. */
+/** A file of the simulated disk: its content in the page cache, its durable content, and the changes that are not synced yet. */
 export class FileNode {
   readonly kind = "file";
   readonly cached = new Bytes();
@@ -75,13 +75,14 @@ export class FileNode {
   #keepSome(pending: readonly Change[], random: SeededRandom): void {
     // The disk may have written the first changes in order and a part of the next one, or any sectors in any order.
     const inOrder = random.below(2) === 0;
-    const whole = random.below(pending.length + 1);
+    const completeCount = random.below(pending.length + 1);
     pending.forEach((change, index) => {
-      if (inOrder ? index < whole : random.below(4) === 0) this.#apply(change);
-      else if (change.kind === "write" && (!inOrder || index === whole)) this.#tear(change.at, change.data, random);
+      if (inOrder ? index < completeCount : random.below(4) === 0) this.#apply(change);
+      else if (change.kind === "write" && (!inOrder || index === completeCount)) this.#tear(change.at, change.data, random);
     });
   }
 
+  /** Simulates a torn write: each sector reaches the disk or not, at random. */
   #tear(at: number, data: Uint8Array, random: SeededRandom): void {
     let from = 0;
     while (from < data.byteLength) {

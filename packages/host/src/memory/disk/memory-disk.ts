@@ -16,7 +16,7 @@ export interface MemoryDiskOptions {
   readonly clock?: ManualClock;
   readonly random?: SeededRandom;
   readonly capacityBytes?: number;
-  /** What makes a change of directory entries durable; by default a directory sync, as in POSIX. */
+  /** Which kind of sync makes a change of directory entries durable; by default a directory sync, as in POSIX. */
   readonly durableNames?: DurableNames | undefined;
 }
 
@@ -28,8 +28,8 @@ export interface DiskSnapshot {
 /** The error code of all operations after a crash. */
 const POWER_LOST_CODE = "EIO";
 
-/** A simulated disk with a page cache. Content survives a power failure after `sync`, names after `syncDirectory`. After a crash this object fails
- * every call; `revive` returns the disk for the next start. */
+/** A simulated disk with a page cache. Content survives a power failure after `sync`, directory entries after `syncDirectory`. After a crash this
+ * object fails every call; `revive` returns the disk for the next start. */
 export class MemoryDisk implements Disk {
   /** Decides for each operation whether it fails. */
   fault: DiskFault | null = null;
@@ -91,7 +91,7 @@ export class MemoryDisk implements Disk {
     return { content: this.#content.copy(new SeededRandom(1)) };
   }
 
-  /** Replaces the content of the disk by an older copy, as an operator does who restores a backup. No file may be open. */
+  /** Replaces the content of the disk by an older copy, like an operator restoring a backup. No file may be open. */
   restoreSnapshot({ content }: DiskSnapshot): void {
     this.#content.restore(content);
   }
@@ -112,7 +112,7 @@ export class MemoryDisk implements Disk {
 
   /** Returns the disk for the next start of the machine. */
   revive(clock: ManualClock): MemoryDisk {
-    assert(this.#dead, "a disk is revived after it crashed");
+    assert(this.#dead, "a disk can be revived only after a crash or kill");
     const next = new MemoryDisk({ clock }, this.#content);
     next.ignoreSyncs = this.ignoreSyncs;
     next.latencyMs = this.latencyMs;
@@ -121,13 +121,13 @@ export class MemoryDisk implements Disk {
 
   open(path: string, mode: OpenMode): Promise<DiskFile> {
     return this.perform("open", path, () => {
-      const place = this.#content.entryLocation("open", path);
-      const found = place.parent.cached.get(place.name);
+      const entry = this.#content.entryLocation("open", path);
+      const found = entry.parent.cached.get(entry.name);
       if (found?.kind === "directory") throw new DiskError("open", path, "EISDIR");
       if (found !== undefined && mode === "create-new") throw new DiskError("open", path, "EEXIST");
       if (found === undefined && (mode === "read" || mode === "write")) throw new DiskError("open", path, "ENOENT");
       const node = found ?? new FileNode();
-      if (found === undefined) this.#content.link(place, node);
+      if (found === undefined) this.#content.link(entry, node);
       return new MemoryFile(path, mode, node, this, this.#content);
     });
   }
@@ -148,11 +148,11 @@ export class MemoryDisk implements Disk {
 
   remove(path: string): Promise<void> {
     return this.perform("remove", path, () => {
-      const place = this.#content.entryLocation("remove", path);
-      const node = place.parent.cached.get(place.name);
+      const entry = this.#content.entryLocation("remove", path);
+      const node = entry.parent.cached.get(entry.name);
       if (node === undefined) throw new DiskError("remove", path, "ENOENT");
       if (node.kind === "directory") throw new DiskError("remove", path, "EISDIR");
-      this.#content.unlink(place);
+      this.#content.unlink(entry);
     });
   }
 

@@ -23,28 +23,28 @@ export class MemoryFile implements DiskFile {
 
   size(): Promise<number> {
     return this.#disk.perform("size", this.path, () => {
-      this.#check("size");
+      this.#checkHandle("size");
       return this.#node.cached.size;
     });
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
     return this.#disk.perform("read", this.path, () => {
-      this.#check("read");
+      this.#checkHandle("read");
       return this.#node.cached.read(into, position);
     });
   }
 
   readSync(into: Uint8Array, position: number): number {
     if (this.#disk.dead) throw new DiskError("read", this.path, "EIO");
-    this.#check("read");
+    this.#checkHandle("read");
     return this.#node.cached.read(into, position);
   }
 
   async write(parts: readonly Uint8Array[], position: number): Promise<void> {
     const data = joined(parts);
     try {
-      await this.#attempt(data, position);
+      await this.#writeOrFail(data, position);
     } catch (error) {
       // A write that failed with EIO may have written any part of the data.
       if (!this.#disk.dead && error instanceof DiskError && error.code === "EIO")
@@ -53,13 +53,13 @@ export class MemoryFile implements DiskFile {
     }
   }
 
-  #attempt(data: Uint8Array, position: number): Promise<void> {
+  #writeOrFail(data: Uint8Array, position: number): Promise<void> {
     return this.#disk.perform("write", this.path, () => {
-      this.#check("write", true);
+      this.#checkHandle("write", true);
       const growth = position + data.byteLength - this.#node.cached.size;
       const missing = growth - this.#content.freeBytes;
       if (missing <= 0) return this.#put(data, position);
-      // A full disk takes the part that fits before the write fails.
+      // A full disk stores the part that fits before the write fails.
       if (missing < data.byteLength) this.#put(data.subarray(0, data.byteLength - missing), position);
       throw new DiskError("write", this.path, "ENOSPC");
     });
@@ -67,7 +67,7 @@ export class MemoryFile implements DiskFile {
 
   truncate(size: number): Promise<void> {
     return this.#disk.perform("truncate", this.path, () => {
-      this.#check("truncate", true);
+      this.#checkHandle("truncate", true);
       this.#content.usedBytes += size - this.#node.cached.size;
       this.#node.resize(size);
     });
@@ -76,23 +76,24 @@ export class MemoryFile implements DiskFile {
   async sync(): Promise<void> {
     // A sync covers only the changes that were made before it began, not those made while it waits.
     let changes = 0;
-    let names: NameChange | null = null;
+    let lastNameChange: NameChange | null = null;
     try {
       await this.#disk.perform(
         "sync",
         this.path,
         () => {
-          this.#check("sync");
+          this.#checkHandle("sync");
           changes = this.#node.changes;
-          names = this.#content.lastChange(this.#node);
+          lastNameChange = this.#content.lastChange(this.#node);
         },
         () => {
           if (this.#disk.ignoreSyncs) return;
           this.#node.commit(changes);
-          this.#content.commitUpTo(names);
+          this.#content.commitUpTo(lastNameChange);
         },
       );
     } catch (error) {
+      // As on Linux, the unsynced changes never reach the disk after a failed sync.
       if (!this.#closed && !this.#disk.dead) this.#node.abandon();
       throw error;
     }
@@ -100,7 +101,7 @@ export class MemoryFile implements DiskFile {
 
   close(): Promise<void> {
     return this.#disk.perform("close", this.path, () => {
-      this.#check("close");
+      this.#checkHandle("close");
       this.#closed = true;
       const openHandles = (this.#content.open.get(this.#node) ?? 1) - 1;
       if (openHandles === 0) this.#content.open.delete(this.#node);
@@ -113,8 +114,8 @@ export class MemoryFile implements DiskFile {
     this.#node.write(data, position);
   }
 
-  #check(operation: string, changes = false): void {
-    if (this.#closed || (changes && this.#mode === "read")) throw new DiskError(operation, this.path, "EBADF");
+  #checkHandle(operation: string, isWrite = false): void {
+    if (this.#closed || (isWrite && this.#mode === "read")) throw new DiskError(operation, this.path, "EBADF");
   }
 }
 

@@ -1,7 +1,7 @@
 import { DiskError, type DirectoryLock } from "../../disk.ts";
 import type { DiskContent } from "./disk-content.ts";
 
-/** Checks a rename and returns its source, its target and the renamed node.
+/** Checks a rename on the simulated disk, and returns its source, its target and the renamed node.
  * @throws DiskError with the code of a real file system when the rename is impossible */
 export function renaming(content: DiskContent, from: string, to: string) {
   const source = content.entryLocation("rename", from);
@@ -13,12 +13,13 @@ export function renaming(content: DiskContent, from: string, to: string) {
   if (replaced?.kind === "file" && node.kind === "directory") throw new DiskError("rename", from, "ENOTDIR");
   if (replaced?.kind === "directory" && replaced !== node && replaced.cached.size > 0) throw new DiskError("rename", from, "ENOTEMPTY");
   // The `files` mode simulates Windows, which neither replaces an open file nor renames a directory that contains one.
-  const isHeld = node.kind === "directory" ? content.isOpen(node) : replaced !== undefined && replaced !== node && content.isOpen(replaced);
-  if (isHeld && content.durableNames === "files") throw new DiskError("rename", from, "EPERM");
+  const involvesOpenFile = node.kind === "directory" ? content.isOpen(node) : replaced !== undefined && replaced !== node && content.isOpen(replaced);
+  if (involvesOpenFile && content.durableNames === "files") throw new DiskError("rename", from, "EPERM");
   return { source, target, node };
 }
 
-/** @param dead whether the machine has crashed since: then the lock may belong to its next start, and `release` must do nothing */
+/** Locks a directory of the simulated disk.
+ * @param dead whether the machine has crashed since: then the lock may belong to its next start, and `release` must do nothing */
 export function lockDirectory(content: DiskContent, path: string, dead: () => boolean): DirectoryLock {
   const directory = content.directory("lock", path);
   const { locked } = content;

@@ -33,7 +33,7 @@ export interface LoggedOperation {
 /** How many operations are kept at least; older ones are only counted. */
 const MAX_LISTED = 10_000;
 
-/** Counts the operations of a disk and lists the latest, for tests. */
+/** Counts the operations of a simulated disk and lists the latest, for tests. */
 export class OperationLog {
   readonly #counts = new Map<DiskOperation, number>();
   #latest: LoggedOperation[] = [];
