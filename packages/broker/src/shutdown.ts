@@ -29,6 +29,7 @@ export interface ShutdownParts {
   readonly partitions: Partitions;
   readonly directory: LogDirectory;
   readonly timeouts: Timeouts;
+  /** Whether the broker has had a fatal error. */
   failed(): boolean;
 }
 

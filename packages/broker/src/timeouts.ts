@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@ottla/host";
 
-/** Timeouts below SHORT_MS are rounded up to 10 ms, longer ones to 100 ms, so that there are few buckets. */
+/** Timeouts below SHORT_MS are rounded up to a multiple of 10 ms, longer ones to a multiple of 100 ms, so that there are few buckets. */
 const SHORT_MS = 1000;
 const SHORT_GRAIN_MS = 10;
 const LONG_GRAIN_MS = 100;

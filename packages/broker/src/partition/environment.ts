@@ -8,7 +8,7 @@ import type { InSyncProposal } from "./leader/in-sync.ts";
 import type { Leader } from "./leader/leader.ts";
 import type { RefusedBefore } from "./producers/refused-batches.ts";
 
-/** What all partitions of a broker share. */
+/** The services and settings that all partitions of a broker share. */
 export interface PartitionEnvironment {
   readonly nodeId: number;
   readonly clock: Clock;
@@ -31,7 +31,7 @@ export interface PartitionPeers {
   readonly controllersLost: boolean;
   /** The epoch under which a broker is registered, null if it is not. */
   brokerEpoch(nodeId: number): number | null;
-  /** P8: whether a broker may join an ISR: it is registered with this broker epoch, and is neither fenced nor shutting down. */
+  /** Invariant P8 (docs/invariants.md): whether a broker may join an ISR: it is registered with this broker epoch, and is neither fenced nor shutting down. */
   mayJoin(nodeId: number, brokerEpoch: number): boolean;
   /** Sends a leader's proposal of a new ISR to the controllers, and settles the proposal with their reply. */
   propose(proposal: InSyncProposal): void;
@@ -47,7 +47,7 @@ export interface PartitionPeers {
   attachAgain(follower: Follower): void;
   /** Reports the truncation of a log to the controllers, which record it as a cluster event. */
   reportTruncation(truncation: pb.Truncation): void;
-  /** Call this when the image has changed, or when this broker has become the leader of a partition.
+  /** Call this when the metadata image has changed, or when this broker has become the leader of a partition.
    * @param brokers the brokers that have changed */
   changed(brokers: Iterable<number>): void;
 }
@@ -60,15 +60,16 @@ export interface Reader {
   changed(): void;
 }
 
-/** How a batch is appended. */
+/** Options for appending a batch. */
 export interface ProduceOptions {
-  /** -1: acknowledged once enough replicas hold it; 1 or 0: once the leader has it. */
+  /** -1: acknowledged once enough replicas have the batch; 1 or 0: once the leader has it. */
   readonly acks: number;
   readonly timeoutMs: number;
   readonly nowMs: number;
   /** Finds an earlier batch of the same producer that was refused. If this option is omitted, no batch counts as refused. */
   readonly refusedBefore?: RefusedBefore;
-  /** The number of the producer's open transaction according to the controllers; null if they were not asked. */
+  /** The number of the producer's open transaction according to the controllers, which number the transactions within each producer epoch; null if they were
+   * not asked. */
   readonly transaction?: number | null;
 }
 
@@ -77,18 +78,18 @@ export interface Appended {
   readonly baseOffset: number;
   /** -1 unless the topic has message.timestamp.type=LogAppendTime. */
   readonly appendTimeMs: number;
-  /** Never rejects. Resolves with null once as many replicas hold the batch as `acks` asks, or with an error when it is not known whether they will. */
+  /** Never rejects. Resolves with null once as many replicas have the batch as `acks` requires, or with an error when it is not known whether they will. */
   readonly acknowledged: Promise<ProtocolError | null>;
 }
 
-/** What a partition needs besides the {@link PartitionEnvironment} that all share. */
+/** The options of one partition, in addition to the shared {@link PartitionEnvironment}. */
 export interface PartitionOptions {
   readonly topicId: Uuid;
   readonly index: number;
   readonly topicName: string;
   readonly settings: TopicSettings;
   readonly traffic: TopicTraffic;
-  /** Called when the log has failed: it takes no writes until {@link Partition.reopen} has succeeded. */
+  /** Called when the log has failed: it accepts no writes until {@link Partition.reopen} has succeeded. */
   onFailed(): void;
 }
 

@@ -11,7 +11,7 @@ export function notLeading(partition: string, nodeId: number): ProtocolError {
 export function mayBeReplaced(partition: string, nodeId: number): ProtocolError {
   return new ProtocolError(
     "NOT_LEADER_OR_FOLLOWER",
-    `Node ${nodeId} has lost the controllers and followers of ${partition}, which another node may lead: refresh the metadata from another broker`,
+    `Node ${nodeId} has lost contact with the controllers and with followers of ${partition}, so another node may be its leader: refresh the metadata from another broker`,
   );
 }
 
@@ -22,16 +22,16 @@ export function readAtLeader(partition: string, nodeId: number, why: string): Pr
 }
 
 /** The error for a request whose leader epoch differs from the current one (KIP-320). */
-export function wrongEpoch(partition: string, asked: number, epoch: number): ProtocolError {
-  if (asked < epoch) {
+export function wrongEpoch(partition: string, requested: number, epoch: number): ProtocolError {
+  if (requested < epoch) {
     return new ProtocolError(
       "FENCED_LEADER_EPOCH",
-      `${partition} is led in epoch ${epoch}, the request knows ${asked}: refresh the metadata`,
+      `${partition} has leader epoch ${epoch}, but the request has the older epoch ${requested}: refresh the metadata`,
     );
   }
   return new ProtocolError(
     "UNKNOWN_LEADER_EPOCH",
-    `${partition} is led in epoch ${epoch} as far as its leader knows, and the request names epoch ${asked}: try again`,
+    `${partition} has leader epoch ${epoch} on this broker, but the request has the newer epoch ${requested}: try again`,
   );
 }
 
@@ -45,7 +45,7 @@ export function tooFewInSync(partition: string, inSync: number, replicas: number
 export function tooFewAfterAppend(partition: string, inSync: number, replicas: number, minInSync: number): ProtocolError {
   return new ProtocolError(
     "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
-    `The batch is in ${partition}, but cannot be acknowledged with acks=all: ${describeTooFew(inSync, replicas, minInSync)}`,
+    `The batch was appended to ${partition}, but cannot be acknowledged with acks=all: ${describeTooFew(inSync, replicas, minInSync)}`,
   );
 }
 
@@ -55,12 +55,13 @@ function describeTooFew(inSync: number, replicas: number, minInSync: number): st
   return `${counts}. A majority of two is two, so both brokers must be up: start the other one, or give the topic a third replica`;
 }
 
-/** @param action such as "append to partition 0 of topic orders" */
+/** @param action such as "append to partition 0 of topic orders"
+ * @param failure why the log has failed; null if it is recovering */
 export function takesNoWrites(action: string, failure: Error | null): ProtocolError {
-  const since = failure === null ? "while it recovers" : `since ${failure.message}`;
+  const when = failure === null ? "while it recovers" : `after a failure: ${failure.message}`;
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot ${action}: its log takes no writes ${since}. It reopens by itself once the disk has space`,
+    `Cannot ${action}: its log accepts no writes ${when}. It reopens automatically once the disk has space`,
   );
 }
 
@@ -68,7 +69,7 @@ export function takesNoWrites(action: string, failure: Error | null): ProtocolEr
 export function logFailed(partition: string, failure: Error): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `${partition} takes no writes: ${failure.message}. Whether the batch survives is not known`,
+    `${partition} accepts no writes: ${failure.message}. Whether the batch survives is not known`,
     { cause: failure },
   );
 }
@@ -85,7 +86,7 @@ export function lostBatch(partition: string, from: number, until: number): Proto
 export function lowSpace(action: string, path: string, freeBytes: number, limitBytes: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes keeps ${limitBytes}. Free some space; writing goes on by itself then, and reading never stopped`,
+    `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes is ${limitBytes}. Free some space, and writes resume automatically; reads are not affected`,
     { notAppended: true },
   );
 }

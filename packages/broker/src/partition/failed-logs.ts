@@ -6,12 +6,13 @@ import type { PartitionEnvironment } from "./environment.ts";
 /** How often to try to reopen a failed log. */
 const REOPEN_EVERY_MS = 1000;
 
-/** Periodically retries to reopen logs that have failed, and to open logs that could not be opened. It does not wait for free disk space: records can be
+/** Periodically tries to reopen logs that have failed, and to open logs that could not be opened. It does not wait for free disk space: records can be
  * deleted only from open logs, and appends are refused anyway until there is space. */
 export class FailedLogs {
   readonly #environment: PartitionEnvironment;
+  /** A semaphore that limits how many logs are opened concurrently. */
   readonly #slots: Slots;
-  readonly #all: () => readonly Partition[];
+  readonly #allPartitions: () => readonly Partition[];
   readonly #openMissing: () => Promise<unknown>;
   #timer: Timer | null = null;
   #reopening: Promise<void> = Promise.resolve();
@@ -20,11 +21,11 @@ export class FailedLogs {
   constructor(environment: PartitionEnvironment, slots: Slots, all: () => readonly Partition[], openMissing: () => Promise<unknown>) {
     this.#environment = environment;
     this.#slots = slots;
-    this.#all = all;
+    this.#allPartitions = all;
     this.#openMissing = openMissing;
   }
 
-  /** Call this when a log has failed. */
+  /** Schedules the next attempt. Call this when a log has failed. */
   watch(): void {
     if (this.#timer !== null || this.#closed) return;
     this.#timer = this.#environment.clock.after(REOPEN_EVERY_MS, () => {
@@ -33,6 +34,7 @@ export class FailedLogs {
     });
   }
 
+  /** Schedules no further attempts. Unlike {@link close}, it neither cancels a scheduled attempt nor waits for a running one. */
   stop(): void {
     this.#closed = true;
   }
@@ -45,7 +47,7 @@ export class FailedLogs {
 
   async #reopen(): Promise<void> {
     await this.#openMissing();
-    const failed = this.#all().filter((partition) => partition.failed);
+    const failed = this.#allPartitions().filter((partition) => partition.failed);
     await Promise.all(
       failed.map((partition) =>
         this.#slots

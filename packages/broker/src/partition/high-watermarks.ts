@@ -17,11 +17,11 @@ interface SavedWatermark {
 }
 
 /** Saves the high watermark of each partition, as Kafka does in its replication-offset-checkpoint. Without this file, a leader that restarts while too few
- * replicas are in sync could not serve any reader. */
+ * replicas are in sync could not serve any consumer. */
 export class HighWatermarks {
   readonly #environment: PartitionEnvironment;
   readonly #partitions: () => readonly Partition[];
-  /** The high watermarks that the last process saved, by {@link logName}. Each is removed when its log is opened. */
+  /** The high watermarks that were saved before the restart, by {@link logName}. Each is removed when its log is opened. */
   readonly #loaded = new Map<string, SavedWatermark>();
   #savedPayload: Uint8Array = new Uint8Array(0);
   #saving: Promise<void> = Promise.resolve();

@@ -3,7 +3,7 @@ import type { NodeConfig, TopicSettings, Uuid } from "@ottla/protocol";
 import { TopicTraffic } from "../metrics/traffic.ts";
 import { effectiveSettings } from "./settings.ts";
 
-/** The settings and traffic of a topic on this broker. */
+/** The settings and traffic counters of a topic on this broker. */
 export interface LocalTopic {
   readonly traffic: TopicTraffic;
   /** The same object as long as no setting has changed, so that partitions can compare it by identity. */

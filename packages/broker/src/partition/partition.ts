@@ -41,14 +41,14 @@ export class Partition {
   }
 
   /** Opens the log, creating it if absent, and rebuilds the producers' state. */
-  static async open(id: PartitionOptions, environment: PartitionEnvironment): Promise<Partition> {
+  static async open(options: PartitionOptions, environment: PartitionEnvironment): Promise<Partition> {
     let partition: Partition | null = null;
-    const log = await environment.directory.openLog(logName(id.topicId, id.index), logSettings(id.settings), () => {
+    const log = await environment.directory.openLog(logName(options.topicId, options.index), logSettings(options.settings), () => {
       if (partition !== null) partition.#progressed();
     });
     const snapshots = new ProducerSnapshotFiles(environment.disk, environment.directory, environment.logger, PRODUCERS_MAX);
     const producers = await ProducerStateManager.open(log, snapshots, environment.logger, environment.clock.wallMs());
-    partition = new Partition(new Replica(id, environment, log, producers), () => id.onFailed());
+    partition = new Partition(new Replica(options, environment, log, producers), () => options.onFailed());
     return partition;
   }
 
@@ -100,7 +100,7 @@ export class Partition {
     return this.leader?.epoch ?? -1;
   }
 
-  /** As {@link Roles.whyNotFollowing}. */
+  /** Why this replica cannot follow its leader at present; null if it can, or is not a follower. */
   get whyNotFollowing(): string | null {
     return this.#roles.whyNotFollowing;
   }
@@ -121,12 +121,12 @@ export class Partition {
     return role instanceof Follower ? role.readableTo : this.highWatermark;
   }
 
-  /** Restores the high watermark that the last process saved. */
+  /** Restores the high watermark that was saved before the restart. */
   restoreHighWatermark(offset: number): void {
     this.#replica.raiseHighWatermark(offset);
   }
 
-  /** Whether the log has failed. It takes no writes until {@link reopen} has succeeded. */
+  /** Whether the log has failed. It accepts no writes until {@link reopen} has succeeded. */
   get failed(): boolean {
     return !this.#replica.producers.matchesLog && this.#roles.busy === null;
   }
@@ -138,17 +138,18 @@ export class Partition {
     this.#progressed();
   }
 
-  /** As {@link Roles.lead}. */
+  /** Makes this replica the leader: see {@link Roles.lead}. */
   lead(record: pb.PartitionRecord): void {
     this.#roles.lead(record);
   }
 
-  /** As {@link Roles.follow}. */
+  /** Makes this replica a follower.
+   * @param mayRefetch whether it may truncate a damaged log and fetch the rest again: see {@link Roles.follow} */
   follow(record: pb.PartitionRecord, mayRefetch: boolean): void {
     this.#roles.follow(record, mayRefetch);
   }
 
-  /** As {@link Roles.resign}. */
+  /** Ends the current role, because the partition has no leader. */
   resign(): void {
     this.#roles.resign();
   }
@@ -192,7 +193,7 @@ export class Partition {
     if (this.highWatermark < startOffset && from >= this.highWatermark) {
       throw new ProtocolError(
         "OFFSET_NOT_AVAILABLE",
-        `The leader of ${this.#replica.name} in epoch ${epoch} does not yet know what is committed: ask again`,
+        `The leader of ${this.#replica.name} in epoch ${epoch} does not yet know which records are committed: try again`,
       );
     }
     return { epoch, highWatermark: this.highWatermark, lastStableOffset: this.lastStableOffset };
@@ -200,8 +201,8 @@ export class Partition {
 
   /** How far a consumer in this broker's rack may read at this follower (KIP-392).
    * @param epochBefore the leader epoch of the last record that the consumer has read before `from`, -1 if it does not say
-   * @throws ProtocolError NOT_LEADER_OR_FOLLOWER when the consumer must ask the leader instead, OFFSET_NOT_AVAILABLE while this replica is not
-   * attached to its leader, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, or why the replica is unavailable */
+   * @throws ProtocolError NOT_LEADER_OR_FOLLOWER when the consumer must ask the leader instead, OFFSET_NOT_AVAILABLE while this replica does not
+   * replicate from its leader yet, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, or why the replica is unavailable */
   requireFollowing(clientEpoch: number, from: number, epochBefore = -1): Readable {
     if (this.#unavailable !== null) throw this.#unavailable;
     const role = this.#roles.current;
@@ -213,11 +214,11 @@ export class Partition {
     if (highWatermark < 0)
       throw new ProtocolError(
         "OFFSET_NOT_AVAILABLE",
-        `Node ${environment.nodeId} does not follow the leader of ${name} yet: ask again, or ask the leader`,
+        `Node ${environment.nodeId} does not follow the leader of ${name} yet: try again, or fetch from the leader`,
       );
     const { startOffset, endOffset } = this.log;
     if (from < startOffset || from > endOffset)
-      throw readAtLeader(name, environment.nodeId, `it holds offsets ${startOffset} to ${endOffset} (its end), not ${from}`);
+      throw readAtLeader(name, environment.nodeId, `offset ${from} is outside its log, which starts at ${startOffset} and ends at ${endOffset}`);
     const epochEnd = this.log.epochEnd(epochBefore);
     if (epochBefore >= 0 && (epochEnd.epoch < epochBefore || epochEnd.endOffset < from))
       throw readAtLeader(name, environment.nodeId, `its records before offset ${from} are not those that the consumer has read`);
@@ -253,12 +254,12 @@ export class Partition {
     return leader !== null && isLeading() ? retainSegments(leader, nowMs, isLeading) : 0;
   }
 
-  /** As {@link dirtyRatio}; null also while the log cannot be compacted. */
+  /** The share of the log that awaits compaction: see {@link dirtyRatio}. Null also while the log cannot be compacted. */
   dirtyRatio(nowMs: number): number | null {
     return isCompacted(this.settings) && this.#unavailable === null && !this.failed ? dirtyRatio(this.#replica, nowMs) : null;
   }
 
-  /** As {@link compactLog}. */
+  /** Compacts the log: see {@link compactLog}. */
   compact(nowMs: number, resources: CompactionResources): Promise<Compacted | null> {
     return compactLog(this.#replica, () => this.leader, nowMs, resources);
   }
@@ -268,7 +269,7 @@ export class Partition {
     this.#roles.current?.review();
   }
 
-  /** Saves the producers' state before a clean stop. */
+  /** Saves the producers' state before a clean shutdown. */
   async saveProducers(): Promise<void> {
     await this.#replica.producers.saveBeforeStop();
   }
@@ -290,10 +291,10 @@ export class Partition {
   async #recover(): Promise<void> {
     const { producers, environment, name, log } = this.#replica;
     await producers.reopen(environment.clock.wallMs());
-    environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} takes writes again after a failure`);
+    environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
     this.#progressed();
     this.#replica.notify();
-    // Retry the attach requests that wait for this recovery: a follower that must reset its log needs the producers' state.
+    // Retry the followers' requests to start replication that wait for this recovery: a follower that must reset its log needs the producers' state.
     environment.peers.changed([]);
   }
 

@@ -13,7 +13,7 @@ import { Removals } from "./removals.ts";
 import { logName, parseLogName, type PartitionEnvironment } from "./environment.ts";
 
 /** Limit on the logs that are opened concurrently: enough to keep the disk busy. */
-const OPENING_AT_ONCE = 32;
+const CONCURRENT_OPENS_MAX = 32;
 /** How often to check whether followers lag, and whether the disk has space for what leaders send. */
 const REVIEW_EVERY_MS = 500;
 
@@ -31,13 +31,13 @@ export class Partitions {
   /** The logs that are being opened, by {@link logName}. */
   readonly #opening = new Map<string, Promise<void>>();
   readonly #topics: LocalTopics;
-  readonly #slots = new Slots(OPENING_AT_ONCE);
+  readonly #ioSlots = new Slots(CONCURRENT_OPENS_MAX);
   readonly #failedLogs: FailedLogs;
   readonly #removals: Removals;
   readonly #highWatermarks: HighWatermarks;
   #brokerEpoch = -1;
   /** Whether the image includes this broker's registration. Until then, a partition that the image assigns to this node may be meant for an earlier
-   * process. */
+   * process of this node. */
   #caughtUp = false;
   #reviewTimer: Timer | null = null;
   /** Why no requests are served any more; null while they are. */
@@ -51,13 +51,13 @@ export class Partitions {
     this.#topics = new LocalTopics(config, image);
     this.#failedLogs = new FailedLogs(
       environment,
-      this.#slots,
+      this.#ioSlots,
       () => this.all(),
       () => Promise.all([...image.topics()].flatMap((topic) => this.#applyTopic(topic))),
     );
     this.#removals = new Removals(environment);
     this.#highWatermarks = new HighWatermarks(environment, () => this.all());
-    this.#armReview();
+    this.#scheduleReview();
   }
 
   get(topicId: Uuid, index: number): Partition | undefined {
@@ -88,7 +88,7 @@ export class Partitions {
     });
     const opened = await Promise.allSettled(
       found.map(({ topicId, index }) =>
-        this.#slots.run(() => this.#openOne(topicId, index, `with id ${uuidToText(topicId)}`, settings, new TopicTraffic(""))),
+        this.#ioSlots.run(() => this.#openOne(topicId, index, `with id ${uuidToText(topicId)}`, settings, new TopicTraffic(""))),
       ),
     );
     // After an error the caller closes the log directory, so throw only once every log has been opened or has failed.
@@ -106,8 +106,8 @@ export class Partitions {
     for (const topic of this.#image.topics()) for (const record of topic.partitions) this.#updateRole(topic, record);
   }
 
-  /** Opens, reconfigures and closes partitions as a change of the image demands, and gives them their roles.
-   * @returns when the partitions are open and, where this broker leads them, take requests */
+  /** Opens, reconfigures and closes partitions according to a change of the image, and gives them their roles.
+   * @returns a promise that resolves when the partitions are open and, where this broker leads them, accept requests */
   async applyChange(change: ImageChange): Promise<void> {
     for (const id of change.deleted) this.#closeTopic(id);
     const hasJustCaughtUp = !this.#caughtUp && this.#brokerEpoch >= 0 && this.#image.index >= this.#brokerEpoch;
@@ -152,7 +152,7 @@ export class Partitions {
     if (hasFailed) return;
     await Promise.all(
       this.all().map((partition) =>
-        this.#slots
+        this.#ioSlots
           .run(() => partition.saveProducers())
           .catch((error: unknown) =>
             this.#logger.warn(
@@ -182,7 +182,7 @@ export class Partitions {
     const name = logName(topic.id, index);
     const running = this.#opening.get(name);
     if (running) return running;
-    const opened = this.#slots
+    const opened = this.#ioSlots
       .run(async () => {
         await this.#removals.done(name);
         await this.#openOne(topic.id, index, topic.name, local.settings, local.traffic);
@@ -241,10 +241,10 @@ export class Partitions {
     this.#removals.removeReassigned(partition, record.replicas);
   }
 
-  #armReview(): void {
+  #scheduleReview(): void {
     this.#reviewTimer = coalescedTimer(this.#environment.clock, REVIEW_EVERY_MS, () => {
       for (const partition of this.all()) partition.review();
-      if (this.#closed === null) this.#armReview();
+      if (this.#closed === null) this.#scheduleReview();
     });
   }
 

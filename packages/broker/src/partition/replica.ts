@@ -4,28 +4,29 @@ import type { TopicTraffic } from "../metrics/traffic.ts";
 import type { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import type { PartitionOptions, PartitionEnvironment, Reader } from "./environment.ts";
 
-/** What a replica has in every role: its log, the state of its producers, and its high watermark. */
+/** The state of one partition on this broker that the leader role and the follower role share: its log, the state of its producers, and its high watermark. */
 export class Replica {
   readonly topicId: Uuid;
   readonly index: number;
   readonly log: Log;
   readonly producers: ProducerStateManager;
   readonly environment: PartitionEnvironment;
+  /** The fetches that wait for records. */
   readonly readers = new Set<Reader>();
   topicName: string;
   settings: TopicSettings;
   traffic: TopicTraffic;
   #highWatermark: number;
 
-  constructor(id: PartitionOptions, environment: PartitionEnvironment, log: Log, producers: ProducerStateManager) {
-    this.topicId = id.topicId;
-    this.index = id.index;
+  constructor(options: PartitionOptions, environment: PartitionEnvironment, log: Log, producers: ProducerStateManager) {
+    this.topicId = options.topicId;
+    this.index = options.index;
     this.log = log;
     this.producers = producers;
     this.environment = environment;
-    this.topicName = id.topicName;
-    this.settings = id.settings;
-    this.traffic = id.traffic;
+    this.topicName = options.topicName;
+    this.settings = options.settings;
+    this.traffic = options.traffic;
     // Only committed records are ever deleted, so the log start is a safe initial value. A follower learns the real one from its leader, and a leader from
     // its followers.
     this.#highWatermark = log.startOffset;
@@ -55,13 +56,13 @@ export class Replica {
     this.#highWatermark = Math.max(startOffset, Math.min(this.#highWatermark, endOffset));
   }
 
-  /** The offset up to which this replica holds its log as safely as the flush policy requires. */
+  /** The offset up to which this replica has stored its log as durably as the flush policy requires. */
   get heldOffset(): number {
     const { durableOffset, writtenOffset, relaxedDurability: relaxed } = this.log;
     return this.settings.flushPolicy.kind === "commit" || !relaxed ? durableOffset : writtenOffset;
   }
 
-  /** Whether the log takes no records at present, because a write has failed or the disk is full. */
+  /** Whether the log accepts no records at present, because a write has failed or the disk is full. */
   get refusesWrites(): boolean {
     return this.log.failure !== null || this.environment.directory.freeSpace.full;
   }

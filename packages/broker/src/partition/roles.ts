@@ -42,7 +42,7 @@ export class Roles {
   /** Makes this replica the leader. If it already leads in this leader epoch, only the partition record is updated. */
   lead(record: pb.PartitionRecord): void {
     if (this.#role instanceof Leader && this.#role.epoch === record.leaderEpoch && this.#next === null) return this.#role.update(record);
-    this.#become(() => {
+    this.#switchRole(() => {
       const leader = new Leader(this.#replica, record);
       this.#role = leader;
       this.#replica.environment.peers.changed([]);
@@ -52,28 +52,29 @@ export class Roles {
   }
 
   /** Makes this replica follow another one.
-   * @param mayRefetch whether the replica is in neither the ISR nor the ELR, so that it may truncate a damaged log and fetch the rest again */
+   * @param mayRefetch whether the replica is in neither the ISR nor the ELR (eligible leader replicas, KIP-966), so that it may truncate a damaged log and
+   * fetch the rest again */
   follow(record: pb.PartitionRecord, mayRefetch: boolean): void {
     const { leader, leaderEpoch } = record;
     if (this.#role instanceof Follower && this.#role.leader === leader && this.#role.epoch === leaderEpoch && this.#next === null)
       return this.#role.update(record, mayRefetch);
-    this.#become(() => {
+    this.#switchRole(() => {
       const follower = new Follower(this.#replica, record, this.#onFailed);
       this.#role = follower;
       follower.start(mayRefetch);
     });
   }
 
-  /** Ends the role, because the image names no leader for the partition. */
+  /** Ends the role, because the metadata image names no leader for the partition. */
   resign(): void {
-    if (this.#role !== null || this.#next !== null) this.#become(() => {});
+    if (this.#role !== null || this.#next !== null) this.#switchRole(() => {});
   }
 
   /** Ends the current role. The replica takes no further role. */
   close(reason: ProtocolError): void {
     this.#closed = true;
     this.#next = null;
-    this.#leave(reason);
+    this.#endRole(reason);
   }
 
   /** Resolves once no former role uses the log any more. */
@@ -81,17 +82,18 @@ export class Roles {
     return this.#logInUse;
   }
 
-  #become(next: () => void): void {
+  /** Ends the current role, and calls `next` to start the new one once the log is free. */
+  #switchRole(next: () => void): void {
     if (this.#closed) return;
     const isWaiting = this.#next !== null;
     this.#next = next;
     // An earlier call has already ended the old role and waits for the log. It will start this role instead of its own.
     if (isWaiting) return;
-    const busy = this.busy ?? this.#unwritten();
-    this.#leave(
+    const busy = this.busy ?? this.#pendingWrites();
+    this.#endRole(
       new ProtocolError(
         "NOT_LEADER_OR_FOLLOWER",
-        `${this.#replica.name} is no longer led by node ${this.#replica.environment.nodeId} in the epoch of the append: whether the batch survives is not known`,
+        `The leader epoch in which node ${this.#replica.environment.nodeId} appended the batch to ${this.#replica.name} has ended: whether the batch survives is not known`,
       ),
     );
     const begin = (): void => {
@@ -105,12 +107,12 @@ export class Roles {
 
   /** Resolves when all appended records are written; null if they already are. The next role must wait for that: if the write fails and a leader appends
    * other records at the same offsets, a follower that got the lost records would seem to have the new ones. */
-  #unwritten(): Promise<void> | null {
+  #pendingWrites(): Promise<void> | null {
     const { log } = this.#replica;
     return log.failure === null && log.writtenOffset < log.endOffset ? log.whenWritten(log.endOffset).catch(() => {}) : null;
   }
 
-  #leave(reason: ProtocolError): void {
+  #endRole(reason: ProtocolError): void {
     const role = this.#role;
     this.#logInUse = this.busy ?? this.#logInUse;
     this.#role = null;

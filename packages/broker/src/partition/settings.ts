@@ -50,7 +50,7 @@ export function overruledSettings({ config, entries }: LoadedConfig, image: Clus
     const nodeName = [...entries.keys()].find((each) => topicSettingName(each) === name) ?? name;
     if (inForce === undefined || inForce === own || entries.get(nodeName)?.source === "default") return [];
     return [
-      `${nodeName}=${own} has no effect: the cluster was founded with ${inForce}, and all nodes follow it; change it with: ottla config alter --node default --set ${name}=${own}`,
+      `${nodeName}=${own} has no effect: the cluster-wide value ${inForce} overrides it on all nodes; change it with: ottla config alter --node default --set ${name}=${own}`,
     ];
   });
 }

@@ -4,6 +4,7 @@ import { pb, ProtocolError } from "@ottla/protocol";
 /** A frame begins with its kind (u8) and the length of its header (u32): see proto/ottla/v1/replication.proto. */
 const PREFIX_BYTES = 5;
 
+/** The kinds of frames in the replication protocol between a leader and a follower, each with the type of its header. */
 interface Headers {
   attach: pb.ReplicationAttach;
   detach: pb.ReplicationDetach;
@@ -58,17 +59,17 @@ export function encodeFrame<K extends Kind>(kind: K, header: Headers[K], body: r
 
 /** @throws ProtocolError INVALID_REQUEST for a malformed frame */
 export function decodeFrame(frame: Uint8Array): ReplicationFrame {
-  if (frame.length < PREFIX_BYTES) throw malformed(`${frame.length} bytes are fewer than its first ${PREFIX_BYTES}`);
+  if (frame.length < PREFIX_BYTES) throw malformed(`it has ${frame.length} bytes, but its prefix needs ${PREFIX_BYTES}`);
   const code = frame[0] ?? 0;
   const kind = kindOfCode.get(code);
   if (kind === undefined) throw malformed(`kind ${code} is not known`);
   const length = new DataView(frame.buffer, frame.byteOffset).getUint32(1);
-  if (length > frame.length - PREFIX_BYTES) throw malformed(`its header has ${length} bytes, ${frame.length - PREFIX_BYTES} are left`);
+  if (length > frame.length - PREFIX_BYTES) throw malformed(`its header needs ${length} bytes, but ${frame.length - PREFIX_BYTES} are left`);
   const end = PREFIX_BYTES + length;
   const header = kinds[kind].decode(frame.subarray(PREFIX_BYTES, end));
   return { kind, header, body: frame.subarray(end) } as ReplicationFrame;
 }
 
 function malformed(why: string): ProtocolError {
-  return new ProtocolError("INVALID_REQUEST", `Cannot read a frame of replication: ${why}`);
+  return new ProtocolError("INVALID_REQUEST", `Cannot read a replication frame: ${why}`);
 }

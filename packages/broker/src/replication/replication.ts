@@ -19,6 +19,7 @@ export interface ReplicationOptions {
   /** The attributes with which this broker identifies itself to other nodes. */
   attributes(): Attributes;
   dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  /** Whether the controllers have been silent for so long that this broker may have been fenced. */
   controllersLost(): boolean;
   alterPartitions(value: pb.AlterPartitionsCommand, timeoutMs: number): Promise<pb.AlterPartitionsReply>;
   reportTruncations(value: pb.ReportTruncationsCommand, timeoutMs: number): Promise<unknown>;
@@ -50,7 +51,8 @@ export class Replication implements PartitionPeers {
     this.service = this.#followers.service;
   }
 
-  /** Handles the changes of one turn of the event loop together. */
+  /** Call this when the metadata image or a leadership has changed. The calls of one turn of the event loop are handled together.
+   * @param brokers the brokers whose records have changed */
   changed(brokers: Iterable<number>): void {
     for (const broker of brokers) this.#changedBrokers.add(broker);
     this.#changing ??= this.#clock.soon(() => {
@@ -78,6 +80,7 @@ export class Replication implements PartitionPeers {
     return this.#image.brokers.get(nodeId)?.brokerEpoch ?? null;
   }
 
+  /** Whether a broker may join an ISR. */
   mayJoin(nodeId: number, brokerEpoch: number): boolean {
     const broker = this.#image.brokers.get(nodeId);
     return broker !== undefined && broker.brokerEpoch === brokerEpoch && !broker.fenced && !broker.shuttingDown;

@@ -2,7 +2,8 @@ import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
-/** Decodes the unfinished records in a block of offsets, as the controllers store it. */
+/** Decodes one block of a share group's progress. The controllers store the records that the group has not finished in blocks of OFFSETS_PER_SHARE_BLOCK
+ * offsets, as runs of consecutive records with the same state. */
 export function runsOf({ block, starts, lengths, deliveries, notBeforeMs }: pb.ShareBlockRecord): UnfinishedRun[] {
   return starts.map((start, at) => ({
     offset: block * OFFSETS_PER_SHARE_BLOCK + start,

@@ -11,6 +11,7 @@ const READ_BYTES = 1024 * 1024;
 const REJECTED = "Offset rejected by client.";
 const FAILED_TOO_OFTEN = "Offset delivery count exceeded the threshold.";
 
+/** The content of a record that a share group has given up, because it was rejected or reached the delivery limit. */
 interface Original {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -30,9 +31,9 @@ export async function readOriginals(
   const { parts, count } = await reading.take(partition, dead, READ_BYTES);
   const originals = new Map<number, Original>();
   for (const part of parts) {
-    const places = await openBatch(part, 0, codecs);
-    while (places.next()) {
-      const { bytes, offset, headers, keyFrom, keyUntil, valueFrom, valueUntil } = places;
+    const cursor = await openBatch(part, 0, codecs);
+    while (cursor.next()) {
+      const { bytes, offset, headers, keyFrom, keyUntil, valueFrom, valueUntil } = cursor;
       const key = keyFrom < 0 ? null : bytes.subarray(keyFrom, keyUntil);
       originals.set(offset, { key, value: valueFrom < 0 ? null : bytes.subarray(valueFrom, valueUntil), headers });
     }
@@ -56,6 +57,6 @@ export function deadLetter(
     "__dlq.errors.delivery.count": String(deliveries),
     "__dlq.errors.message": isRejected ? REJECTED : FAILED_TOO_OFTEN,
   };
-  const own = Object.entries(origin).map(([name, text]) => ({ key: name, value: Buffer.from(text) }));
-  return { key, value, timestamp: wallMs, headers: [...headers.filter((each) => !(each.key in origin)), ...own] };
+  const originHeaders = Object.entries(origin).map(([name, text]) => ({ key: name, value: Buffer.from(text) }));
+  return { key, value, timestamp: wallMs, headers: [...headers.filter((each) => !(each.key in origin)), ...originHeaders] };
 }

@@ -23,7 +23,7 @@ import type { SharePartition } from "./share-partition.ts";
 /** Limit on the dead letters in one batch. */
 const RECORDS_MAX = 500;
 const TIMEOUT_MS = 8_000;
-/** The backoff before each retry of a failed write. If the last retry fails too, the records are finished without a dead letter. */
+/** The backoff before each retry of a failed write. If the last retry fails too, the records are skipped without a dead letter. */
 const RETRY_PAUSES_MS = [1_000, 2_000, 4_000, 8_000, 16_000];
 const WARN_EVERY_MS = 60_000;
 
@@ -39,7 +39,8 @@ export interface DeadLetterParts {
   readonly askBroker: AskBroker;
 }
 
-/** Writes the records that share groups have given up to their dead-letter topics (KIP-1191). */
+/** Writes records to the dead-letter topic of their share group (KIP-1191) once the group has given them up: they were rejected, or reached the delivery
+ * limit. Afterwards a record is finished, which means that it is never delivered again. */
 export class DeadLetters {
   readonly #parts: DeadLetterParts;
   readonly #warnings: ClientWarnings;
@@ -99,8 +100,8 @@ export class DeadLetters {
     if (config.errorsDeadletterqueueAutoCreateTopicsEnable && !image.topicByName(name)) await this.#create(name);
     const topic = deadLetterTopic(config, image, name);
     const { maxMessageBytes } = effectiveSettings(config, image, topic);
-    const copies = settings.errorsDeadletterqueueCopyRecordEnable;
-    const { originals, count } = copies ? await readOriginals(reading, codecs, from, dead) : { originals: null, count: dead.length };
+    const copiesContent = settings.errorsDeadletterqueueCopyRecordEnable;
+    const { originals, count } = copiesContent ? await readOriginals(reading, codecs, from, dead) : { originals: null, count: dead.length };
     const letters = dead.slice(0, count).map((one) => deadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
     // Halves the number of dead letters until their batch fits the topic's max.message.bytes.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {
@@ -109,7 +110,7 @@ export class DeadLetters {
       await this.#send(
         topic,
         from.partition.index % topic.partitions.length,
-        batch.length > maxMessageBytes ? withoutCopy(letters[0]) : batch,
+        batch.length > maxMessageBytes ? headersOnlyBatch(letters[0]) : batch,
       );
       return fitting;
     }
@@ -149,7 +150,7 @@ export class DeadLetters {
 }
 
 /** The dead letter for a record that is too large for the dead-letter topic: only the headers that say where the record is. */
-function withoutCopy(letter: RecordToEncode | undefined): Uint8Array {
+function headersOnlyBatch(letter: RecordToEncode | undefined): Uint8Array {
   const { timestamp = 0, headers = [] } = letter ?? {};
   return encodeBatchSync([{ key: null, value: null, timestamp, headers: headers.filter(({ key }) => key.startsWith("__dlq.")) }]);
 }

@@ -3,7 +3,7 @@ import { Schedule } from "./schedule.ts";
 import { type DeadReason, decodeDeliveries, encodeDeliveries, type UnfinishedRun } from "./unfinished-run.ts";
 import { UnreportedChanges } from "./unreported-changes.ts";
 
-/** A record that a share group has seen and not finished. */
+/** A record that a share group has read from the log and may still have to deliver, or to write to the dead-letter topic. */
 interface Unfinished {
   readonly offset: number;
   /** A hash of the key; null for records whose order does not matter. */
@@ -12,8 +12,8 @@ interface Unfinished {
   deliveries: number;
   /** The member that holds its lock; null if none does. */
   member: string | null;
-  /** The object that {@link Deliveries.take} last returned for it. {@link Deliveries.isHeld} tells deliveries apart by it. */
-  given: Taken | null;
+  /** The object that {@link Deliveries.take} last returned for this record. {@link Deliveries.isHeld} compares it by identity to tell deliveries apart. */
+  lastDelivery: Taken | null;
   /** When the lock expires, on the monotonic clock. */
   lockedUntilMs: number;
   /** The earliest time of delivery that its producer has set, on the wall clock; 0 if there is none or it has passed. */
@@ -34,7 +34,7 @@ export interface Limits {
   readonly taken: number;
   /** Limit on the delivery count of a record. */
   readonly deliveries: number;
-  /** If true, a record that is given up stays unfinished until it is in the dead-letter topic. */
+  /** If true, a record that is given up (rejected, or at the delivery limit) stays unfinished until it is in the dead-letter topic. */
   readonly hasDeadLetterTopic: boolean;
 }
 
@@ -91,7 +91,7 @@ export class Deliveries {
           notBeforeMs,
           isPaused: false,
           member: null,
-          given: null,
+          lastDelivery: null,
           lockedUntilMs: 0,
         };
         if (reason !== null) this.#dead.set(record, reason);
@@ -116,6 +116,7 @@ export class Deliveries {
     return this.#unfinished.size;
   }
 
+  /** How many records are locked by members. */
   get taken(): number {
     return this.#locked.size;
   }
@@ -132,7 +133,7 @@ export class Deliveries {
     if (until <= this.#next) return;
     for (const { offset, key, notBeforeMs } of records)
       if (offset >= this.#next)
-        this.#add({ offset, key, notBeforeMs, deliveries: 0, isPaused: false, member: null, given: null, lockedUntilMs: 0 });
+        this.#add({ offset, key, notBeforeMs, deliveries: 0, isPaused: false, member: null, lastDelivery: null, lockedUntilMs: 0 });
     this.#next = until;
     // No member will acknowledge a skipped offset, such as a transaction marker. Report it here, or it would count as lag.
     if (!this.#unfinished.has(until - 1)) this.#unreported.add(until - 1);
@@ -156,9 +157,9 @@ export class Deliveries {
    * @returns whether the wait of any record has ended */
   due(wallMs: number, monotonicMs: number): boolean {
     const isWaiting = (record: Unfinished): boolean => this.#unfinished.get(record.offset) === record && record.member === null;
-    const later = this.#scheduled.due(wallMs).filter(isWaiting);
+    const scheduled = this.#scheduled.due(wallMs).filter(isWaiting);
     const paused = this.#paused.due(monotonicMs).filter(isWaiting);
-    for (const record of later) {
+    for (const record of scheduled) {
       record.notBeforeMs = 0;
       // `add` returns true only for the first record of its key. The others become available in `changesCommitted`.
       if (record.key === null || this.#order.add(record.key, record)) this.#available.add(record);
@@ -167,7 +168,7 @@ export class Deliveries {
       record.isPaused = false;
       this.#available.add(record);
     }
-    return later.length + paused.length > 0;
+    return scheduled.length + paused.length > 0;
   }
 
   /** How many records wait for their delivery time or for a retry. */
@@ -190,7 +191,7 @@ export class Deliveries {
       record.lockedUntilMs = lockedUntilMs;
       record.deliveries++;
       if (record.deliveries > 1) this.repeated++;
-      return (record.given = { offset: record.offset, deliveries: record.deliveries });
+      return (record.lastDelivery = { offset: record.offset, deliveries: record.deliveries });
     });
     return taken.sort((one, other) => one.offset - other.offset);
   }
@@ -198,7 +199,7 @@ export class Deliveries {
   /** Whether this delivery is still locked. False also if the record was released and delivered again since, even to the same member. */
   isHeld(taken: Taken): boolean {
     const record = this.#unfinished.get(taken.offset);
-    return record !== undefined && record.member !== null && record.given === taken;
+    return record !== undefined && record.member !== null && record.lastDelivery === taken;
   }
 
   /** The first offset in the range whose lock the member does not hold; null if it holds all of them. */
@@ -209,12 +210,12 @@ export class Deliveries {
 
   /** Finishes locked records: their member has accepted them, or they are no longer in the log. */
   finish(first: number, last: number): void {
-    for (const record of this.#held(first, last)) this.#finish(record);
+    for (const record of this.#lockedIn(first, last)) this.#finish(record);
   }
 
   /** Gives up locked records that their member has rejected. */
   reject(first: number, last: number, limits: Limits): void {
-    for (const record of this.#held(first, last)) this.#giveUp(record, limits, "rejected");
+    for (const record of this.#lockedIn(first, last)) this.#giveUp(record, limits, "rejected");
   }
 
   /** Records that were given up and are to be written into the dead-letter topic, ascending. */
@@ -243,7 +244,7 @@ export class Deliveries {
    * @param untilMs the end of the pause before they are redelivered, on the monotonic clock; 0 for none
    * @param isUntouched true if the member has not begun to process them, so that this delivery is not counted */
   release(first: number, last: number, limits: Limits, untilMs = 0, isUntouched = false): void {
-    for (const record of this.#held(first, last)) {
+    for (const record of this.#lockedIn(first, last)) {
       if (isUntouched) record.deliveries--;
       this.#releaseRecord(record, limits, untilMs);
     }
@@ -251,7 +252,7 @@ export class Deliveries {
 
   /** Releases locked records that their member has not begun to process. This delivery is not counted. */
   releaseUntouched(first: number, last: number): void {
-    for (const record of this.#held(first, last)) this.#releaseUntouched(record);
+    for (const record of this.#lockedIn(first, last)) this.#releaseUntouched(record);
   }
 
   /** As {@link releaseUntouched}, for all records that the member holds. */
@@ -261,7 +262,7 @@ export class Deliveries {
 
   /** Extends the locks of records. */
   renew(first: number, last: number, lockedUntilMs: number): void {
-    for (const record of this.#held(first, last)) record.lockedUntilMs = lockedUntilMs;
+    for (const record of this.#lockedIn(first, last)) record.lockedUntilMs = lockedUntilMs;
   }
 
   /** As {@link renew}, for all records that the member holds. */
@@ -292,13 +293,14 @@ export class Deliveries {
     return this.#unreported.hasAny;
   }
 
-  /** Marks a block as changed, so that it is reported to the controllers again.
+  /** Marks a block of offsets as changed, so that it is reported to the controllers again.
    * @param offset any offset in the block */
   markChanged(offset: number): void {
     this.#unreported.addBlockOf(offset);
   }
 
-  /** Returns the unfinished records of each block that has changed since the last call, and counts the changes as reported.
+  /** Returns the unfinished records of each block (a range of `blockSize` offsets, the unit that the controllers store) that has changed since the last
+   * call, and counts the changes as reported.
    * @returns null if nothing has changed */
   takeChanges(blockSize: number): { readonly end: number; readonly blocks: ReadonlyMap<number, UnfinishedRun[]> } | null {
     const changes = this.#unreported.take(blockSize);
@@ -328,7 +330,7 @@ export class Deliveries {
   }
 
   /** The locked records in a range of offsets. */
-  *#held(first: number, last: number): Iterable<Unfinished> {
+  *#lockedIn(first: number, last: number): Iterable<Unfinished> {
     for (let offset = first; offset <= last; offset++) {
       const record = this.#unfinished.get(offset);
       if (record && record.member !== null) yield record;

@@ -1,4 +1,4 @@
-/** Queues records by key, so that only one record of each key is delivered at a time, in the order in which they were added. */
+/** Queues the records of a share group by key, so that only one record of each key is delivered at a time, in the order in which they were added. */
 export class KeyOrder<Item> {
   /** The unfinished records of each key. Only the first may be delivered. */
   readonly #queues = new Map<number, Set<Item>>();

@@ -3,8 +3,10 @@ import type { pb } from "@ottla/protocol";
 /** Observes which records the members of a share group acquire and acknowledge at the leader of one partition, so that a simulation can check the locks.
  * Times are on the broker's monotonic clock. */
 export interface LockObserver {
+  /** The member has acquired these records. */
   given(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
-  /** @param renewedUntilMs when the locks that are renewed expire */
+  /** The member has acknowledged records.
+   * @param renewedUntilMs when the locks expire that this acknowledgement renews */
   acknowledged(member: string, outcomes: readonly pb.ShareOutcome[], renewedUntilMs: number): void;
   /** The member has left, or its process has died. */
   left(member: string): void;

@@ -3,7 +3,7 @@ import { type BatchHeader, compactedBatch, DELIVER_AT, murmur2, openBatch, readB
 import type { Partition } from "../partition/partition.ts";
 import type { FoundRecord } from "./deliveries.ts";
 
-/** A decompressed batch of the log with the position of each record, so that some records can be sent without the others. */
+/** A decompressed batch of the log with the position of each record, so that a member of a share group can be sent some records without the others. */
 export class OpenedBatch {
   readonly partition: Partition;
   readonly header: BatchHeader;
@@ -30,19 +30,20 @@ export class OpenedBatch {
    * @throws ProtocolError CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE */
   static async open(partition: Partition, batch: Uint8Array, codecs: Codecs): Promise<OpenedBatch> {
     const { recordCount } = readBatchHeader(batch);
-    const places = await openBatch(batch, 0, codecs);
+    const cursor = await openBatch(batch, 0, codecs);
     const starts = new Uint32Array(recordCount + 1);
     const found: FoundRecord[] = [];
-    while (places.next()) {
-      const { offset, headers, bytes, keyFrom, keyUntil } = places;
-      starts[found.length] = places.from;
+    while (cursor.next()) {
+      const { offset, headers, bytes, keyFrom, keyUntil } = cursor;
+      starts[found.length] = cursor.from;
       const key = keyFrom < 0 ? null : murmur2(bytes.subarray(keyFrom, keyUntil));
       found.push({ offset, key, notBeforeMs: headers.length === 0 ? 0 : deliverAtMs(headers) });
     }
-    starts[found.length] = places.until;
-    return new OpenedBatch(partition, batch, places.bytes, starts, found);
+    starts[found.length] = cursor.until;
+    return new OpenedBatch(partition, batch, cursor.bytes, starts, found);
   }
 
+  /** The memory that this batch uses. */
   get bytes(): number {
     return this.#batch.length + (this.#records === this.#batch ? 0 : this.#records.length) + this.#starts.byteLength;
   }
@@ -52,7 +53,7 @@ export class OpenedBatch {
     return offset >= this.header.baseOffset && offset <= this.header.lastOffset;
   }
 
-  /** Makes a batch with only these records.
+  /** Builds a batch with only these records.
    * @param offsets ascending */
   select(offsets: readonly number[]): Uint8Array {
     if (offsets.length === this.found.length) return this.#batch;

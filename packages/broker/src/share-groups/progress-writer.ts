@@ -14,7 +14,7 @@ const RETRIABLE_ERRORS = new Set([
 ]);
 
 /** The partitions whose changes go into one command, and the result for each. */
-interface Round {
+interface WriteBatch {
   readonly partitions: Set<SharePartition>;
   readonly outcomes: Promise<ReadonlyMap<SharePartition, ProtocolError | null>>;
 }
@@ -23,7 +23,8 @@ interface Round {
  * cost hardly depends on the number of acknowledgements. */
 export class ProgressWriter {
   readonly #link: Pick<ControllerLink, "command">;
-  #next: Round | null = null;
+  /** The batch that collects changes until the previous command has completed; null if none is waiting. */
+  #next: WriteBatch | null = null;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(link: Pick<ControllerLink, "command">) {
@@ -33,13 +34,13 @@ export class ProgressWriter {
   /** Resolves once the controllers have committed all changes that were made in the share partition up to now.
    * @throws ProtocolError that closed the partition, or REQUEST_TIMED_OUT if it is unknown whether the changes are committed */
   async write(partition: SharePartition): Promise<void> {
-    const round = (this.#next ??= this.#begin());
-    round.partitions.add(partition);
-    const error = (await round.outcomes).get(partition) ?? null;
+    const batch = (this.#next ??= this.#startBatch());
+    batch.partitions.add(partition);
+    const error = (await batch.outcomes).get(partition) ?? null;
     if (error !== null) throw error;
   }
 
-  #begin(): Round {
+  #startBatch(): WriteBatch {
     const partitions = new Set<SharePartition>();
     const outcomes = this.#last.then(() => {
       this.#next = null;

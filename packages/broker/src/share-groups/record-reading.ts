@@ -8,7 +8,7 @@ import { OpenedBatch } from "./opened-batch.ts";
 
 /** How many bytes of the log one scan reads. */
 const LOOK_AHEAD_BYTES = 256 * 1024;
-/** Limits on the cache of opened batches, which all groups share. */
+/** Limits on the cache of opened (decompressed and indexed) batches, which all groups share. */
 const CACHE_BYTES = 32 * 1024 * 1024;
 const CACHE_BATCHES = 256;
 
@@ -43,7 +43,7 @@ export class RecordReading {
   }
 
   /** Reads the given records, as batches that contain no other records.
-   * @param taken ascending
+   * @param taken the records, in ascending order of offsets
    * @returns in `count` how many of `taken` fit into `maxBytes`. That includes the offsets in `gone`, which compaction or retention has removed */
   async take(
     partition: Partition,

@@ -2,16 +2,16 @@ import { readableEnd } from "../partition/reading/readable.ts";
 import type { Deliveries } from "./deliveries.ts";
 import type { Reading, ShareParts } from "./share-parts.ts";
 
-/** Limit on the unfinished records of a group in one partition. At the limit the log is not scanned further. Usually it is reached only when many records
- * wait for their delivery time. */
+/** Limit on the unfinished records (read from the log, but not yet accepted or given up) of a group in one partition. At the limit the log is not scanned
+ * further. Usually it is reached only when many records wait for their delivery time. */
 const UNFINISHED_MAX = 100_000;
 const WARN_EVERY_MS = 600_000;
 
-/** Finds the records of the log that a group has not seen yet. */
+/** Scans a partition's log for the records that a share group has not seen yet, and adds them to the group's {@link Deliveries}. */
 export class RecordSearch {
   readonly #parts: ShareParts;
   readonly #group: string;
-  readonly #reading: Reading;
+  readonly #source: Reading;
   readonly #deliveries: Deliveries;
   #runningScan: Promise<void> | null = null;
   /** The log start offset that {@link forgetRemoved} saw last. */
@@ -21,14 +21,14 @@ export class RecordSearch {
   constructor(parts: ShareParts, group: string, reading: Reading, deliveries: Deliveries) {
     this.#parts = parts;
     this.#group = group;
-    this.#reading = reading;
+    this.#source = reading;
     this.#deliveries = deliveries;
   }
 
-  /** Whether {@link findUntil} may find new records. Both must stop at the same offset, or a fetch that finds nothing would loop without waiting while a
-   * transaction is open. */
+  /** Whether {@link findUntil} may find new records. This getter and `findUntil` must stop at the same offset, or a fetch that finds nothing would loop
+   * without waiting while a transaction is open. */
   get mayFindMore(): boolean {
-    const { partition, isolation } = this.#reading;
+    const { partition, isolation } = this.#source;
     return this.#deliveries.size < UNFINISHED_MAX && this.#deliveries.next < readableEnd(partition, isolation);
   }
 
@@ -48,7 +48,7 @@ export class RecordSearch {
   /** Finishes the records that retention or an administrator has removed since the last call.
    * @returns whether the start of the log has moved */
   forgetRemoved(): boolean {
-    const { startOffset } = this.#reading.partition.log;
+    const { startOffset } = this.#source.partition.log;
     if (startOffset <= this.#logStart) return false;
     this.#logStart = startOffset;
     this.#deliveries.removedBelow(startOffset);
@@ -59,16 +59,16 @@ export class RecordSearch {
     const { clock, logger } = this.#parts;
     if (clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return;
     this.#warnedMs = clock.monotonicMs();
-    const { topicName: topic, index: partition } = this.#reading.partition;
+    const { topicName: topic, index: partition } = this.#source.partition;
     const { size, waiting, next } = this.#deliveries;
     logger.warn(
       { group: this.#group, topic, partition, offset: next },
-      `Share group "${this.#group}" has ${size} unfinished records in partition ${partition} of topic "${topic}", of which ${waiting} wait for their time. It gets none from offset ${next} on until fewer than ${UNFINISHED_MAX} are left: send records for later to a topic of their own, with enough partitions`,
+      `Share group "${this.#group}" has ${size} unfinished records in partition ${partition} of topic "${topic}", of which ${waiting} wait for their delivery time or a retry. It gets no records from offset ${next} on until fewer than ${UNFINISHED_MAX} are left: send delayed records to a separate topic with enough partitions`,
     );
   }
 
   async #findNext(): Promise<void> {
-    const { partition, isolation, keepsOrder } = this.#reading;
+    const { partition, isolation, keepsOrder } = this.#source;
     this.forgetRemoved();
     const from = this.#deliveries.next;
     const end = this.#readableEnd();
@@ -85,7 +85,7 @@ export class RecordSearch {
 
   /** The offset at which a scan stops. While a new leader does not know yet what is committed, the scan does not pass its outdated high watermark. */
   #readableEnd(): number {
-    const { partition, isolation } = this.#reading;
+    const { partition, isolation } = this.#source;
     // This is the log end at the start of the leader epoch, not the log start offset.
     const { startOffset } = partition.requireLeader(-1);
     if (partition.highWatermark < startOffset && this.#deliveries.next >= partition.highWatermark) return this.#deliveries.next;

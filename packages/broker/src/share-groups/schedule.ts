@@ -1,11 +1,11 @@
 /** Times are rounded up to a multiple of this, so that items with neighbouring times share an entry. */
-const GRAIN_MS = 100;
+const RESOLUTION_MS = 100;
 
 /** Holds items until the time that was given for each has come. */
 export class Schedule<Item> {
   readonly #byTime = new Map<number, Item[]>();
   /** A lower bound of the times in `#byTime`. */
-  #first = Infinity;
+  #earliestMs = Infinity;
   #size = 0;
 
   get size(): number {
@@ -13,11 +13,11 @@ export class Schedule<Item> {
   }
 
   add(item: Item, atMs: number): void {
-    const time = Math.ceil(atMs / GRAIN_MS) * GRAIN_MS;
+    const time = Math.ceil(atMs / RESOLUTION_MS) * RESOLUTION_MS;
     const items = this.#byTime.get(time);
     if (items) items.push(item);
     else this.#byTime.set(time, [item]);
-    this.#first = Math.min(this.#first, time);
+    this.#earliestMs = Math.min(this.#earliestMs, time);
     this.#size++;
   }
 
@@ -34,17 +34,17 @@ export class Schedule<Item> {
   /** Removes and returns the items whose time has come. */
   due(nowMs: number): Item[] {
     const due: Item[] = [];
-    // Normally the loop steps through time by GRAIN_MS. After a jump of the clock it is cheaper to visit only the times that have items.
-    const hasJumped = (nowMs - this.#first) / GRAIN_MS > this.#byTime.size;
+    // Normally the loop steps through time by RESOLUTION_MS. After a jump of the clock it is cheaper to visit only the times that have items.
+    const hasJumped = (nowMs - this.#earliestMs) / RESOLUTION_MS > this.#byTime.size;
     const times = hasJumped ? [...this.#byTime.keys()].sort((one, other) => one - other) : null;
-    for (let at = 0; this.#size > 0 && this.#first <= nowMs; this.#first = times?.[at++] ?? this.#first + GRAIN_MS) {
-      const items = this.#byTime.get(this.#first);
+    for (let at = 0; this.#size > 0 && this.#earliestMs <= nowMs; this.#earliestMs = times?.[at++] ?? this.#earliestMs + RESOLUTION_MS) {
+      const items = this.#byTime.get(this.#earliestMs);
       if (!items) continue;
-      this.#byTime.delete(this.#first);
+      this.#byTime.delete(this.#earliestMs);
       this.#size -= items.length;
       for (const item of items) due.push(item);
     }
-    if (this.#size === 0) this.#first = Infinity;
+    if (this.#size === 0) this.#earliestMs = Infinity;
     return due;
   }
 }

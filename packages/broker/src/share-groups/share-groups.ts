@@ -12,13 +12,15 @@ const TICK_MS = 100;
 /** A share partition from which no member has fetched for this long is dropped from memory. */
 const EVICT_AFTER_MS = 60_000;
 const OPEN_TIMEOUT_MS = 10_000;
-/** A member that waits for records fetches more often than this. After a longer silence the group may have been empty. */
-const SILENT_MS = 15_000;
+/** A live member fetches at least this often. If no member of a group has fetched for longer, the group may have been empty meanwhile. */
+const FETCH_GAP_MAX_MS = 15_000;
 /** The pause before a failed write is retried. */
 const RETRY_MS = 100;
 
 interface FetchingMember {
+  /** Aborts when the member's connection closes. */
   readonly connection: AbortSignal;
+  /** Aborted when the member leaves the group. */
   readonly left: AbortController;
 }
 
@@ -33,7 +35,7 @@ export class ShareGroups {
   readonly #open = new Map<string, SharePartition>();
   readonly #members = new Map<string, FetchingMember>();
   /** For each group, the member that fetched last. The entry is removed when that member leaves. */
-  readonly #lastHeard = new Map<string, { readonly member: string; readonly atMs: number }>();
+  readonly #lastFetch = new Map<string, { readonly member: string; readonly atMs: number }>();
   readonly #opening = new Map<string, Promise<SharePartition>>();
   #timer: Timer | null = null;
   #closed = false;
@@ -79,12 +81,12 @@ export class ShareGroups {
   noteFetch(connection: AbortSignal, group: string, member: string): AbortSignal {
     const key = memberKey(group, member);
     const known = this.#members.get(key);
-    const before = this.#lastHeard.get(group);
+    const before = this.#lastFetch.get(group);
     const nowMs = this.#parts.clock.monotonicMs();
-    this.#lastHeard.set(group, { member, atMs: nowMs });
+    this.#lastFetch.set(group, { member, atMs: nowMs });
     if (known?.connection === connection) return known.left.signal;
     // The group may have been empty, and an empty group can be reset or deleted without this broker being told.
-    if (known === undefined && (before === undefined || nowMs - before.atMs > SILENT_MS))
+    if (known === undefined && (before === undefined || nowMs - before.atMs > FETCH_GAP_MAX_MS))
       for (const partition of this.#open.values()) if (partition.group === group) partition.expectReset();
     const fetching = { connection, left: new AbortController() };
     this.#members.set(key, fetching);
@@ -154,7 +156,7 @@ export class ShareGroups {
 
   #forget(group: string, member: string): void {
     this.#members.delete(memberKey(group, member));
-    if (this.#lastHeard.get(group)?.member === member) this.#lastHeard.delete(group);
+    if (this.#lastFetch.get(group)?.member === member) this.#lastFetch.delete(group);
   }
 
   #tickLater(): Timer {
@@ -180,11 +182,11 @@ export class ShareGroups {
 }
 
 function idleOrNotLeader(): ProtocolError {
-  return new ProtocolError("NOT_LEADER_OR_FOLLOWER", "The group was idle here, or another broker leads the partition: ask again");
+  return new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker has unloaded the share group's state, because the group was idle or another broker leads the partition: try again");
 }
 
 function shuttingDown(): ProtocolError {
-  return new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker is shutting down: ask the next leader");
+  return new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker is shutting down: try again at the next leader");
 }
 
 function memberKey(group: string, member: string): string {

@@ -31,8 +31,8 @@ interface WriteFence {
   write: number;
 }
 
-/** The state of one share group in one partition that this broker leads: which member holds which records, and which records are finished. Locks are in
- * memory only. The controllers store what is finished, and refuse writes from a former leader. */
+/** The state of one share group in one partition that this broker leads: which member holds which records, and which records are finished (never delivered
+ * again). Locks are in memory only. The controllers store what is finished, and refuse writes from a former leader. */
 export class SharePartition implements Reader {
   readonly group: string;
   readonly partition: Partition;
@@ -72,10 +72,10 @@ export class SharePartition implements Reader {
    * @throws ProtocolError of the controllers, or because this broker does not lead the partition */
   static async open(parts: ShareParts, group: string, partition: Partition, timeoutMs: number): Promise<SharePartition> {
     const { epoch: leaderEpoch } = partition.requireLeader(-1);
-    const place = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
-    const { progress, blocks, configs } = await parts.link.command("readShareProgress", place, timeoutMs);
-    const own = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
-    const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(parts.config, own);
+    const groupPartition = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
+    const { progress, blocks, configs } = await parts.link.command("readShareProgress", groupPartition, timeoutMs);
+    const groupOverrides = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
+    const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(parts.config, groupOverrides);
     const reading = { partition, isolation, keepsOrder: shareOrder === "key" };
     const { reset = 0, write = 0 } = progress ?? {};
     // A new leader epoch numbers its writes anew. It begins with 2 if the group has written before, because 1 is reserved for the group's first write.
@@ -97,7 +97,7 @@ export class SharePartition implements Reader {
     if (this.#closed !== null) throw this.#closed;
     const { leaderEpoch } = this.#fence;
     if (this.partition.requireLeader(-1).epoch !== leaderEpoch)
-      throw new ProtocolError("NOT_LEADER_OR_FOLLOWER", `The leadership in epoch ${leaderEpoch} has ended: ask again`);
+      throw new ProtocolError("NOT_LEADER_OR_FOLLOWER", `The leadership in epoch ${leaderEpoch} has ended: try again`);
   }
 
   /** The reason given to {@link close}; null until then. */
@@ -126,7 +126,7 @@ export class SharePartition implements Reader {
     return this.isBusy ? 0 : nowMs - this.#fetchedMs;
   }
 
-  /** How many records take memory: those that the group has seen and not finished. */
+  /** How many records are in memory: those that the group has seen and not finished. */
   get size(): number {
     return this.#deliveries.size;
   }
@@ -145,13 +145,14 @@ export class SharePartition implements Reader {
   }
 
   /** Acquires records for a member and reads them from the log.
+   * @param isGone whether the fetch was abandoned meanwhile; its records are then released again
    * @returns null if no record is available now
    * @throws ProtocolError when this broker does not lead any more, or the log cannot be read */
   async take(member: string, maxRecords: number, maxBytes: number, isGone: () => boolean): Promise<TakenRecords | null> {
     this.#fetchedMs = this.#parts.clock.monotonicMs();
-    // The keys of the records that were found up to now are not known, so the partition has to be opened again.
+    // The group was switched to ordering by key. The keys of the records found so far were not kept, so the share partition has to be loaded again.
     if (!this.#keepsOrder && this.#settings.shareOrder === "key")
-      this.close(new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Share group "${this.group}" keeps the order of keys from now on: ask again`));
+      this.close(new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Share group "${this.group}" was switched to ordering by key, so its state must be reloaded: try again`));
     this.#resetCheck ??= this.#closeIfReset();
     await this.#resetCheck;
     await this.#search.findUntil(maxRecords, () => this.requireOpen());
@@ -188,12 +189,12 @@ export class SharePartition implements Reader {
   async #closeIfReset(): Promise<void> {
     try {
       const { leaderEpoch, reset } = this.#fence;
-      const place = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index, leaderEpoch };
-      const { progress } = await this.#parts.link.command("readShareProgress", place, RESET_CHECK_TIMEOUT_MS);
+      const groupPartition = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index, leaderEpoch };
+      const { progress } = await this.#parts.link.command("readShareProgress", groupPartition, RESET_CHECK_TIMEOUT_MS);
       // This leader has written at least once. If no write is stored, the group was deleted meanwhile.
       if (progress?.reset === reset && progress.write > 0) return;
       this.close(
-        new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Share group "${this.group}" was reset or deleted, and begins anew: ask again`),
+        new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Share group "${this.group}" was reset or deleted, so its state must be reloaded: try again`),
       );
     } catch (error) {
       this.#resetCheck = null;
@@ -212,11 +213,11 @@ export class SharePartition implements Reader {
         `Share group "${this.group}" does not allow locks to be renewed (share.renew.acknowledge.enable)`,
       );
     for (const { firstOffset, lastOffset } of outcomes) {
-      const wrong = this.#deliveries.firstNotHeld(member, firstOffset, lastOffset);
-      if (wrong !== null)
+      const notHeld = this.#deliveries.firstNotHeld(member, firstOffset, lastOffset);
+      if (notHeld !== null)
         throw new ProtocolError(
           "INVALID_RECORD_STATE",
-          `Member "${member}" of share group "${this.group}" does not have the record at offset ${wrong} of partition ${this.partition.index} of topic ${this.partition.topicName}: its lock has ended, or it was acknowledged before`,
+          `Member "${member}" of share group "${this.group}" does not hold the lock on the record at offset ${notHeld} of partition ${this.partition.index} of topic ${this.partition.topicName}: the lock has expired, or the record was already acknowledged`,
         );
     }
     this.observer?.acknowledged(member, outcomes, this.#lockEndMs());
@@ -262,7 +263,7 @@ export class SharePartition implements Reader {
     return this.#deliveries.hasChanges;
   }
 
-  /** Records that were given up and are to be written into the group's dead-letter topic. */
+  /** Records that were given up (rejected, or at the delivery limit) and must be written to the group's dead-letter topic. */
   dead(max: number): DeadRecord[] {
     return this.#deliveries.dead(max);
   }
@@ -295,6 +296,7 @@ export class SharePartition implements Reader {
     }
   }
 
+  /** Called when the partition's high watermark rises. */
   committed(): void {
     this.wakeNext();
   }
@@ -310,10 +312,10 @@ export class SharePartition implements Reader {
     if (changes === null) return null;
     this.#isWriting = true;
     const { leaderEpoch, reset } = this.#fence;
-    const place = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index };
+    const groupPartition = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index };
     return {
-      progress: { ...place, end: changes.end, reset, leaderEpoch, write: ++this.#fence.write },
-      blocks: Array.from(changes.blocks, ([block, runs]) => blockOf(place, block, runs)),
+      progress: { ...groupPartition, end: changes.end, reset, leaderEpoch, write: ++this.#fence.write },
+      blocks: Array.from(changes.blocks, ([block, runs]) => blockOf(groupPartition, block, runs)),
     };
   }
 

@@ -8,7 +8,7 @@ export interface ShareParts extends Pick<BrokerParts, "clock" | "codecs" | "conf
   readonly records: RecordReading;
 }
 
-/** How a group reads a partition. */
+/** The partition that a share group reads, with the group's settings for reading it. */
 export interface Reading {
   readonly partition: Partition;
   readonly isolation: Isolation;

@@ -6,8 +6,8 @@ import { Deliveries } from "./deliveries.ts";
 import type { Reading, ShareParts } from "./share-parts.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
-/** Restores the state of a group from the progress that the controllers have stored.
- * @param progress every record before its end is finished, except those in the blocks */
+/** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
+ * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists */
 export async function continueAt(
   parts: ShareParts,
   reading: Reading,
@@ -19,13 +19,13 @@ export async function continueAt(
   const { startOffset } = log;
   const end = survivingEnd(log, progress);
   const runs = blocks.flatMap(runsOf);
-  const left = runs.flatMap(({ offset, length, deliveries, notBeforeMs }) => {
+  const survivingRuns = runs.flatMap(({ offset, length, deliveries, notBeforeMs }) => {
     const from = Math.max(offset, startOffset);
-    const rest = Math.min(offset + length, end) - from;
-    return rest > 0 ? [{ offset: from, length: rest, deliveries, notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0 }] : [];
+    const survivingLength = Math.min(offset + length, end) - from;
+    return survivingLength > 0 ? [{ offset: from, length: survivingLength, deliveries, notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0 }] : [];
   });
-  const keys = reading.keepsOrder ? await keysOf(parts, reading, left) : new Map<number, number | null>();
-  const deliveries = new Deliveries(Math.max(end, startOffset), left, (offset) => keys.get(offset) ?? null);
+  const keys = reading.keepsOrder ? await keysOf(parts, reading, survivingRuns) : new Map<number, number | null>();
+  const deliveries = new Deliveries(Math.max(end, startOffset), survivingRuns, (offset) => keys.get(offset) ?? null);
   // Records that were removed from the log while the group had no leader, or were lost, would otherwise stay unfinished for ever.
   for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.markChanged(offset);
   if (end !== progress.end || end < startOffset) deliveries.markStart();
@@ -35,7 +35,7 @@ export async function continueAt(
 /** The offset up to which the log still has the records that the stored progress refers to. An unclean election may truncate the log, and new records then
  * reuse the offsets. They are recognized by a later leader epoch than that of the progress, as consumers detect truncation (KIP-320). */
 function survivingEnd(log: Log, { end, leaderEpoch, write }: pb.ShareProgressRecord): number {
-  // An administrator has set this offset, so it belongs to no leader epoch.
+  // `write` is the sequence number of the leader's last write. 0 means that an administrator has set this offset, so it belongs to no leader epoch.
   if (write === 0) return end;
   const { endOffset } = log.epochEnd(leaderEpoch);
   return Math.min(end, endOffset < 0 ? log.endOffset : endOffset);
@@ -52,6 +52,7 @@ export async function beginAt(parts: ShareParts, reading: Reading, reset: string
 }
 
 async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation }: Reading, reset: string): Promise<number> {
+  // null stands for `earliest`, 0 for `latest`.
   const agoMs = shareGroupStartMs(reset);
   if (agoMs === null) return partition.log.startOffset;
   const end = (await listOffset(partition, LATEST, -1, isolation, codecs)).offset;
@@ -78,7 +79,7 @@ async function keysOf(
       if (until <= at)
         throw new ProtocolError(
           "OFFSET_NOT_AVAILABLE",
-          `Partition ${partition.index} of topic ${partition.topicName} is writing offset ${at}`,
+          `Partition ${partition.index} of topic ${partition.topicName} is still writing offset ${at} to its log: try again`,
         );
       for (const record of records) keys.set(record.offset, record.key);
       at = until;

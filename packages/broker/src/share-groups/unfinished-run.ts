@@ -1,15 +1,17 @@
-/** Unfinished records at consecutive offsets with the same delivery count and delivery time. The controllers store them in this form. */
+/** Records that a share group has not finished, at consecutive offsets and with the same delivery count and delivery time. The controllers store them in
+ * this form. */
 export interface UnfinishedRun {
   readonly offset: number;
   readonly length: number;
   /** Their delivery count, and whether they were given up: see {@link encodeDeliveries}. */
   readonly deliveries: number;
+  /** The earliest time of delivery, on the wall clock; 0 if there is none. */
   readonly notBeforeMs: number;
 }
 
 /** Added to the delivery count of a record that has reached the delivery limit and is not yet in the dead-letter topic. */
-const GIVEN_UP = 1_000_000;
-/** Added instead of `GIVEN_UP` if a member has rejected the record. */
+const FAILED_TOO_OFTEN = 1_000_000;
+/** Added instead of `FAILED_TOO_OFTEN` if a member has rejected the record. */
 const REJECTED = 2_000_000;
 
 /** Why a record waits to be written to the dead-letter topic; null while members may still acquire it. */
@@ -17,10 +19,10 @@ export type DeadReason = "failed too often" | "rejected" | null;
 
 /** Packs a record's delivery count and the reason why it was given up into the one number that the controllers store. */
 export function encodeDeliveries(deliveries: number, reason: DeadReason): number {
-  return deliveries + (reason === null ? 0 : reason === "rejected" ? REJECTED : GIVEN_UP);
+  return deliveries + (reason === null ? 0 : reason === "rejected" ? REJECTED : FAILED_TOO_OFTEN);
 }
 
 export function decodeDeliveries(encoded: number): { readonly deliveries: number; readonly reason: DeadReason } {
-  const reason = encoded >= REJECTED ? "rejected" : encoded >= GIVEN_UP ? "failed too often" : null;
-  return { deliveries: encoded % GIVEN_UP, reason };
+  const reason = encoded >= REJECTED ? "rejected" : encoded >= FAILED_TOO_OFTEN ? "failed too often" : null;
+  return { deliveries: encoded % FAILED_TOO_OFTEN, reason };
 }

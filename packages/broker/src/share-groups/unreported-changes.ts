@@ -1,9 +1,11 @@
-/** Tracks which blocks of a share partition's state have changed and must be written to the controllers. */
+/** Tracks which blocks of a share partition's state have changed and must be written to the controllers. A block is a fixed range of offsets, and lists the
+ * records in that range that the group has not finished. */
 export class UnreportedChanges {
+  /** The offsets of the records whose state has changed. */
   #offsets: number[] = [];
   /** An offset of each block that is to be written again. */
-  #inBlocks: number[] = [];
-  #isNewGroup = false;
+  #blockOffsets: number[] = [];
+  #mustWriteStart = false;
   /** The end offset of the stored progress: records below it count as finished unless their block lists them. */
   #end: number;
 
@@ -12,12 +14,12 @@ export class UnreportedChanges {
   }
 
   get hasAny(): boolean {
-    return this.#offsets.length > 0 || this.#inBlocks.length > 0 || this.#isNewGroup;
+    return this.#offsets.length > 0 || this.#blockOffsets.length > 0 || this.#mustWriteStart;
   }
 
   /** Notes that the group's start offset has to be written. */
   addStart(): void {
-    this.#isNewGroup = true;
+    this.#mustWriteStart = true;
   }
 
   /** Notes that the state of a record has changed. */
@@ -25,9 +27,9 @@ export class UnreportedChanges {
     this.#offsets.push(offset);
   }
 
-  /** Notes that the block of an offset is to be written again. The end stays, also if the block lies beyond it. */
+  /** Notes that the block of an offset is to be written again. The end offset does not move, even if the block is beyond it. */
   addBlockOf(offset: number): void {
-    this.#inBlocks.push(offset);
+    this.#blockOffsets.push(offset);
   }
 
   /** Moves the end without marking the blocks in between as changed, which may be millions. The caller adds the unfinished records that are in them. */
@@ -42,13 +44,13 @@ export class UnreportedChanges {
     if (!this.hasAny) return null;
     const before = this.#end;
     for (const offset of this.#offsets) this.#end = Math.max(this.#end, offset + 1);
-    const blocks = new Set([...this.#offsets, ...this.#inBlocks].map((offset) => Math.floor(offset / blockSize)));
+    const blocks = new Set([...this.#offsets, ...this.#blockOffsets].map((offset) => Math.floor(offset / blockSize)));
     // Unfinished records between the former end and the new one must be reported too, or they would count as finished.
     for (let at = before; at < this.#end; at += blockSize) blocks.add(Math.floor(at / blockSize));
     if (this.#end > before) blocks.add(Math.floor((this.#end - 1) / blockSize));
     this.#offsets = [];
-    this.#inBlocks = [];
-    this.#isNewGroup = false;
+    this.#blockOffsets = [];
+    this.#mustWriteStart = false;
     return { end: this.#end, blocks };
   }
 }

@@ -9,17 +9,17 @@ export class Chunks {
     this.#batch = null;
   }
 
-  /** @returns the batch once it is whole
+  /** Adds a chunk. `chunkAt` is the position of its bytes in the batch, and `chunkOf` the size of the whole batch.
+   * @returns the batch once it is complete, otherwise null
    * @throws ProtocolError CORRUPT_MESSAGE for a chunk that does not follow the one before */
   join({ chunkAt, chunkOf, baseOffset }: pb.DataPart, bytes: Uint8Array, partition: string): Uint8Array | null {
-    // The limit is maxBatchBytes, which holds for all topics, and not this topic's max.message.bytes: that may have been higher when the batch was appended.
+    // The limit is maxBatchBytes, which applies to all topics, and not this topic's max.message.bytes: that may have been higher when the batch was appended.
     if (chunkAt === 0 && chunkOf <= maxBatchBytes) this.#batch = { baseOffset, bytes: new Uint8Array(chunkOf), filled: 0 };
     const batch = this.#batch;
-    // `chunkAt` is the position of these bytes in the batch, and `chunkOf` the size of the whole batch.
     if (batch === null || batch.baseOffset !== baseOffset || batch.filled !== chunkAt || chunkAt + bytes.length > batch.bytes.length) {
       throw new ProtocolError(
         "CORRUPT_MESSAGE",
-        `Bytes ${chunkAt} to ${chunkAt + bytes.length} of ${chunkOf} of a batch of ${partition} do not follow those before (the limit is ${maxBatchBytes})`,
+        `Cannot reassemble a batch of ${chunkOf} bytes for ${partition}: the chunk with bytes ${chunkAt} to ${chunkAt + bytes.length} does not follow the previous chunk, or the batch exceeds the limit of ${maxBatchBytes} bytes`,
       );
     }
     batch.bytes.set(bytes, chunkAt);

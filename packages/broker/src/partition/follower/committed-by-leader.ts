@@ -7,7 +7,7 @@ export class CommittedByLeader {
   readonly #replica: Replica;
   #highWatermark = -1;
   /** The `endOffset` that waiting fetches were last woken for. */
-  #announced = -1;
+  #notifiedEndOffset = -1;
   /** An upper bound on the bytes appended since waiting fetches were last woken. The fetches compare it with their `min_bytes`, so an overestimate only
    * wakes them early. It starts at Infinity, because the size of the records already in the log is unknown. */
   #newBytes = Infinity;
@@ -29,10 +29,10 @@ export class CommittedByLeader {
   raiseTo(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
     const { endOffset } = this;
-    const rises = endOffset > this.#announced;
+    const hasRisen = endOffset > this.#notifiedEndOffset;
     // `endOffset` may be lower than before, if a damaged log was truncated.
-    this.#announced = endOffset;
-    if (!rises) return;
+    this.#notifiedEndOffset = endOffset;
+    if (!hasRisen) return;
     for (const reader of this.#replica.readers) reader.committed(this.#newBytes);
     if (endOffset === this.#replica.log.endOffset) this.#newBytes = 0;
   }

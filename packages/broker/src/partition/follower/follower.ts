@@ -22,13 +22,14 @@ export class Follower {
   readonly topicId: Uint8Array;
   #stage: Stage = "detached";
   #ended = false;
-  /** Whether the replica may truncate its log at the first damaged offset and fetch the rest again. True while it is in neither the ISR nor the ELR. */
+  /** Whether the replica may truncate its log at the first damaged offset and fetch the rest again. True while it is in neither the ISR nor the ELR
+   * (eligible leader replicas, KIP-966). */
   #mayRefetch = false;
   /** Whether the last attach request said that the log is damaged. */
   #reportedDamaged = false;
   /** Whether the last report to the leader said that this replica refuses writes. */
   #reportedRefusal = false;
-  /** The producers' state that the leader has sent ahead of its answer to the attach request. */
+  /** The producers' state that the leader has sent ahead of its response to the attach request. */
   #snapshot: ProducersAt | null = null;
   readonly #chunks = new Chunks();
   readonly #logStart: LogStart;
@@ -62,7 +63,7 @@ export class Follower {
     const { log, environment } = this.replica;
     return (
       log.failure?.message ??
-      this.#whyFull ??
+      this.#diskFullReason ??
       this.#retry.whyStuck ??
       (this.#stage === "detached" ? environment.peers.whyUnreachable(this) : null)
     );
@@ -94,7 +95,7 @@ export class Follower {
     if (wasInSync && !this.inSync) this.replica.notify();
     this.#mayRefetch = mayRefetch;
     this.#reportedDamaged = false;
-    this.#reportDamage();
+    this.#attachAgainIfDamaged();
   }
 
   end(): void {
@@ -176,36 +177,37 @@ export class Follower {
     if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
     // The log may have been synced since the request. Tell the leader at once: it may be rejecting writes until this replica is in sync.
     this.replica.environment.peers.progressed(this);
-    this.#reportDamage();
+    this.#attachAgainIfDamaged();
     this.updateWatermarks(answer.highWatermark, answer.logStartOffset);
   }
 
-  /** Handles the answer to the attach request when the logs differ. P13: only this answer, which compares epochs, decides where the log is truncated.
+  /** Handles the response to the attach request when the logs differ. Invariant P13 (docs/invariants.md): only this response, which compares epochs, decides
+   * where the log is truncated.
    * @see KIP-101, KIP-320 */
   diverged({ epoch, endOffset }: pb.DivergedPartition): void {
     if (this.#stage !== "attaching") return;
     const { log } = this.replica;
-    // If both logs have this epoch, they agree up to the earlier of its two ends. Otherwise this log is cut after its last earlier epoch, and the next attach
-    // request compares that one.
+    // If both logs have this epoch, they agree up to the earlier of its two ends. Otherwise this log is truncated after its last earlier epoch, and the next
+    // attach request compares that one.
     const own = log.epochEnd(epoch);
     const agreed = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
     const offset = Math.max(log.startOffset, agreed);
     if (offset >= log.endOffset) {
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `The leader says that ${this.replica.name} differs from epoch ${epoch}, offset ${endOffset} on, where it ends at ${log.endOffset} in epoch ${log.lastBatchEpoch}`,
+        `The leader says that ${this.replica.name} diverges at offset ${endOffset} of epoch ${epoch}, but there is nothing to truncate: this log ends at offset ${log.endOffset} in epoch ${log.lastBatchEpoch}`,
       );
     }
     this.#changeLog(() => truncateLog(this.replica, offset, this));
   }
 
-  /** Appends the leader's batches at the log end, byte for byte (P5).
+  /** Appends the leader's batches at the log end, byte for byte (invariant P5).
    * @throws ProtocolError CORRUPT_MESSAGE for bytes that cannot be a part of the leader's log */
   append(part: pb.DataPart, bytes: Uint8Array, nowMs: number): void {
     if (this.#stage !== "attached") return;
     const { log, producers, name } = this.replica;
     if (!producers.matchesLog) return this.#logFailed();
-    if (this.#whyFull !== null) return this.#refuse(this.#whyFull);
+    if (this.#diskFullReason !== null) return this.#refuse(this.#diskFullReason);
     if (part.baseOffset !== log.endOffset) return this.#attachAgain();
     // `chunkOf` is 0 for whole batches. Otherwise the bytes are one chunk of a batch that is larger than a frame.
     const batchBytes = part.chunkOf === 0 ? bytes : this.#chunks.join(part, bytes, name);
@@ -213,7 +215,7 @@ export class Follower {
     if (batchBytes === null) return;
     for (const { header, bytes: batch } of batches(batchBytes)) {
       if (header.leaderEpoch > this.epoch)
-        throw new ProtocolError("CORRUPT_MESSAGE", `A batch of epoch ${header.leaderEpoch} of ${name} came in epoch ${this.epoch}`);
+        throw new ProtocolError("CORRUPT_MESSAGE", `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`);
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
@@ -247,10 +249,11 @@ export class Follower {
     } else if (this.#stage === "detached") {
       if (!this.#retry.waiting) this.#attachAgain();
     } else this.replica.environment.peers.progressed(this);
-    this.#reportDamage();
+    this.#attachAgainIfDamaged();
   }
 
-  get #whyFull(): string | null {
+  /** A description of the full disk, for messages; null while the disk has space. */
+  get #diskFullReason(): string | null {
     const { path, freeSpace } = this.replica.environment.directory;
     return freeSpace.full ? `the disk is full: ${freeSpace.freeBytes} bytes are free at ${path}` : null;
   }
@@ -265,8 +268,8 @@ export class Follower {
       endOffset: log.writtenOffset,
       durableOffset: log.durableOffset,
       startOffset: log.durableStart,
-      // With flush policy `commit` only synced records count, even while the log still has its relaxed-durability flag from an earlier policy. A leader that
-      // has not yet seen the change to `commit` must not count unsynced records.
+      // `relaxed` lets the leader count records that are written but not yet synced. With flush policy `commit` it is false, even while the log still has its
+      // relaxed-durability flag from an earlier policy: a leader that has not yet seen the change to `commit` must not count unsynced records either.
       relaxed: log.relaxedDurability && settings.flushPolicy.kind !== "commit",
       damaged: log.isDamaged,
       refusesWrites: this.#reportedRefusal,
@@ -275,7 +278,7 @@ export class Follower {
 
   /** Attaches again if the log is damaged, to learn from the response whether the leader still relies on this replica. The log may be truncated at the
    * damage only if the leader does not. */
-  #reportDamage(): void {
+  #attachAgainIfDamaged(): void {
     if (this.#mayRefetch && this.replica.log.isDamaged && !this.#reportedDamaged && this.#stage === "attached") this.#attachAgain();
   }
 
@@ -287,7 +290,7 @@ export class Follower {
     const [damaged] = log.damagedRanges;
     if (damaged === undefined) return false;
     if (outOfSync) this.#changeLog(() => truncateLog(this.replica, Math.max(damaged.from, log.startOffset), this));
-    else this.#retry.later("its log is damaged, and its leader still counts on it");
+    else this.#retry.later("its log is damaged, and its leader still relies on it");
     return outOfSync;
   }
 

@@ -20,7 +20,8 @@ export class LogStart {
     if (offset > this.#replica.log.startOffset && !this.#raising) void this.#raise();
   }
 
-  /** P18: never deletes above the high watermark. The producers' state is saved first, because afterwards it cannot be rebuilt from the deleted batches. */
+  /** Deletes up to the leader's log start, but never above the high watermark (invariant P18 in docs/invariants.md). The producers' state is saved first,
+   * because afterwards it cannot be rebuilt from the deleted batches. */
   async #raise(): Promise<void> {
     this.#raising = true;
     const { log, producers, environment, name } = this.#replica;

@@ -45,7 +45,7 @@ export async function resetLog(
 ): Promise<void> {
   const { log, producers, environment, name } = replica;
   const fromEnd = log.endOffset;
-  // The snapshot is saved first. If the power fails before the reset, the snapshot lies above the log end and is removed at the next start; after the reset
+  // The snapshot is saved first. If the power fails before the reset, the snapshot is above the log end and is removed at the next start; after the reset
   // it is valid.
   if (snapshot !== null && snapshot.offset === offset) await producers.installSnapshot(offset, snapshot.bytes);
   await producers.reloadAfter(environment.clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));

@@ -6,7 +6,8 @@ const LONGEST_PAUSE_MS = 10_000;
 /** A follower counts as stuck once its backoff has grown to this. */
 const STUCK_FROM_PAUSE_MS = 2_000;
 
-/** Retries a follower's attach request with exponential backoff, and logs one warning when the follower is stuck. */
+/** Retries a follower's attach request (its request that the leader start sending the partition) with exponential backoff. Logs one warning for each reason
+ * once the backoff has reached its maximum. */
 export class Retry {
   readonly #replica: Replica;
   readonly #leader: number;
@@ -14,7 +15,8 @@ export class Retry {
   #timer: Timer | null = null;
   #pauseMs = 0;
   /** The reason of the last warning. */
-  #warned = "";
+  #lastWarnedReason = "";
+  /** Why the last attempt failed. */
   #why = "";
 
   constructor(replica: Replica, leader: number, run: () => void) {
@@ -39,9 +41,9 @@ export class Retry {
     const { environment, name } = this.#replica;
     this.#pauseMs = Math.min(LONGEST_PAUSE_MS, Math.max(FIRST_PAUSE_MS, this.#pauseMs * 2));
     // The first refusals are logged at debug level, because a leader that was just elected refuses some requests.
-    const stuck = this.#pauseMs === LONGEST_PAUSE_MS && this.#warned !== why;
-    if (stuck) this.#warned = why;
-    environment.logger[stuck ? "warn" : "debug"](
+    const shouldWarn = this.#pauseMs === LONGEST_PAUSE_MS && this.#lastWarnedReason !== why;
+    if (shouldWarn) this.#lastWarnedReason = why;
+    environment.logger[shouldWarn ? "warn" : "debug"](
       { partition: name, leader: this.#leader, reason: why },
       `${name} cannot follow broker ${this.#leader}, trying again: ${why}`,
     );
@@ -55,7 +57,7 @@ export class Retry {
   /** Call this when the follower has made progress. */
   succeeded(): void {
     this.#pauseMs = 0;
-    this.#warned = "";
+    this.#lastWarnedReason = "";
   }
 
   cancel(): void {

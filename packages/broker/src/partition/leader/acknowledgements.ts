@@ -5,24 +5,24 @@ import { CommitQueue, type Waiter } from "./commit-queue.ts";
 const ACKNOWLEDGED: Promise<ProtocolError | null> = Promise.resolve(null);
 
 /** The producers that wait for the acknowledgement of their batches: with acks=-1 until the high watermark has passed the batch, otherwise until the leader
- * holds it as safely as the flush policy requires. With acks=0 no response is sent, but the request keeps its memory until then. */
+ * has stored it as durably as the flush policy requires. With acks=0 no response is sent, but the request keeps its memory until then. */
 export class Acknowledgements {
   readonly #timeouts: Timeouts;
-  readonly #name: () => string;
-  /** The error while too few replicas are in sync; null while there are enough. */
-  readonly #tooFew: () => ProtocolError | null;
+  readonly #partitionName: () => string;
+  /** Returns an error while too few replicas are in sync, otherwise null. */
+  readonly #tooFewInSyncError: () => ProtocolError | null;
   /** All batches above the high watermark, even those that no producer waits for, because waiting fetches are told how many bytes become committed. */
   readonly #awaitingCommit = new CommitQueue();
-  /** The batches with acks=1 or 0 that this replica does not hold safely yet. */
+  /** The batches with acks=1 or 0 that this replica has not yet stored as durably as the flush policy requires. */
   readonly #awaitingLeader = new CommitQueue();
 
   constructor(timeouts: Timeouts, name: () => string, tooFew: () => ProtocolError | null) {
     this.#timeouts = timeouts;
-    this.#name = name;
-    this.#tooFew = tooFew;
+    this.#partitionName = name;
+    this.#tooFewInSyncError = tooFew;
   }
 
-  /** Waits for the acknowledgement of a batch that was just appended. */
+  /** Waits for the acknowledgement of a batch that was just appended. Resolves with null on success, otherwise with the error. */
   appended(endOffset: number, bytes: number, acks: number, timeoutMs: number): Promise<ProtocolError | null> {
     if (acks !== -1) this.#awaitingCommit.push(endOffset, bytes, null);
     return new Promise((resolve) => {
@@ -41,7 +41,7 @@ export class Acknowledgements {
     });
   }
 
-  /** Acknowledges the acks=1 batches below `offset`, because this replica now holds them as safely as the flush policy requires. */
+  /** Acknowledges the acks=1 batches below `offset`, because this replica has now stored them as durably as the flush policy requires. */
   held(offset: number): void {
     this.#awaitingLeader.settleBelow(offset, null);
   }
@@ -68,14 +68,15 @@ export class Acknowledgements {
     this.#awaitingCommit.fail(error);
   }
 
-  /** Creates the waiter for a producer, which times out after `timeoutMs`. P15: if too few replicas are in sync at that time, the error says so. */
+  /** Creates the waiter for a producer, which times out after `timeoutMs`. Invariant P15 (docs/invariants.md): if too few replicas are in sync at that time,
+   * the error says so. */
   #waiter(resolve: (error: ProtocolError | null) => void, endOffset: number, acks: number, timeoutMs: number): Waiter {
     const expire = (): void =>
       resolve(
-        (acks === -1 ? this.#tooFew() : null) ??
+        (acks === -1 ? this.#tooFewInSyncError() : null) ??
           new ProtocolError(
             "REQUEST_TIMED_OUT",
-            `The batch at offset ${endOffset - 1} of ${this.#name()} was appended, but not acknowledged within ${timeoutMs} ms: whether it survives is not known`,
+            `The batch at offset ${endOffset - 1} of ${this.#partitionName()} was appended, but not acknowledged within ${timeoutMs} ms: whether it survives is not known`,
           ),
       );
     return { settle: resolve, timer: this.#timeouts.after(timeoutMs, expire) };

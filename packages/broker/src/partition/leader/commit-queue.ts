@@ -8,12 +8,14 @@ export interface Waiter {
   timer: Timer | null;
 }
 
-/** Up to this many batches have their own queue entry. Beyond that, batches that no producer waits for are merged into entries of up to SHARED_BYTES_MAX.
+/** Up to this many batches have their own queue entry. Beyond that, batches that no producer waits for are merged into entries of up to MERGED_BYTES_MAX.
  * This bounds the memory when a log grows with acks=1 for hours while the high watermark cannot rise. */
 const SINGLE_ENTRIES_MAX = 4096;
-const SHARED_BYTES_MAX = 1 << 20;
+const MERGED_BYTES_MAX = 1 << 20;
+/** Settled entries are dropped from the array once there are more than this many, and they are more than half of it. */
+const SETTLED_ENTRIES_MAX = 1024;
 
-interface Appended {
+interface QueueEntry {
   endOffset: number;
   bytes: number;
   waiter: Waiter | null;
@@ -21,7 +23,7 @@ interface Appended {
 
 /** The batches between the high watermark and the log's end, in the order of offsets, with the producers that wait for them. */
 export class CommitQueue {
-  #entries: Appended[] = [];
+  #entries: QueueEntry[] = [];
   /** The index of the first entry that is still queued. The entries before it are settled, and are dropped from the array in bulk. */
   #head = 0;
   /** Producers that have resent a batch that is in the queue. The list is short and unordered. */
@@ -29,7 +31,7 @@ export class CommitQueue {
 
   push(endOffset: number, bytes: number, waiter: Waiter | null): void {
     const last = this.#entries.at(-1);
-    if (waiter === null && last?.waiter === null && this.length >= SINGLE_ENTRIES_MAX && last.bytes < SHARED_BYTES_MAX) {
+    if (waiter === null && last?.waiter === null && this.length >= SINGLE_ENTRIES_MAX && last.bytes < MERGED_BYTES_MAX) {
       last.endOffset = endOffset;
       last.bytes += bytes;
       return;
@@ -61,7 +63,7 @@ export class CommitQueue {
     if (head === this.#entries.length) {
       this.#entries = [];
       this.#head = 0;
-    } else if (head > 1024 && head * 2 > this.#entries.length) {
+    } else if (head > SETTLED_ENTRIES_MAX && head * 2 > this.#entries.length) {
       this.#entries = this.#entries.slice(head);
       this.#head = 0;
     }

@@ -26,7 +26,8 @@ export class InSyncRules {
     this.#startedMs = replica.environment.clock.monotonicMs();
   }
 
-  /** The offset up to which a follower holds the log as safely as the flush policy requires. */
+  /** The offset up to which a follower has stored the log as durably as the flush policy requires. Records that are written but not synced count only if the
+   * policy is not `commit` and the follower's log is in relaxed-durability mode. */
   heldBy({ reported: { endOffset, durableOffset, relaxed } }: RemoteReplica): number {
     return this.#replica.settings.flushPolicy.kind === "commit" || !relaxed ? durableOffset : endOffset;
   }
@@ -44,15 +45,15 @@ export class InSyncRules {
 
   /** Why a member must leave the in-sync set; null when it may stay.
    * @param remote undefined for the leader itself, and for a follower that has not reported in this epoch
-   * @param othersSuffice the result of {@link enoughTakeWrites} */
-  whyLeaving(record: pb.PartitionRecord, nodeId: number, remote: RemoteReplica | undefined, othersSuffice: boolean): LeavingReplica | null {
+   * @param enoughWritable the result of {@link enoughAcceptWrites} */
+  whyLeaving(record: pb.PartitionRecord, nodeId: number, remote: RemoteReplica | undefined, enoughWritable: boolean): LeavingReplica | null {
     const { log, highWatermark, environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (nodeId === environment.nodeId) {
       // The leader leaves only when another replica can lead.
       if (record.isr.length === 1) return null;
       if (log.isDamaged) return { nodeId, damaged: true, why: damagedLog(nodeId) };
-      return this.#replica.refusesWrites && othersSuffice ? { nodeId, damaged: true, why: noWrites(nodeId) } : null;
+      return this.#replica.refusesWrites && enoughWritable ? { nodeId, damaged: true, why: refusesWritesReason(nodeId) } : null;
     }
     if (remote?.reported.damaged === true) return { nodeId, damaged: true, why: damagedLog(nodeId) };
     // A follower that has not reported in this epoch counts as lagging since the epoch began.
@@ -63,13 +64,14 @@ export class InSyncRules {
         damaged: true,
         why: `broker ${nodeId} has lost records: its log ends at ${remote.endOffset}, ${highWatermark} was committed`,
       };
-    if (remote?.reported.refusesWrites === true && othersSuffice) return { nodeId, damaged: false, why: noWrites(nodeId) };
+    if (remote?.reported.refusesWrites === true && enoughWritable) return { nodeId, damaged: false, why: refusesWritesReason(nodeId) };
     if (lagMs > environment.lagMaxMs) return { nodeId, damaged: false, why: `broker ${nodeId} lags by ${(lagMs / 1000).toFixed(1)} s` };
     return null;
   }
 
-  /** P8: whether a follower has caught up, so that it may join the ISR. A follower that refuses writes may join only while the ISR is smaller than
-   * min.insync.replicas. Without this exception the high watermark could not rise, and no records could be deleted to free the follower's disk. */
+  /** Invariant P8 (docs/invariants.md): whether a follower has caught up, so that it may join the ISR. A follower that refuses writes may join only while
+   * the ISR is smaller than min.insync.replicas. Without this exception the high watermark could not rise, and no records could be deleted to free the
+   * follower's disk. */
   mayJoin(record: pb.PartitionRecord, remote: RemoteReplica | undefined, nowMs: number): boolean {
     const { environment, log, highWatermark, settings } = this.#replica;
     if (remote === undefined || !remote.attached || remote.reported.damaged) return false;
@@ -87,8 +89,8 @@ export function damagedLog(nodeId: number): string {
   return `the log of broker ${nodeId} is damaged`;
 }
 
-function noWrites(nodeId: number): string {
-  return `the log of broker ${nodeId} takes no writes, because its disk is full or has failed`;
+function refusesWritesReason(nodeId: number): string {
+  return `the log of broker ${nodeId} accepts no writes, because its disk is full or has failed`;
 }
 
 /** The candidate for the high watermark: the offset up to which all members of the maximal ISR (the committed ISR and the proposed one) hold the log, so

@@ -47,12 +47,12 @@ export class InSync {
     return this.#record.isr;
   }
 
-  /** P6: the maximal in-sync set, as in KIP-497: the members of the committed set and of the one that was proposed. */
+  /** The maximal in-sync set, as in KIP-497: the members of the committed set and of the proposed one (invariant P6 in docs/invariants.md). */
   get maximal(): readonly number[] {
     return this.#maximal;
   }
 
-  /** The offset up to which a member holds the log as safely as the flush policy requires; undefined until it has reported in this epoch. */
+  /** The offset up to which a member has stored the log as durably as the flush policy requires; undefined until it has reported in this epoch. */
   readonly heldOffset = (nodeId: number): number | undefined => {
     if (nodeId === this.#replica.environment.nodeId) return this.#replica.heldOffset;
     const remote = this.#remotes.get(nodeId);
@@ -61,12 +61,13 @@ export class InSync {
 
   update(record: pb.PartitionRecord): void {
     this.#record = record;
-    // P10: a proposal for an older partition epoch has either been committed, or never will be.
+    // Invariant P10: a proposal for an older partition epoch has either been committed, or never will be.
     if (this.#pending !== null && record.partitionEpoch > this.#pending.partitionEpoch) this.#pending = null;
     this.#updateMaximal();
   }
 
-  /** Whether a replica that could be elected leader is not attached to this leader. That includes the ELR, and replicas in this leader's pending proposal. */
+  /** Whether a replica that could be elected leader is not attached, which means that this leader is not sending it the partition. The eligible leader
+   * replicas (ELR, KIP-966) and the replicas in this leader's pending proposal count too. */
   get someDetached(): boolean {
     return [...this.#maximal, ...this.#record.elr].some(
       (nodeId) => nodeId !== this.#replica.environment.nodeId && this.#remotes.get(nodeId)?.attached !== true,
@@ -116,7 +117,7 @@ export class InSync {
     });
   }
 
-  /** Whether one of the replicas of {@link startingBefore} is attached. */
+  /** Whether one of the replicas of {@link replicasWithRecordsBefore} is attached. */
   someAttachedStartsBefore(offset: number): boolean {
     return this.startingBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.attached === true);
   }
@@ -171,9 +172,9 @@ export class InSync {
     const { environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;
-    const enoughTakeWrites = this.#rules.enoughTakeWrites(this.#record, this.#remotes);
+    const enoughWritable = this.#rules.enoughTakeWrites(this.#record, this.#remotes);
     const shouldLeave = this.#record.isr.flatMap(
-      (nodeId) => this.#rules.whyLeaving(this.#record, nodeId, this.#remotes.get(nodeId), enoughTakeWrites) ?? [],
+      (nodeId) => this.#rules.whyLeaving(this.#record, nodeId, this.#remotes.get(nodeId), enoughWritable) ?? [],
     );
     // When all members should leave, the leader stays: one replica has to lead.
     const leaving =

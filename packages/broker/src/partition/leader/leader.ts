@@ -34,10 +34,12 @@ export interface FollowerStream {
   leadershipEnded(): void;
 }
 
-/** The content of an end marker. After it the partition refuses batches of lower producer epochs. */
+/** The content of a transaction's end marker. `number` counts the transactions within the producer epoch. After the marker the partition refuses batches of
+ * lower producer epochs. */
 type TransactionEnd = Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number" | "committed">;
 
-/** The leader role of a replica, for one leader epoch: it appends batches, advances the high watermark and acknowledges producers. */
+/** The leader role of a replica, for one leader epoch: it appends batches, advances the high watermark and acknowledges producers. The numbered invariants
+ * are in docs/invariants.md. */
 export class Leader {
   readonly epoch: number;
   /** The log end offset when the epoch began. Until the high watermark has reached it, clients are not told the latest offset (KIP-207). */
@@ -69,7 +71,7 @@ export class Leader {
     this.#acknowledgements = new Acknowledgements(
       replica.environment.timeouts,
       () => replica.name,
-      () => (this.#tooFew ? this.#tooFewAfterAppend() : null),
+      () => (this.#hasTooFewInSync ? this.#tooFewAfterAppend() : null),
     );
     // If this fails, the log has failed and reports that itself.
     replica.log.recordEpochStart(record.leaderEpoch).catch(() => {});
@@ -84,8 +86,8 @@ export class Leader {
     return minInSync(this.replica.settings.minInsyncReplicas, this.#record);
   }
 
-  /** Whether another replica may have been elected without this broker knowing: the controllers are silent, and some replica that may be elected is no
-   * longer attached. */
+  /** Whether another replica may have been elected without this broker knowing: the controllers are silent, and some replica that may be elected no
+   * longer replicates from this leader. */
   get uncertain(): boolean {
     return this.replica.environment.peers.controllersLost && this.inSync.someDetached;
   }
@@ -136,7 +138,7 @@ export class Leader {
       );
     if (!producers.matchesLog) throw takesNoWrites(`append to ${name}`, log.failure);
     const original = producers.check(header, refusedBefore);
-    if (original !== null) return this.#answerResend(original, acks, timeoutMs);
+    if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
     producers.requireTransaction(header, transaction);
     const appendTimeMs = settings.messageTimestampType === "LogAppendTime" ? nowMs : -1;
     if (appendTimeMs === -1) {
@@ -144,7 +146,7 @@ export class Leader {
       this.#warnIfExpired(times.latest, nowMs);
     }
     this.#requireSpace();
-    if (acks === -1 && this.#tooFew) throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
+    if (acks === -1 && this.#hasTooFewInSync) throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
     // The end marker of the producer's previous transaction is missing if it was lost, or if that transaction wrote nothing here. It is written now,
     // because the number of an open transaction is that of the last end marker plus one.
     if (producers.missesEndMarker(header, transaction))
@@ -192,7 +194,7 @@ export class Leader {
     this.advance();
   }
 
-  /** P7: raises the high watermark to what all members of the maximal in-sync set hold. */
+  /** Invariant P7: raises the high watermark to the offset that all members of the maximal in-sync set (KIP-497) have stored. */
   advance(): void {
     const { replica } = this;
     const newHighWatermark = committedOffset(this.inSync, this.minInSync, this.inSync.heldOffset);
@@ -202,7 +204,7 @@ export class Leader {
     this.#announceWatermarks();
   }
 
-  /** P15: fails the producers of lost batches now, before the high watermark passes these offsets and acknowledges them. */
+  /** Invariant P15: fails the producers of lost batches now, before the high watermark passes these offsets and acknowledges them. */
   failLostBatches(from: number, until: number): void {
     this.#acknowledgements.failWithin(from, until, lostBatch(this.replica.name, from, until));
   }
@@ -223,13 +225,13 @@ export class Leader {
     this.#streams.clear();
   }
 
-  /** P17: answers a duplicate of a batch that was appended before. The duplicate waits like the original, and is acknowledged only while enough replicas
-   * are in sync (P15). */
-  #answerResend(original: { baseOffset: number; lastOffset: number; appendTimeMs: number }, acks: number, timeoutMs: number): Appended {
+  /** Invariant P17: answers a duplicate of a batch that was appended before. The duplicate waits like the original, and is acknowledged only while enough
+   * replicas are in sync (invariant P15). */
+  #acknowledgeDuplicate(original: { baseOffset: number; lastOffset: number; appendTimeMs: number }, acks: number, timeoutMs: number): Appended {
     const { baseOffset, lastOffset, appendTimeMs } = original;
     const { highWatermark, heldOffset, log, name } = this.replica;
     if (log.isLost(baseOffset)) throw lostBatch(name, baseOffset, lastOffset + 1);
-    if (acks === -1 && this.#tooFew) return { baseOffset, appendTimeMs, acknowledged: Promise.resolve(this.#tooFewAfterAppend()) };
+    if (acks === -1 && this.#hasTooFewInSync) return { baseOffset, appendTimeMs, acknowledged: Promise.resolve(this.#tooFewAfterAppend()) };
     const reached = acks === -1 ? highWatermark : heldOffset;
     return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.resent(lastOffset + 1, acks, timeoutMs, reached) };
   }
@@ -250,7 +252,7 @@ export class Leader {
     for (const stream of this.#streams) stream.watermarksMoved();
   }
 
-  get #tooFew(): boolean {
+  get #hasTooFewInSync(): boolean {
     return this.inSync.committed.length < this.minInSync;
   }
 

@@ -3,9 +3,9 @@ import type { InSync } from "./in-sync.ts";
 import type { Replica } from "../replica.ts";
 
 /** How long the leader waits for its followers to delete first. */
-const FOLLOWERS_WITHIN_MS = 1000;
+const FOLLOWER_DELETE_TIMEOUT_MS = 1000;
 
-interface Waiting {
+interface Waiter {
   isDone(): boolean;
   settle(refusal: ProtocolError | null): void;
 }
@@ -16,11 +16,11 @@ export class RecordDeletions {
   readonly #replica: Replica;
   readonly #inSync: InSync;
   readonly #announce: () => void;
-  #waiting: Waiting[] = [];
+  #waiting: Waiter[] = [];
   /** The offset up to which the followers were last told to delete. */
   #announced = 0;
 
-  /** @param announce sends {@link followersStart} to the followers */
+  /** @param announce sends {@link followerLogStartOffset} to the followers */
   constructor(replica: Replica, inSync: InSync, announce: () => void) {
     this.#replica = replica;
     this.#inSync = inSync;
@@ -32,17 +32,17 @@ export class RecordDeletions {
     return Math.max(this.#announced, this.#replica.log.startOffset);
   }
 
-  /** Tells the followers to delete the records below `offset`. P18: the leader deletes after them, because otherwise a follower that becomes the next
-   * leader could return records that consumers already know to be deleted. Resolves once the attached followers have deleted the records, after a second,
-   * or when the leadership ends. */
+  /** Tells the followers to delete the records below `offset`. The leader deletes after them (invariant P18 in docs/invariants.md), because otherwise a
+   * follower that becomes the next leader could return records that consumers already know to be deleted. Resolves once the connected followers have deleted
+   * the records, after a second, or when the leadership ends. */
   async deleteAtFollowers(offset: number): Promise<void> {
     if (offset > this.#announced) {
       this.#announced = offset;
       this.#announce();
     }
-    await this.#until(
+    await this.#waitUntil(
       () => !this.#inSync.someAttachedStartsBefore(offset),
-      FOLLOWERS_WITHIN_MS,
+      FOLLOWER_DELETE_TIMEOUT_MS,
       () => null,
     );
   }
@@ -50,7 +50,7 @@ export class RecordDeletions {
   /** Waits until the logs of all replicas durably start at `offset` or later. Never rejects.
    * @returns null on success; an error after the timeout, or if the leader fails the wait */
   whenDeletedEverywhere(offset: number, timeoutMs: number): Promise<ProtocolError | null> {
-    return this.#until(
+    return this.#waitUntil(
       () => this.#replica.log.durableStart >= offset && this.#inSync.startingBefore(offset).length === 0,
       Math.max(0, timeoutMs),
       () => this.#timedOut(offset),
@@ -66,10 +66,10 @@ export class RecordDeletions {
     for (const waiting of this.#waiting) waiting.settle(error);
   }
 
-  #until(isDone: () => boolean, timeoutMs: number, timedOut: () => ProtocolError | null): Promise<ProtocolError | null> {
+  #waitUntil(isDone: () => boolean, timeoutMs: number, timedOut: () => ProtocolError | null): Promise<ProtocolError | null> {
     if (isDone()) return Promise.resolve(null);
     return new Promise((resolve) => {
-      const waiting: Waiting = {
+      const waiting: Waiter = {
         isDone,
         settle: (refusal) => {
           timer.cancel();

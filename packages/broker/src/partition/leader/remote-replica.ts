@@ -6,7 +6,7 @@ export interface ReportedLog {
   /** Whether the follower's log has relaxed durability: it has durably recorded that a crash may lose its unsynced records, so these count as replicated. */
   readonly relaxed: boolean;
   readonly damaged: boolean;
-  /** The follower's log takes no records at present, because of a full disk or a failed write. */
+  /** The follower's log accepts no records at present, because of a full disk or a failed write. */
   readonly refusesWrites: boolean;
 }
 
@@ -15,15 +15,15 @@ export class RemoteReplica {
   readonly nodeId: number;
   /** The broker epoch under which the follower is registered. */
   brokerEpoch: number;
-  /** Whether the partition is being sent to the follower. Its last report stays valid after it detaches. */
+  /** Whether the partition is being sent to the follower. The follower's last report stays valid after the sending has stopped. */
   attached = true;
   /** Whether consumers may read from the follower; brokers of older versions do not allow that. */
   servesConsumers = false;
   reported: ReportedLog;
-  /** The end of what was sent to the follower, which may hold more than it has reported. */
+  /** The offset up to which records were sent to the follower. It may be above the end offset that the follower has reported. */
   sentOffset: number;
   /** The leader's log end offset at the time `#targetAtMs`. Once the follower holds this offset, it has everything that the leader had at that time. */
-  #target: number;
+  #targetOffset: number;
   #targetAtMs: number;
   /** The latest time for which the follower is known to hold everything that the leader had then, like Kafka's lastCaughtUpTimeMs. */
   #caughtUpMs: number;
@@ -34,7 +34,7 @@ export class RemoteReplica {
     this.brokerEpoch = brokerEpoch;
     this.reported = reported;
     this.sentOffset = reported.endOffset;
-    this.#target = leaderEnd;
+    this.#targetOffset = leaderEnd;
     this.#targetAtMs = this.#caughtUpMs = nowMs;
   }
 
@@ -43,7 +43,7 @@ export class RemoteReplica {
   }
 
   /** Call this when the follower has reported its progress.
-   * @param held the offset up to which it holds the log as safely as the flush policy requires */
+   * @param held the offset up to which it has stored the log as durably as the flush policy requires */
   updateLag(held: number, leaderEnd: number, nowMs: number): void {
     if (held >= leaderEnd) {
       this.#behind = false;
@@ -52,9 +52,9 @@ export class RemoteReplica {
     if (!this.#behind) return this.leaderLogGrown(leaderEnd, nowMs);
     // Under constant writes a follower may never reach the leader's end. Reaching the target proves that it is caught up as of the time when the target was
     // set.
-    if (held < this.#target) return;
+    if (held < this.#targetOffset) return;
     this.#caughtUpMs = this.#targetAtMs;
-    this.#target = leaderEnd;
+    this.#targetOffset = leaderEnd;
     this.#targetAtMs = nowMs;
   }
 
@@ -62,7 +62,7 @@ export class RemoteReplica {
   leaderLogGrown(leaderEnd: number, nowMs: number): void {
     if (this.#behind) return;
     this.#behind = true;
-    this.#target = leaderEnd;
+    this.#targetOffset = leaderEnd;
     this.#targetAtMs = this.#caughtUpMs = nowMs;
   }
 

@@ -35,7 +35,7 @@ function invalidTimestamp(
 ): ProtocolError {
   return new ProtocolError(
     "INVALID_TIMESTAMP",
-    `Cannot append records with timestamp ${timestamp}: it lies ${distance} the broker's clock (${nowMs}), and ${setting.name} of the topic is ${setting.limit}. Correct the timestamp, or raise the setting`,
+    `Cannot append records with timestamp ${timestamp}: it is ${distance} the broker's clock (${nowMs}), and ${setting.name} of the topic is ${setting.limit}. Correct the timestamp, or raise the setting`,
     { notAppended: true, records },
   );
 }

@@ -6,7 +6,7 @@ import type { Timeouts } from "../../timeouts.ts";
 export class InheritedTransactions {
   readonly #timeouts: Timeouts;
   readonly #waiting = new Set<() => void>();
-  #isAsked = false;
+  #isAwaitingReply = false;
 
   constructor(timeouts: Timeouts) {
     this.#timeouts = timeouts;
@@ -14,17 +14,17 @@ export class InheritedTransactions {
 
   /** Whether the controllers were asked and have not replied yet. */
   get isAsked(): boolean {
-    return this.#isAsked;
+    return this.#isAwaitingReply;
   }
 
   /** Call this when the controllers are asked. */
   asked(): void {
-    this.#isAsked = true;
+    this.#isAwaitingReply = true;
   }
 
   /** Call this when the controllers have answered, or when the answer no longer matters. */
   answered(): void {
-    this.#isAsked = false;
+    this.#isAwaitingReply = false;
     for (const resume of [...this.#waiting]) resume();
   }
 
@@ -40,10 +40,10 @@ export class InheritedTransactions {
       const timer = this.#timeouts.after(timeoutMs, resume);
       this.#waiting.add(resume);
     });
-    if (this.#isAsked)
+    if (this.#isAwaitingReply)
       throw new ProtocolError(
         "REQUEST_TIMED_OUT",
-        `The controllers have not said within ${timeoutMs} ms whether the producer's last transaction has ended`,
+        `The controllers did not reply within ${timeoutMs} ms whether the producer's last transaction has ended`,
       );
   }
 }

@@ -13,9 +13,10 @@ export class ProducerSnapshotFiles {
   readonly #disk: Disk;
   readonly #directory: Pick<LogDirectory, "withReserve">;
   readonly #logger: Logger;
+  /** Limit on the producers in a loaded state. */
   readonly #limit: number;
   /** The offset of the newest snapshot on the disk; -1 for none. */
-  #newest = -1;
+  #newestOffset = -1;
   #writing: Promise<void> | null = null;
 
   constructor(disk: Disk, directory: Pick<LogDirectory, "withReserve">, logger: Logger, limit: number) {
@@ -27,14 +28,14 @@ export class ProducerSnapshotFiles {
 
   /** A snapshot on the disk covers all batches below this offset, so the log may delete them. */
   get savedOffset(): number {
-    return Math.max(0, this.#newest);
+    return Math.max(0, this.#newestOffset);
   }
 
   /** Loads the producers' state at the log end: reads the newest intact snapshot, and replays the batches after it.
    * @returns the state, and the number of replayed batches, which decides when the next snapshot is written */
   async load(log: Log, nowMs: number): Promise<{ producers: Producers; batchesRead: number }> {
     await this.#writing?.catch(() => {});
-    this.#newest = -1;
+    this.#newestOffset = -1;
     const { producers, offset } = await this.#newestSnapshot(log);
     // Compaction has removed end markers after the snapshot, so the transactions that were open in the snapshot have ended. Replaying the later batches finds
     // the transactions that are open now.
@@ -62,7 +63,7 @@ export class ProducerSnapshotFiles {
   save(log: Log, producers: Producers): Promise<void> {
     if (this.#writing !== null) return this.#writing;
     const offset = log.endOffset;
-    if (offset === this.#newest || offset === 0) return Promise.resolve();
+    if (offset === this.#newestOffset || offset === 0) return Promise.resolve();
     const bytes = encodeProducerSnapshot(offset, producers);
     this.#writing = this.#write(log, offset, bytes).finally(() => {
       this.#writing = null;
@@ -75,7 +76,7 @@ export class ProducerSnapshotFiles {
   async installSnapshot(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await this.#writing?.catch(() => {});
     const found = decodeProducerSnapshot(bytes, this.#limit);
-    if (found.offset !== offset) throw new Error(`A snapshot of producers came for offset ${offset}; it is of offset ${found.offset}`);
+    if (found.offset !== offset) throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
     await this.#disk.makeDirectory(log.directory);
     await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
   }
@@ -85,7 +86,7 @@ export class ProducerSnapshotFiles {
     // The reserved disk space lets this write succeed on a full disk. That is needed because batches can be deleted to free space only once a snapshot covers
     // them.
     await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
-    this.#newest = offset;
+    this.#newestOffset = offset;
     const offsets = offsetsOf(await this.#names(log.directory));
     for (const old of offsets.slice(SNAPSHOTS_KEPT)) await this.#disk.remove(snapshotPath(log.directory, old));
   }
@@ -110,13 +111,13 @@ export class ProducerSnapshotFiles {
     const offsets = offsetsOf(names);
     const unfinished = names.filter((name) => name.endsWith(`${SUFFIX}${TEMPORARY}`));
     for (const name of unfinished) await this.#disk.remove(`${log.directory}/${name}`);
-    await this.#removeLost(log, offsets);
+    await this.#removeAboveLogEnd(log, offsets);
     for (const offset of offsets.filter((each) => each <= log.endOffset)) {
       const path = snapshotPath(log.directory, offset);
       try {
         const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#limit);
-        if (snapshot.offset !== offset) throw new Error(`it is of offset ${snapshot.offset}`);
-        this.#newest = offset;
+        if (snapshot.offset !== offset) throw new Error(`its content is for offset ${snapshot.offset}, which differs from its name`);
+        this.#newestOffset = offset;
         return snapshot;
       } catch (error) {
         this.#logger.warn({ path, err: error }, `Cannot use the producer snapshot ${path}; reading an older one, or the log itself`);
@@ -127,7 +128,7 @@ export class ProducerSnapshotFiles {
 
   /** Removes snapshots above the log end, which cover batches that were lost in a power failure. They would be wrong once other batches have those offsets,
    * so they must be durably removed before the first append. */
-  async #removeLost(log: Log, offsets: readonly number[]): Promise<void> {
+  async #removeAboveLogEnd(log: Log, offsets: readonly number[]): Promise<void> {
     const lost = offsets.filter((offset) => offset > log.endOffset);
     if (lost.length === 0) return;
     for (const offset of lost) await this.#disk.remove(snapshotPath(log.directory, offset));

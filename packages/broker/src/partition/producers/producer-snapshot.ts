@@ -8,11 +8,15 @@ const VERSION = 2;
 const HEADER_BYTES = 20;
 const PRODUCER_BYTES = 20;
 const BATCH_BYTES = 24;
+/** The number and the offset of a producer's last ended transaction. */
 const ENDED_BYTES = 12;
+/** A transaction whose end marker is missing or not yet committed. */
 const UNDECIDED_BYTES = 24;
 const ABORTED_BYTES = 32;
+/** The two counts, of undecided and of aborted transactions, that precede their lists. */
+const TRANSACTION_COUNTS_BYTES = 8;
 const CRC_BYTES = 4;
-const SEQUENCES = 2 ** 31;
+const SEQUENCE_MODULUS = 2 ** 31;
 
 /** Encodes the producers' state that results from the batches below `offset`. The format is in docs/formats/producer-snapshot.md. */
 export function encodeProducerSnapshot(offset: number, producers: Producers): Uint8Array {
@@ -25,7 +29,7 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
   const { undecided, aborted } = producers.transactions;
   const transactionBytes = hasNoTransactions
     ? 0
-    : producers.size * ENDED_BYTES + 8 + undecided.length * UNDECIDED_BYTES + aborted.length * ABORTED_BYTES;
+    : producers.size * ENDED_BYTES + TRANSACTION_COUNTS_BYTES + undecided.length * UNDECIDED_BYTES + aborted.length * ABORTED_BYTES;
   const bytes = new Uint8Array(HEADER_BYTES + producers.size * PRODUCER_BYTES + batches * BATCH_BYTES + transactionBytes + CRC_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
@@ -57,14 +61,15 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
 }
 
 /** Reads a snapshot.
+ * @param limit the maximum number of producers that the state keeps
  * @throws Error that says what is wrong with the snapshot: the caller then uses an older one, or reads the log from its start */
 export function decodeProducerSnapshot(bytes: Uint8Array, limit: number): { offset: number; producers: Producers } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = bytes.length - CRC_BYTES;
-  if (end < HEADER_BYTES) throw new Error(`${bytes.length} bytes are no snapshot of producers`);
+  if (end < HEADER_BYTES) throw new Error(`${bytes.length} bytes are too few for a producer snapshot`);
   if (view.getUint32(0) !== MAGIC) throw new Error("it does not begin with OPRS");
   const version = view.getUint16(4);
-  if (version < 1 || version > VERSION) throw new Error(`its version is ${version}, this one reads 1 to ${VERSION}`);
+  if (version < 1 || version > VERSION) throw new Error(`its version is ${version}, but this broker reads only versions 1 to ${VERSION}`);
   if (view.getUint32(end) !== crc32c(bytes.subarray(0, end))) throw new Error("its checksum does not match");
   const producers = new Producers(limit);
   let at = HEADER_BYTES;
@@ -90,15 +95,15 @@ function writeTransactions(view: DataView, from: number, { undecided, aborted }:
   let at = from;
   view.setUint32(at, undecided.length);
   view.setUint32(at + 4, aborted.length);
-  at += 8;
-  for (const { producerId, firstOffset, endOffset } of undecided) at = setAll(view, at, producerId, firstOffset, endOffset);
+  at += TRANSACTION_COUNTS_BYTES;
+  for (const { producerId, firstOffset, endOffset } of undecided) at = setInt64s(view, at, producerId, firstOffset, endOffset);
   for (const { producerId, firstOffset, endOffset, stableOffset } of aborted)
-    at = setAll(view, at, producerId, firstOffset, endOffset, stableOffset);
+    at = setInt64s(view, at, producerId, firstOffset, endOffset, stableOffset);
   return at;
 }
 
 function readTransactions(view: DataView, from: number, transactions: Transactions): void {
-  let at = from + 8;
+  let at = from + TRANSACTION_COUNTS_BYTES;
   // Reads the int64 at `at`, and moves `at` past it.
   const next = (): number => getInt64(view, (at += 8) - 8);
   const undecided = Array.from({ length: view.getUint32(from) }, () => ({ producerId: next(), firstOffset: next(), endOffset: next() }));
@@ -108,7 +113,7 @@ function readTransactions(view: DataView, from: number, transactions: Transactio
   transactions.restore(undecided, aborted);
 }
 
-function setAll(view: DataView, from: number, ...values: readonly number[]): number {
+function setInt64s(view: DataView, from: number, ...values: readonly number[]): number {
   let at = from;
   for (const value of values) {
     setInt64(view, at, value);
@@ -122,8 +127,8 @@ function readBatch(view: DataView, at: number): ProducedBatch {
   const lastSequence = view.getInt32(at + 4);
   const baseOffset = getInt64(view, at + 8);
   // The last offset is not stored: it is as far from the base offset as the last sequence is from the first. Sequences wrap around at 2^31.
-  const records = (lastSequence - baseSequence + SEQUENCES) % SEQUENCES;
-  return { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + records, appendTimeMs: getInt64(view, at + 16) };
+  const lastOffsetDelta = (lastSequence - baseSequence + SEQUENCE_MODULUS) % SEQUENCE_MODULUS;
+  return { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs: getInt64(view, at + 16) };
 }
 
 function setInt64(view: DataView, at: number, value: number): void {

@@ -62,37 +62,37 @@ export class ProducerStateManager {
     return this.#producers.entries();
   }
 
-  /** As {@link Producers.beginsTransaction}. */
+  /** Whether a batch is the first of its transaction in this partition: see {@link Producers.beginsTransaction}. */
   beginsTransaction(header: BatchHeader): boolean {
     return this.#producers.beginsTransaction(header);
   }
 
-  /** As {@link Producers.requireTransaction}. */
+  /** Throws unless a batch matches its producer's transaction state: see {@link Producers.requireTransaction}. */
   requireTransaction(header: BatchHeader, transaction: number | null): void {
     this.#producers.requireTransaction(header, transaction);
   }
 
-  /** As {@link Producers.missesEndMarker}. */
+  /** Whether the end marker of the producer's previous transaction is missing: see {@link Producers.missesEndMarker}. */
   missesEndMarker(header: BatchHeader, transaction: number | null): boolean {
     return this.#producers.missesEndMarker(header, transaction);
   }
 
-  /** As {@link Producers.openBefore}. */
+  /** The open transactions that began below an offset: see {@link Producers.openBefore}. */
   openBefore(offset: number): OpenTransaction[] {
     return this.#producers.openBefore(offset);
   }
 
-  /** As {@link Transactions.tidy}. */
+  /** Forgets the transactions whose end markers are below the high watermark: see {@link Transactions.tidy}. */
   committed(highWatermark: number): void {
     this.#producers.transactions.tidy(highWatermark);
   }
 
-  /** As {@link Transactions.stableOffset}. */
+  /** The last stable offset: see {@link Transactions.stableOffset}. */
   stableOffset(highWatermark: number): number {
     return this.#producers.transactions.stableOffset(highWatermark);
   }
 
-  /** As {@link Transactions.abortedWithin}, without transactions whose end markers compaction may have removed. Their records are gone too, and a
+  /** The aborted transactions with records in this range, except those whose end markers compaction may have removed. Their records are gone too, and a
    * reader that is told of such a transaction would skip all later records of the producer, until the next end marker. */
   abortedWithin(from: number, until: number): AbortedTransaction[] {
     return this.#producers.transactions.abortedWithin(Math.max(from, this.#log.tombstonesRemovedTo), until);
@@ -104,12 +104,12 @@ export class ProducerStateManager {
     return aborted.some((transaction) => transaction.producerId === producerId);
   }
 
-  /** As {@link Producers.isLast}. */
+  /** Whether a batch is its producer's last batch or last end marker: see {@link Producers.isLast}. */
   isLast(header: BatchHeader): boolean {
     return this.#producers.isLast(header);
   }
 
-  /** As {@link Transactions.openSince}. */
+  /** The first offset of a producer's open transaction, or -1: see {@link Transactions.openSince}. */
   openSince(producerId: number): number {
     return this.#producers.transactions.openSince(producerId);
   }
@@ -127,7 +127,7 @@ export class ProducerStateManager {
     this.#countUnsaved(header);
   }
 
-  /** As {@link Producers.replay}. */
+  /** Updates the state from a batch of the log: see {@link Producers.replay}. */
   replay(header: BatchHeader, batch: Uint8Array, nowMs: number): void {
     this.#producers.replay(header, batch, nowMs);
     this.#countUnsaved(header);
@@ -156,12 +156,12 @@ export class ProducerStateManager {
     this.#unsavedBytes = 0;
     // A failure or a truncation may move the log's end back meanwhile: lost batches need no snapshot.
     while (this.#files.savedOffset < Math.min(endOffset, this.#log.endOffset)) {
-      if (!this.matchesLog) throw new Error(`The producers of log ${this.#log.name} are not known while it recovers or is truncated`);
+      if (!this.matchesLog) throw new Error(`Cannot save the producer state of log ${this.#log.name} during recovery or truncation`);
       await this.#files.save(this.#log, this.#producers);
     }
   }
 
-  /** Saves the state before a clean stop, unless the next start can rebuild it faster. */
+  /** Saves the state before a clean shutdown, unless the next start can rebuild it faster. */
   async saveBeforeStop(): Promise<void> {
     if (this.matchesLog && this.#unsavedBatches >= SNAPSHOT_AT_STOP_BATCHES) await this.save();
   }

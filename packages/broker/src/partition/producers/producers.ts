@@ -7,7 +7,7 @@ import { Transactions } from "./transactions.ts";
 const BATCHES_REMEMBERED = 5;
 const LARGEST_SEQUENCE = 2_147_483_647;
 
-/** An appended batch of a producer: how to recognize a duplicate of it, and how to answer that. */
+/** An appended batch of a producer: the sequences by which a duplicate is recognized, and the values for the response to a duplicate. */
 export interface ProducedBatch {
   readonly baseSequence: number;
   readonly lastSequence: number;
@@ -105,7 +105,7 @@ export class Producers {
       // Any sequence is accepted: if the topic was deleted and created again, a running producer continues in the middle of its sequence.
       const refused = logEndOffset > 0 && !header.isTransactional ? null : refusedBefore(header);
       if (refused === null) return null;
-      throw outOfOrder(header, "its first batch for this partition was refused", refused.baseSequence);
+      throw outOfOrder(header, "after its first batch for this partition was refused", refused.baseSequence);
     }
     if (producerEpoch < state.epoch) {
       throw new ProtocolError(
@@ -116,13 +116,13 @@ export class Producers {
     }
     if (producerEpoch > state.epoch) {
       if (baseSequence === 0) return null;
-      throw outOfOrder(header, `a new epoch after ${state.epoch}`, 0);
+      throw outOfOrder(header, `as the first of a new epoch (the previous epoch was ${state.epoch})`, 0);
     }
     for (const batch of state.batches) if (batch.baseSequence === baseSequence && batch.lastSequence === lastSequence) return batch;
     const last = state.batches.at(-1)?.lastSequence ?? -1;
     const expected = last === LARGEST_SEQUENCE ? 0 : last + 1;
     if (baseSequence === expected) return null;
-    throw outOfOrder(header, `sequence ${last}`, expected);
+    throw outOfOrder(header, `after sequence ${last}`, expected);
   }
 
   /** Whether a batch is the first of its transaction in this partition, and no duplicate. The leader must then ask the controllers which transaction
@@ -144,17 +144,17 @@ export class Producers {
     if (producerId < 0) return;
     const isOpen = this.transactions.openSince(producerId) >= 0;
     if (!isTransactional && isOpen)
-      throw wrongTransaction(
-        `Producer ${producerId} has an open transaction in this partition, and sent a batch outside of it: end it first`,
+      throw invalidTransactionState(
+        `Producer ${producerId} has an open transaction in this partition, and sent a batch outside of it: commit or abort the transaction first`,
       );
     if (!isTransactional || isOpen) return;
     const state = this.#states.get(producerId);
     const lastEnded = state?.epoch === producerEpoch ? (state.ended?.number ?? 0) : 0;
     if (transaction === null || transaction <= lastEnded)
-      throw wrongTransaction(`The transaction of producer ${producerId} ended before this batch of it arrived: the batch was not appended`);
-    // The first transaction of an epoch begins with sequence 0. If the partition has lost that part, it must not take the rest: the transaction would
+      throw invalidTransactionState(`The transaction of producer ${producerId} ended before this batch arrived: the batch was not appended`);
+    // The first transaction of an epoch begins with sequence 0. If the partition has lost that part, it must not accept the rest: the transaction would
     // be incomplete.
-    if (state === undefined && transaction === 1 && baseSequence > 0) throw outOfOrder(header, "no other batch of its transaction", 0);
+    if (state === undefined && transaction === 1 && baseSequence > 0) throw outOfOrder(header, "as the first of its first transaction", 0);
   }
 
   /** Whether the end marker of the producer's previous transaction is missing: a transaction of an older epoch is open, or a transaction number was
@@ -231,14 +231,15 @@ export class Producers {
   }
 }
 
-function wrongTransaction(why: string): ProtocolError {
+function invalidTransactionState(why: string): ProtocolError {
   return new ProtocolError("INVALID_TXN_STATE", why, { notAppended: true });
 }
 
-function outOfOrder(header: BatchHeader, after: string, expected: number): ProtocolError {
+/** @param context what preceded the batch, as a phrase for the message, such as "after sequence 4" */
+function outOfOrder(header: BatchHeader, context: string, expected: number): ProtocolError {
   return new ProtocolError(
     "OUT_OF_ORDER_SEQUENCE_NUMBER",
-    `Producer ${header.producerId} (epoch ${header.producerEpoch}) sent sequence ${header.baseSequence} after ${after}, where ${expected} comes next: records before these are missing`,
+    `Producer ${header.producerId} (epoch ${header.producerEpoch}) sent sequence ${header.baseSequence} ${context}, but ${expected} was expected: earlier records are missing`,
     { notAppended: true },
   );
 }

@@ -2,12 +2,12 @@ import { BATCH_HEADER_BYTES, type BatchHeader, ProtocolError, readBatchHeader } 
 
 /** Limit on the remembered pairs of producer and partition. Beyond it, the topic whose first refusal is the oldest is forgotten. */
 const REMEMBERED_MAX = 10_000;
-const SEQUENCES = 2 ** 31;
+const SEQUENCE_MODULUS = 2 ** 31;
 
-type Sequenced = Pick<BatchHeader, "producerId" | "producerEpoch" | "baseSequence">;
+type BatchSequence = Pick<BatchHeader, "producerId" | "producerEpoch" | "baseSequence">;
 
 /** Finds a refused batch of the same producer that must be appended before this one, if there is any. */
-export type RefusedBefore = (batch: Sequenced) => Sequenced | null;
+export type RefusedBefore = (batch: BatchSequence) => BatchSequence | null;
 
 /** Remembers, for each idempotent producer and partition, the earliest batch that this broker has refused for any reason.
  *
@@ -16,7 +16,8 @@ export type RefusedBefore = (batch: Sequenced) => Sequenced | null;
  * order. */
 export class RefusedBatches {
   readonly #limit: number;
-  readonly #topics = new Map<string, Map<string, Sequenced>>();
+  /** The earliest refused batch, by topic and then by {@link keyOf}. */
+  readonly #topics = new Map<string, Map<string, BatchSequence>>();
   #size = 0;
 
   constructor(limit = REMEMBERED_MAX) {
@@ -26,7 +27,7 @@ export class RefusedBatches {
   /** Records a refused batch.
    * @param topic the topic's name or id, as in the request; a producer always uses the same one of the two */
   add(topic: string, partition: number, batch: Uint8Array): void {
-    const refused = sequenced(batch);
+    const refused = readSequence(batch);
     if (refused === null) return;
     const topicRefusals = this.#topics.get(topic);
     const key = keyOf(partition, refused.producerId);
@@ -39,6 +40,7 @@ export class RefusedBatches {
     if (!oldest.done) this.forget(oldest.value);
   }
 
+  /** Returns the lookup of refused batches for one partition. */
   before(topic: string, partition: number): RefusedBefore {
     return (batch) => {
       const first = this.#topics.get(topic)?.get(keyOf(partition, batch.producerId));
@@ -49,7 +51,7 @@ export class RefusedBatches {
   /** Call this when the partition has accepted a batch of this producer. From then on the partition checks the sequence by its own state. */
   accepted(topic: string, partition: number, batch: Uint8Array): void {
     const topicRefusals = this.#topics.get(topic);
-    const producerId = topicRefusals && sequenced(batch)?.producerId;
+    const producerId = topicRefusals && readSequence(batch)?.producerId;
     if (topicRefusals === undefined || producerId === undefined || !topicRefusals.delete(keyOf(partition, producerId))) return;
     this.#size--;
     if (topicRefusals.size === 0) this.#topics.delete(topic);
@@ -68,14 +70,14 @@ function keyOf(partition: number, producerId: number): string {
 
 /** Whether batch `one` must be appended before batch `other`. A newer epoch comes first: it fences the older one, whose batches are refused from then on.
  * Sequence numbers wrap around to 0. */
-function precedes(one: Sequenced, other: Sequenced): boolean {
+function precedes(one: BatchSequence, other: BatchSequence): boolean {
   if (one.producerEpoch !== other.producerEpoch) return one.producerEpoch > other.producerEpoch;
-  const distance = (other.baseSequence - one.baseSequence + SEQUENCES) % SEQUENCES;
-  return distance > 0 && distance < SEQUENCES / 2;
+  const distance = (other.baseSequence - one.baseSequence + SEQUENCE_MODULUS) % SEQUENCE_MODULUS;
+  return distance > 0 && distance < SEQUENCE_MODULUS / 2;
 }
 
 /** The producer and sequence of a batch; null if it has no producer id or cannot be read. */
-function sequenced(batch: Uint8Array): Sequenced | null {
+function readSequence(batch: Uint8Array): BatchSequence | null {
   if (batch.length < BATCH_HEADER_BYTES) return null;
   try {
     const { producerId, producerEpoch, baseSequence } = readBatchHeader(batch);

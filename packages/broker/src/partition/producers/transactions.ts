@@ -1,6 +1,6 @@
-/** {@link Transactions.tidy} prunes the list of undecided transactions only when it is longer than this, and longer than twice its length after the last
- * pruning. */
-const TIDY_ABOVE_MIN = 64;
+/** A transaction is undecided until its end marker is below the high watermark. {@link Transactions.tidy} prunes the list of these transactions only when it
+ * is longer than this, and longer than twice its length after the last pruning. */
+const PRUNE_THRESHOLD_MIN = 64;
 
 /** The records of one transaction in a partition. */
 interface Transaction {
@@ -24,7 +24,7 @@ export class Transactions {
   /** Transactions without an end marker, and those whose end marker is not committed yet, by first offset. Some whose end marker is committed stay
    * until the next {@link tidy}. */
   #undecided: Transaction[] = [];
-  #tidyAbove = TIDY_ABOVE_MIN;
+  #pruneThreshold = PRUNE_THRESHOLD_MIN;
   /** By producer id. */
   readonly #open = new Map<number, Transaction>();
   /** By the offset of their end markers. */
@@ -68,9 +68,9 @@ export class Transactions {
   /** Forgets transactions whose end markers are committed. Call this when the high watermark rises. {@link stableOffset} forgets them too, but it is called
    * only for reads, and a follower may have no consumers. */
   tidy(highWatermark: number): void {
-    if (this.#undecided.length <= this.#tidyAbove) return;
+    if (this.#undecided.length <= this.#pruneThreshold) return;
     this.#undecided = this.#undecided.filter(({ endOffset }) => endOffset === -1 || endOffset >= highWatermark);
-    this.#tidyAbove = Math.max(TIDY_ABOVE_MIN, 2 * this.#undecided.length);
+    this.#pruneThreshold = Math.max(PRUNE_THRESHOLD_MIN, 2 * this.#undecided.length);
   }
 
   /** The last stable offset: every transaction below it has ended. An end marker counts only once it is committed itself, so that the offset does not

@@ -38,7 +38,7 @@ export async function listOffset(
   if (timestamp < MAX_TIMESTAMP)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Cannot list the offset at ${timestamp}: it must be a time, or -1 (latest), -2 (earliest), -3 (highest timestamp), -4 (as -2) or -5 (none)`,
+      `Cannot list the offset at ${timestamp}: it must be a time, or -1 (latest), -2 (earliest), -3 (highest timestamp), -4 (earliest local) or -5 (latest tiered)`,
     );
   const found = await (timestamp === MAX_TIMESTAMP ? log.maxTimestamp(end) : log.offsetForTimestamp(timestamp, end));
   if (found === null) return { offset: -1, timestamp: -1, leaderEpoch: -1 };

@@ -18,6 +18,7 @@ export async function readRecords(partition: Partition, from: number, until: num
   }
 }
 
+/** Removes the batches without records from the result of a read. */
 function withoutEmpty(read: ReadResult): ReadResult {
   const parts: Uint8Array[] = [];
   for (const part of read.parts) {

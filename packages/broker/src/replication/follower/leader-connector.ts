@@ -12,7 +12,7 @@ export interface LeaderConnectorOptions {
   dial(signal: AbortSignal): Promise<Session>;
 }
 
-/** Keeps a session with one leader open, and dials it again whenever the session ends. */
+/** Keeps a follower's replication session with one leader open, and dials it again whenever the session ends. */
 export class LeaderConnector {
   readonly #options: LeaderConnectorOptions;
   readonly #serve: (session: Session) => Promise<void>;
@@ -43,7 +43,7 @@ export class LeaderConnector {
   }
 
   stop(): void {
-    this.#stop.abort(new Error("this broker no longer follows any partition there"));
+    this.#stop.abort(new Error("this broker no longer follows any partition of that leader"));
   }
 
   /** Resolves when the last attempt or session has ended, after {@link stop}. */
@@ -66,9 +66,9 @@ export class LeaderConnector {
         if (clock.monotonicMs() - startedMs >= LONGEST_PAUSE_MS) pauseMs = 0;
       } catch (error) {
         if (this.stopped) return;
-        const expected = error instanceof NetworkError;
+        const isNetworkError = error instanceof NetworkError;
         this.#failure = `broker ${leader}, its leader, cannot be followed: ${error instanceof Error ? error.message : String(error)}`;
-        logger[expected ? "debug" : "warn"](
+        logger[isNetworkError ? "debug" : "warn"](
           { leader, err: error },
           `Cannot follow broker ${leader}, which leads some partitions; dialling it again`,
         );

@@ -6,7 +6,7 @@ import { ReceiveWindow } from "./receive-window.ts";
 import { readForRepair } from "./read-for-repair.ts";
 import { LeaderConnector, type LeaderConnectorOptions } from "./leader-connector.ts";
 
-/** Limit on the partitions in one attach frame. */
+/** Limit on the partitions in one attach frame. An attach frame asks the leader to start sending these partitions. */
 const ATTACH_MAX = 1000;
 
 export interface LeaderLinkOptions extends LeaderConnectorOptions {
@@ -76,7 +76,7 @@ export class LeaderLink {
     await this.#connector.ended;
   }
 
-  /** Handles the leader's frames until the session ends. P14: frames of a session that has ended are not handled. */
+  /** Handles the leader's frames until the session ends. Invariant P14 (docs/invariants.md): frames of a session that has ended are not handled. */
   async #serve(session: Session): Promise<void> {
     this.#session = session;
     this.#window.begin();
@@ -100,7 +100,7 @@ export class LeaderLink {
   #receive(frame: ReplicationFrame): void {
     switch (frame.kind) {
       case "data":
-        return this.#data(frame.header, frame.body);
+        return this.#receiveData(frame.header, frame.body);
       case "watermarks":
         for (const each of frame.header.partitions) this.#find(each)?.updateWatermarks(each.highWatermark, each.logStartOffset);
         return;
@@ -117,19 +117,19 @@ export class LeaderLink {
       case "repairRequest":
         return this.#passTo(frame.header, (follower) => void this.#sendRepair(follower, frame.header));
       case "refused":
-        for (const each of frame.header.partitions) this.#refused(each);
+        for (const each of frame.header.partitions) this.#receiveRefusal(each);
         return;
       default:
         throw new ProtocolError("INVALID_REQUEST", `A leader does not send frames of kind ${frame.kind}`);
     }
   }
 
-  #data({ parts }: pb.ReplicationData, body: Uint8Array): void {
+  #receiveData({ parts }: pb.ReplicationData, body: Uint8Array): void {
     const nowMs = this.#options.clock.wallMs();
     let at = 0;
     for (const part of parts) {
       const end = at + part.sizeBytes;
-      if (end > body.length) throw new ProtocolError("INVALID_REQUEST", `A data frame says ${end} bytes or more and has ${body.length}`);
+      if (end > body.length) throw new ProtocolError("INVALID_REQUEST", `A data frame declares at least ${end} bytes, but has only ${body.length}`);
       const bytes = body.subarray(at, end);
       this.#passTo(part, (follower) => {
         follower.append(part, bytes, nowMs);
@@ -156,7 +156,7 @@ export class LeaderLink {
     }
   }
 
-  #refused(refused: pb.RefusedPartition): void {
+  #receiveRefusal(refused: pb.RefusedPartition): void {
     const follower = this.#find(refused);
     if (follower === undefined) return;
     this.#toAttach.delete(follower);
@@ -164,14 +164,14 @@ export class LeaderLink {
   }
 
   /** Passes a part of a frame to its follower. If that fails, only this follower detaches, and attaches again later. */
-  #passTo(part: Pick<pb.DataPart, "topicId" | "partition" | "leaderEpoch">, take: (follower: Follower) => void): void {
+  #passTo(part: Pick<pb.DataPart, "topicId" | "partition" | "leaderEpoch">, handle: (follower: Follower) => void): void {
     const follower = this.#find(part);
     if (follower === undefined) return;
     try {
-      take(follower);
+      handle(follower);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#pause(follower, error, `Cannot use what the leader of ${follower.replica.name} has sent; attaching again`);
+      this.#pause(follower, error, `Cannot apply a frame from the leader of ${follower.replica.name}; attaching again`);
     }
   }
 
@@ -216,8 +216,8 @@ export class LeaderLink {
   #sendProgress(session: Session): void {
     const partitions = [...this.#progressed].flatMap((follower) => follower.progressReport() ?? []);
     this.#progressed.clear();
-    const { framesTaken, isNews } = this.#window.acknowledge();
-    if (isNews || partitions.length > 0) session.send(encodeFrame("progress", { partitions, framesTaken })).catch(() => {});
+    const { framesTaken, hasAdvanced } = this.#window.acknowledge();
+    if (hasAdvanced || partitions.length > 0) session.send(encodeFrame("progress", { partitions, framesTaken })).catch(() => {});
   }
 }
 

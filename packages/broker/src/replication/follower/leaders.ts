@@ -4,6 +4,7 @@ import { services } from "@ottla/protocol";
 import type { Follower } from "../../partition/follower/follower.ts";
 import { LeaderLink } from "./leader-link.ts";
 
+/** The name of the listener at which a broker accepts connections from other nodes. */
 const LISTENER = "NODE";
 
 export interface LeadersOptions {
@@ -11,6 +12,7 @@ export interface LeadersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: ClusterImage;
+  /** The attributes with which this broker identifies itself to other nodes. */
   attributes(): Attributes;
   dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
 }
@@ -19,7 +21,7 @@ export interface LeadersOptions {
 export class Leaders {
   readonly #options: LeadersOptions;
   readonly #links = new Map<number, LeaderLink>();
-  readonly #ending = new Set<Promise<void>>();
+  readonly #closingLinks = new Set<Promise<void>>();
   #closed = false;
 
   constructor(options: LeadersOptions) {
@@ -49,21 +51,21 @@ export class Leaders {
     this.#links.get(follower.leader)?.attachAgain(follower);
   }
 
-  /** Call this after each change of the image. Closes the sessions that are no longer needed, and reconnects at once to leaders whose broker record has
-   * changed. */
+  /** Call this after each change of the metadata image. Closes the sessions that are no longer needed, and reconnects at once to leaders whose broker record
+   * has changed. */
   changed(brokers: ReadonlySet<number>): void {
     for (const [leader, link] of this.#links) {
       if (link.isEmpty) {
         this.#links.delete(leader);
-        const ended = link.close().finally(() => this.#ending.delete(ended));
-        this.#ending.add(ended);
+        const ended = link.close().finally(() => this.#closingLinks.delete(ended));
+        this.#closingLinks.add(ended);
       } else if (brokers.has(leader)) link.wake();
     }
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    await Promise.all([...[...this.#links.values()].map((link) => link.close()), ...this.#ending]);
+    await Promise.all([...[...this.#links.values()].map((link) => link.close()), ...this.#closingLinks]);
     this.#links.clear();
   }
 

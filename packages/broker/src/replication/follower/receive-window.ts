@@ -1,22 +1,22 @@
 import type { Follower } from "../../partition/follower/follower.ts";
 
 /** Limit on the bytes that were received and not yet written. Above it no data frame is acknowledged. */
-const UNWRITTEN_BYTES = 8 << 20;
+const UNWRITTEN_MAX_BYTES = 8 << 20;
 
 /** Flow control for the data from one leader. The follower acknowledges data frames only while its disk keeps up, and the leader sends only a few frames
  * beyond the acknowledged ones. */
 export class ReceiveWindow {
   readonly #writing = new Set<Follower>();
-  #framesTaken = 0;
+  #framesReceived = 0;
   #framesAcknowledged = 0;
 
   /** Call this when a session begins. */
   begin(): void {
-    this.#framesTaken = this.#framesAcknowledged = 0;
+    this.#framesReceived = this.#framesAcknowledged = 0;
   }
 
   frameReceived(): void {
-    this.#framesTaken++;
+    this.#framesReceived++;
   }
 
   /** Call this when a partition has received data that it must write. */
@@ -29,11 +29,12 @@ export class ReceiveWindow {
     this.#writing.delete(follower);
   }
 
-  /** @returns the number of acknowledged frames, and whether it is higher than at the last call */
-  acknowledge(): { readonly framesTaken: number; readonly isNews: boolean } {
-    const isNews = this.#framesAcknowledged < this.#framesTaken && this.#hasRoom();
-    if (isNews) this.#framesAcknowledged = this.#framesTaken;
-    return { framesTaken: this.#framesAcknowledged, isNews };
+  /** Acknowledges all received frames, unless too many bytes are unwritten.
+   * @returns in `framesTaken` the number of acknowledged frames, and in `hasAdvanced` whether it is higher than at the last call */
+  acknowledge(): { readonly framesTaken: number; readonly hasAdvanced: boolean } {
+    const hasAdvanced = this.#framesAcknowledged < this.#framesReceived && this.#hasRoom();
+    if (hasAdvanced) this.#framesAcknowledged = this.#framesReceived;
+    return { framesTaken: this.#framesAcknowledged, hasAdvanced };
   }
 
   /** Whether the unwritten bytes are within the limit. */
@@ -44,6 +45,6 @@ export class ReceiveWindow {
       if (pendingBytes === 0) this.#writing.delete(follower);
       bytes += pendingBytes;
     }
-    return bytes <= UNWRITTEN_BYTES;
+    return bytes <= UNWRITTEN_MAX_BYTES;
   }
 }

@@ -2,7 +2,7 @@ import type { Clock, Logger, Timer } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 
 /** Limit on the truncations in one report; further ones are not reported. */
-const KEPT_MAX = 1000;
+const QUEUED_MAX = 1000;
 const TIMEOUT_MS = 10_000;
 
 export interface TruncationsOptions {
@@ -23,7 +23,7 @@ export class Truncations {
   }
 
   add(truncation: pb.Truncation): void {
-    if (this.#queue.length < KEPT_MAX) this.#queue.push(truncation);
+    if (this.#queue.length < QUEUED_MAX) this.#queue.push(truncation);
     this.#sending ??= this.#options.clock.soon(() => {
       this.#sending = null;
       this.#send();

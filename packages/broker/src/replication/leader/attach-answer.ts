@@ -51,17 +51,18 @@ async function firstBatchOffset(log: Log): Promise<number> {
   return log.startOffset === 0 ? 0 : batchOffset(log, log.startOffset);
 }
 
-/** Where the batch that holds the offset begins. */
+/** The base offset of the batch that contains `offset`. */
 async function batchOffset(log: Log, offset: number): Promise<number> {
   if (offset >= log.endOffset || offset < log.startOffset) return offset;
-  // The batch of a lost offset cannot be read. Once the follower is attached, it is told to skip the lost offsets.
+  // The batch of a lost offset cannot be read (`accepted` is false until an operator has accepted the loss). Once the follower is attached, it is told to
+  // skip the lost offsets.
   if (log.gapAt(offset)?.accepted === false) return offset;
   const { parts } = await log.read({ from: offset, until: log.endOffset, maxBytes: 1 });
   const [first] = parts;
   return first === undefined ? offset : readBatchHeader(first).baseOffset;
 }
 
-/** The answer to a follower that cannot be attached. */
+/** The response to a follower that cannot be attached. */
 export function refusedPartition(
   { topicId, partition, leaderEpoch }: Pick<pb.RefusedPartition, "topicId" | "partition" | "leaderEpoch">,
   cause: unknown,

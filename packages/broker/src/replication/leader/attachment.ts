@@ -6,12 +6,13 @@ import type { RemoteReplica } from "../../partition/leader/remote-replica.ts";
 /** Limit on the bytes of one partition that were sent and that the follower has not written, so that one slow log does not delay the others. */
 const UNWRITTEN_MAX_BYTES = 4 << 20;
 
-/** What a data frame contains of one partition. */
+/** One partition's share of a data frame: its entry in the frame's header, and its bytes. */
 export interface Piece {
   readonly part: pb.DataPart;
   readonly bodies: readonly Uint8Array[];
 }
 
+/** Receives the events of an {@link Attachment}. The `Sender` of the session implements it. */
 export interface AttachmentOwner {
   /** Called when there may be something to send. */
   ready(attachment: Attachment): void;
@@ -74,7 +75,7 @@ export class Attachment implements FollowerStream {
     if (endOffset > this.nextOffset || durableOffset > endOffset) {
       return new ProtocolError(
         "INVALID_REQUEST",
-        `A follower says that it holds ${this.leader.replica.name} up to offset ${endOffset}, durably ${durableOffset}, where ${this.nextOffset} was sent`,
+        `A follower reports impossible progress for ${this.leader.replica.name}: end offset ${endOffset} and durable offset ${durableOffset}, with records sent up to offset ${this.nextOffset}`,
       );
     }
     while (this.#unwritten[0] !== undefined && this.#unwritten[0].endOffset <= endOffset)
@@ -83,16 +84,16 @@ export class Attachment implements FollowerStream {
     return null;
   }
 
-  /** Whether there are records to send, and the follower can take them. */
+  /** Whether there are records to send, and the follower can accept them. */
   get hasMore(): boolean {
     if (this.remote.reported.refusesWrites) return false;
     return this.nextOffset < this.leader.replica.log.writtenOffset && this.#unwrittenBytes < UNWRITTEN_MAX_BYTES;
   }
 
-  /** Takes the next piece for a frame that has room for `room` bytes. Returns "later" if the piece needs an empty frame, and "read" if it must
-   * first be read from the disk.
-   * @param alone whether the frame is empty: then a batch that does not fit is sent in chunks */
-  take(room: number, alone: boolean): Piece | "nothing" | "later" | "read" {
+  /** Takes the next piece for a frame that has room for `room` bytes. Returns "nothing" if there is nothing to send now, "later" if the piece needs an empty
+   * frame, and "read" if it must first be read from the disk.
+   * @param isFrameEmpty if true, a batch that does not fit is sent in chunks */
+  take(room: number, isFrameEmpty: boolean): Piece | "nothing" | "later" | "read" {
     const { log } = this.leader.replica;
     if (!this.hasMore) return "nothing";
     const limit = Math.min(room, UNWRITTEN_MAX_BYTES - this.#unwrittenBytes);
@@ -106,7 +107,7 @@ export class Attachment implements FollowerStream {
       this.#staged = null;
       return this.#whole(piece);
     }
-    if (!alone) return "later";
+    if (!isFrameEmpty) return "later";
     // The batch takes several frames, but the log may reuse its memory after this turn of the event loop, so it is copied.
     this.#staged ??= { ...piece, parts: [Buffer.concat(piece.parts)] };
     return this.#chunk(this.#staged, room);
@@ -124,7 +125,7 @@ export class Attachment implements FollowerStream {
     if (this.nextOffset === from) {
       const [first] = piece.parts;
       if (first !== undefined && this.#beginsElsewhere(first))
-        throw new ProtocolError("OFFSET_OUT_OF_RANGE", `Offset ${from} of ${this.leader.replica.name} is no longer there`);
+        throw new ProtocolError("OFFSET_OUT_OF_RANGE", `Offset ${from} of ${this.leader.replica.name} is no longer in the leader's log`);
       if (first !== undefined) this.#staged = piece;
     }
     this.reading = false;
@@ -151,18 +152,19 @@ export class Attachment implements FollowerStream {
     this.#sentStart = this.leader.deletions.followersStart;
   }
 
+  /** Whether the first batch in these bytes begins at another offset than `nextOffset`. */
   #beginsElsewhere(first: Uint8Array): boolean {
     return readBatchHeader(first).baseOffset !== this.nextOffset;
   }
 
-  /** Makes a piece of whole batches. */
+  /** Builds a piece from whole batches. */
   #whole({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }): Piece {
     const part = this.#part(bytes, 0, 0);
     this.#markSent(nextOffset, bytes);
     return { part, bodies: parts };
   }
 
-  /** Makes a piece of the next chunk of a batch that is larger than a frame. */
+  /** Builds a piece from the next chunk of a batch that is larger than a frame. */
   #chunk({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }, room: number): Piece {
     const [batch] = parts;
     assert(batch !== undefined && batch.length === bytes, `a staged batch of ${bytes} bytes in ${parts.length} parts`);

@@ -23,13 +23,14 @@ export interface FollowerSessionOptions {
   brokerEpoch(): number | null;
 }
 
-/** The leader side of the replication session that one follower has opened. It answers the follower's attach requests, and then pushes the records of the
- * attached partitions. */
+/** The leader side of the replication session that one follower has opened. It answers the follower's attach requests (requests to start replicating a
+ * partition), and then pushes the records of the attached partitions. */
 export class FollowerSession {
   readonly #options: FollowerSessionOptions;
   readonly #sender: Sender;
   /** The partitions that are being sent. */
   readonly #attachments = new Map<string, Attachment>();
+  /** The attach requests that wait until this broker's metadata are as new as the follower's. */
   readonly #early = new EarlyAttaches();
   readonly #repair = new LogRepair((request) => this.#send(encodeFrame("repairRequest", request)));
   /** The latest unanswered attach request for each partition. */
@@ -45,7 +46,7 @@ export class FollowerSession {
       clock,
       isAttached: (attachment) => this.#isAttached(attachment),
       ended: (attachment) => this.#stop(attachment),
-      unreadable: (attachment, error) => void this.#unreadable(attachment, error),
+      unreadable: (attachment, error) => void this.#handleReadFailure(attachment, error),
     });
   }
 
@@ -62,7 +63,7 @@ export class FollowerSession {
         else throw new ProtocolError("INVALID_REQUEST", `A follower does not send frames of kind ${frame.kind}`);
       }
     } catch (error) {
-      logger.warn({ broker: nodeId, err: error }, `Closed the session of follower ${nodeId}, because of what it sent`);
+      logger.warn({ broker: nodeId, err: error }, `Closed the session of follower ${nodeId} after an error in handling its frames`);
       session.close({ code: "INVALID_REQUEST", message: error instanceof Error ? error.message : String(error) });
     }
     this.end();
@@ -83,7 +84,8 @@ export class FollowerSession {
     this.#options.session.close();
   }
 
-  /** Handles a follower's request to start replicating a partition. P14: a request with a different leader epoch than this broker's has no effect. */
+  /** Handles a follower's request to start replicating a partition. Invariant P14 (docs/invariants.md): a request with a different leader epoch than this
+   * broker's has no effect. */
   async #attach(request: pb.AttachPartition): Promise<void> {
     const { find, brokerEpoch, nodeId } = this.#options;
     const key = keyOf(request);
@@ -97,10 +99,10 @@ export class FollowerSession {
       return this.#retryLater(key, request);
     }
     if (leader.epoch > request.leaderEpoch || registeredEpoch !== request.brokerEpoch || !leader.record.replicas.includes(nodeId)) {
-      const what = `epoch ${request.leaderEpoch} and broker epoch ${request.brokerEpoch}; here they are ${leader.epoch} and ${registeredEpoch}`;
+      const epochs = `leader epoch ${request.leaderEpoch} and broker epoch ${request.brokerEpoch}; the leader has ${leader.epoch} and ${registeredEpoch}`;
       return this.#refuse(
         request,
-        new ProtocolError("FENCED_LEADER_EPOCH", `Broker ${nodeId} asks for ${leader.replica.name} with ${what}`),
+        new ProtocolError("FENCED_LEADER_EPOCH", `Broker ${nodeId} asks for ${leader.replica.name} with ${epochs}`),
       );
     }
     try {
@@ -141,7 +143,8 @@ export class FollowerSession {
     const isElectable = leader.inSync.maximal.includes(nodeId) || leader.record.elr.includes(nodeId);
     // `outOfSync` allows the follower to truncate a damaged log. It is false while the follower could be elected, or may have records that this leader has
     // lost. `askForNext` also requests such records.
-    const outOfSync = !(request.damaged && this.#repair.askForNext(key, leader, Math.min(request.endOffset, offset))) && !isElectable;
+    const isNeededForRepair = request.damaged && this.#repair.askForNext(key, leader, Math.min(request.endOffset, offset));
+    const outOfSync = !isNeededForRepair && !isElectable;
     const { highWatermark } = replica;
     const { tombstonesRemovedTo } = replica.log;
     const attached = {
@@ -180,7 +183,7 @@ export class FollowerSession {
   #progressed({ partitions, framesTaken }: pb.ReplicationProgress): void {
     const { framesSent } = this.#sender;
     if (framesTaken > framesSent)
-      throw new ProtocolError("INVALID_REQUEST", `A follower has taken ${framesTaken} frames of ${framesSent} that were sent`);
+      throw new ProtocolError("INVALID_REQUEST", `A follower has acknowledged ${framesTaken} frames, but only ${framesSent} were sent`);
     for (const progress of partitions) {
       const attachment = this.#attachments.get(keyOf(progress));
       if (attachment === undefined || attachment.leader.epoch !== progress.leaderEpoch) continue;
@@ -190,7 +193,7 @@ export class FollowerSession {
           { broker: this.#options.nodeId, err: refusal },
           `Follower ${this.#options.nodeId} reported progress that is impossible`,
         );
-        this.#refuseFurther(attachment, refusal);
+        this.#stopAndRefuse(attachment, refusal);
       } else if (attachment.hasMore) this.#sender.ready(attachment);
     }
     this.#sender.taken(framesTaken);
@@ -205,21 +208,21 @@ export class FollowerSession {
     const attachment = this.#attachments.get(key);
     // If the follower is detached, it will attach again, and the leader then repeats its repair request.
     if (attachment === undefined) return;
-    if (failure) this.#refuseFurther(attachment, failure.error);
+    if (failure) this.#stopAndRefuse(attachment, failure.error);
     else this.#repair.askForNext(key, leader, attachment.remote.endOffset);
   }
 
   /** Called when the next records of a partition cannot be read, because the log has lost them or the disk fails. */
-  async #unreadable(attachment: Attachment, error: unknown): Promise<void> {
+  async #handleReadFailure(attachment: Attachment, error: unknown): Promise<void> {
     try {
       const gap = await offerGap(attachment, error);
       if (!this.#isAttached(attachment)) return;
-      if (gap === null) return this.#refuseFurther(attachment, error);
+      if (gap === null) return this.#stopAndRefuse(attachment, error);
       this.#stop(attachment);
       // The follower attaches again once its log has skipped the gap.
       this.#send(encodeFrame("gap", gap));
     } catch (failure) {
-      if (this.#isAttached(attachment)) this.#refuseFurther(attachment, failure);
+      if (this.#isAttached(attachment)) this.#stopAndRefuse(attachment, failure);
     }
   }
 
@@ -248,7 +251,7 @@ export class FollowerSession {
   }
 
   /** Stops sending one partition; the others continue. The follower attaches again, and logs a warning itself if it stays stuck. */
-  #refuseFurther(attachment: Attachment, error: unknown): void {
+  #stopAndRefuse(attachment: Attachment, error: unknown): void {
     const { replica, epoch: leaderEpoch } = attachment.leader;
     const { logger, nodeId } = this.#options;
     this.#stop(attachment);

@@ -13,7 +13,7 @@ export interface FollowersOptions {
   find(topicId: Uuid, index: number): Partition | undefined;
 }
 
-/** The sessions that followers have opened to this broker, one for each node. */
+/** The replication sessions that followers have opened to this broker, one for each node. */
 export class Followers {
   readonly service: Service;
   readonly #options: FollowersOptions;
@@ -27,7 +27,8 @@ export class Followers {
     this.service = { name: services.replication, accept: (session) => this.#accept(session) };
   }
 
-  /** Call this when the image or the partitions have changed. */
+  /** Call this when the metadata image or the partitions have changed. Retries the requests that waited for newer metadata, and closes the sessions of
+   * processes that are no longer registered. */
   changed(): void {
     for (const [nodeId, { incarnation, followerSession }] of this.#sessions) {
       if (this.#incarnationOf(nodeId) === incarnation) followerSession.retryEarly();
@@ -40,8 +41,8 @@ export class Followers {
     for (const nodeId of [...this.#sessions.keys()]) this.#end(nodeId);
   }
 
-  /** Accepts a session and closes the older one of the same node. Only the registered incarnation may open a session: the connection of an earlier process
-   * of that node may arrive late, after that process has ended. */
+  /** Accepts a session and closes the older one of the same node. Only the registered incarnation (the id of a broker's process) may open a session: the
+   * connection of an earlier process of that node may arrive late, after that process has ended. */
   #accept(session: Session): Attributes {
     const nodeId = Number(session.attributes["ottla-node-id"]);
     const incarnation = session.attributes["ottla-incarnation"] ?? "";

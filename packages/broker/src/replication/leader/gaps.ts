@@ -14,7 +14,7 @@ export async function offerGap({ leader, nextOffset }: Attachment, error: unknow
     // A leader with a damaged log leaves the in-sync set when another replica can lead.
     inSync.review();
     if (log.damagedRanges.some(({ from, until }) => from <= nextOffset && nextOffset < until)) {
-      if (!inSync.noOtherHoldsFrom(nextOffset)) throw mayBeElsewhere(name, error, environment.nodeId);
+      if (!inSync.noOtherHoldsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);
       await log.markLost(nextOffset);
       leader.failLostBatches(nextOffset, error.until);
       environment.logger.error(
@@ -29,10 +29,10 @@ export async function offerGap({ leader, nextOffset }: Attachment, error: unknow
   return { topicId: uuidToBytes(topicId), partition, leaderEpoch, fromOffset, untilOffset, epochs: [...epochs], accepted };
 }
 
-function mayBeElsewhere(partition: string, { from, until, file }: LogDamagedError, leader: number): ProtocolError {
+function mayExistOnOtherReplica(partition: string, { from, until, file }: LogDamagedError, leader: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
     `Offsets ${from} to ${until - 1} of ${partition} are damaged at its leader, broker ${leader} (${file}), and another of its replicas may have them: ` +
-      `it must be in sync again, or the partition reassigned to other brokers; only then can these offsets be skipped as lost`,
+      `these offsets can be skipped as lost only once that replica is in sync again, or the partition is reassigned to other brokers`,
   );
 }

@@ -5,18 +5,19 @@ import type { Leader } from "../../partition/leader/leader.ts";
 const READ_BYTES = 1 << 20;
 
 /** Repairs the log of a leader with records from one follower's log. When both logs are damaged, but in different places, each has what the other has
- * lost. So the leader copies what it has lost before the follower truncates its log at the damage and fetches the rest again. */
+ * lost. So the leader first copies its lost records from the follower. Only then does the follower truncate its own log at the damage and fetch the rest
+ * again. */
 export class LogRepair {
-  readonly #ask: (request: pb.ReplicationRepairRequest) => void;
+  readonly #sendRequest: (request: pb.ReplicationRepairRequest) => void;
   /** For each partition, the damaged ranges that were requested from the follower, by first offset. "missing" means that the follower does not have these
    * records either. */
   readonly #asked = new Map<string, Map<number, "asked" | "missing">>();
 
   constructor(ask: (request: pb.ReplicationRepairRequest) => void) {
-    this.#ask = ask;
+    this.#sendRequest = ask;
   }
 
-  /** Call this when the follower has detached from the partition. It will not answer any more, and may have other records when it attaches again. */
+  /** Call this when the follower has stopped replicating the partition. It will not answer any more, and may have other records when it attaches again. */
   forget(key: string): void {
     this.#asked.delete(key);
   }
@@ -34,7 +35,7 @@ export class LogRepair {
     const { from: fromOffset, until } = wanted;
     const untilOffset = Math.min(until, endOffset);
     const { compactedTo } = replica.log;
-    this.#ask({ topicId: uuidToBytes(replica.topicId), partition: replica.index, leaderEpoch, fromOffset, untilOffset, compactedTo });
+    this.#sendRequest({ topicId: uuidToBytes(replica.topicId), partition: replica.index, leaderEpoch, fromOffset, untilOffset, compactedTo });
     return true;
   }
 
@@ -62,7 +63,8 @@ async function repairLog(
   bytes: Uint8Array,
 ): Promise<boolean> {
   try {
-    // The follower's gap before these records may begin earlier than the range for which it was asked.
+    // The follower's own log is damaged for `lackingBytes` bytes from `lackingFromOffset`, just before these records. That range may begin earlier than the
+    // requested one, so its bytes before `fromOffset` are subtracted to get the position of the records within the requested range.
     const before = await bytesBetween(log, lackingFromOffset, fromOffset);
     // After a compaction the bytes of the two logs differ. The position is then unknown (-1), and the batches are placed by their offsets alone.
     return await log.repair(bytes, fromOffset, before === null ? -1 : lackingBytes - before);

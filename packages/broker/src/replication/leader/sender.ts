@@ -8,7 +8,7 @@ const FRAME_BYTES = 1 << 20;
 /** Limit on the data frames that the follower has not acknowledged. While the limit is reached, small batches accumulate for the next frame. */
 const FRAMES_IN_FLIGHT = 2;
 /** Limit on concurrent disk reads for one follower, each of up to one frame. It limits the load that a lagging follower puts on its leader. */
-const READS_AT_ONCE = 2;
+const CONCURRENT_READS_MAX = 2;
 
 /** A throttled partition waits for at most this long before its rate is checked again, because the rate may have changed. */
 const THROTTLED_MAX_MS = 1000;
@@ -29,13 +29,13 @@ export interface SenderOptions {
 export class Sender implements AttachmentOwner {
   readonly #options: SenderOptions;
   readonly #watermarks: Watermarks;
-  /** The partitions that may have something to send. */
+  /** The partitions that may have something to send. An `Attachment` is the state of sending one partition to this follower. */
   #queue: Attachment[] = [];
   readonly #throttled = new Set<Attachment>();
-  #pumping: Timer | null = null;
+  #sendTimer: Timer | null = null;
   #throttleTimer: Timer | null = null;
   #framesSent = 0;
-  #framesTaken = 0;
+  #framesAcknowledged = 0;
   #reads = 0;
   #ended = false;
 
@@ -50,7 +50,7 @@ export class Sender implements AttachmentOwner {
 
   end(): void {
     this.#ended = true;
-    this.#pumping?.cancel();
+    this.#sendTimer?.cancel();
     this.#throttleTimer?.cancel();
     this.#watermarks.end();
     this.#queue = [];
@@ -60,7 +60,7 @@ export class Sender implements AttachmentOwner {
     if (attachment.queued || this.#ended) return;
     attachment.queued = true;
     this.#queue.push(attachment);
-    this.#pumpSoon();
+    this.#sendSoon();
   }
 
   watermarksMoved(attachment: Attachment): void {
@@ -79,21 +79,21 @@ export class Sender implements AttachmentOwner {
 
   /** Call this with the number of data frames that the follower has acknowledged. It acknowledges them when it has memory for more. */
   taken(frames: number): void {
-    this.#framesTaken = Math.max(this.#framesTaken, frames);
-    this.#pump();
+    this.#framesAcknowledged = Math.max(this.#framesAcknowledged, frames);
+    this.#sendFrames();
   }
 
   /** Defers sending, so that everything that becomes ready in one turn of the event loop is sent together. */
-  #pumpSoon(): void {
-    this.#pumping ??= this.#options.clock.soon(() => {
-      this.#pumping = null;
-      this.#pump();
+  #sendSoon(): void {
+    this.#sendTimer ??= this.#options.clock.soon(() => {
+      this.#sendTimer = null;
+      this.#sendFrames();
     });
   }
 
   /** Sends data frames as long as there is something to send and the follower processes them. */
-  #pump(): void {
-    while (!this.#ended && this.#framesSent - this.#framesTaken < FRAMES_IN_FLIGHT && this.#queue.length > 0) {
+  #sendFrames(): void {
+    while (!this.#ended && this.#framesSent - this.#framesAcknowledged < FRAMES_IN_FLIGHT && this.#queue.length > 0) {
       const pieces = this.#gather();
       if (pieces.length === 0) return;
       this.#framesSent++;
@@ -118,13 +118,14 @@ export class Sender implements AttachmentOwner {
         attachment.queued = false;
         continue;
       }
+      // The result is a piece, or why there is none: "later" (it needs an empty frame), "read" (it must first be read from the disk), or "nothing".
       const taken = attachment.take(room, pieces.length === 0);
       if (taken === "later") {
         // This partition comes first in the next frame.
         this.#queue.unshift(attachment);
         break;
       }
-      if (taken === "read" && this.#reads >= READS_AT_ONCE) {
+      if (taken === "read" && this.#reads >= CONCURRENT_READS_MAX) {
         toRequeue.push(attachment);
         continue;
       }
@@ -153,7 +154,7 @@ export class Sender implements AttachmentOwner {
     } finally {
       this.#reads--;
       if (this.#options.isAttached(attachment)) this.ready(attachment);
-      else if (!this.#ended) this.#pumpSoon();
+      else if (!this.#ended) this.#sendSoon();
     }
   }
 

@@ -41,11 +41,11 @@ export class ThrottledRates {
   /** Limits what this broker sends as a leader, to all its followers together. */
   readonly leading: Throttle;
   readonly #options: ThrottledRatesOptions;
-  /** The index of the image for which the maps below are valid. */
+  /** The index (version) of the metadata image for which the maps below are valid. */
   #index = -1;
   readonly #settings = new Map<number, BrokerSettings>();
   /** A cache of the number of leaders that share each follower's rate. */
-  readonly #leaders = new Map<number, number>();
+  readonly #leaderCounts = new Map<number, number>();
 
   constructor(options: ThrottledRatesOptions) {
     this.#options = options;
@@ -63,7 +63,7 @@ export class ThrottledRates {
   ofFollower({ record, replica }: Leader, follower: number): number | null {
     const { followerReplicationThrottledRate: rate } = this.#settingsOf(follower);
     if (!isLimit(rate) || !includes(replica.settings.followerReplicationThrottledReplicas, record.partition, follower)) return null;
-    return Math.max(1, rate / this.#leadersOf(follower));
+    return Math.max(1, rate / this.#leaderCountOf(follower));
   }
 
   #settingsOf(nodeId: number): BrokerSettings {
@@ -71,7 +71,7 @@ export class ThrottledRates {
     if (this.#index !== image.index) {
       this.#index = image.index;
       this.#settings.clear();
-      this.#leaders.clear();
+      this.#leaderCounts.clear();
     }
     let settings = this.#settings.get(nodeId);
     if (settings === undefined) {
@@ -81,9 +81,10 @@ export class ThrottledRates {
     return settings;
   }
 
-  /** The number of leaders that share a follower's rate. Each leader computes this number from its own image. */
-  #leadersOf(follower: number): number {
-    const cached = this.#leaders.get(follower);
+  /** The number of leaders that send throttled partitions to a follower, and so divide its rate among them. Each leader computes this number from its own
+   * image. */
+  #leaderCountOf(follower: number): number {
+    const cached = this.#leaderCounts.get(follower);
     if (cached !== undefined) return cached;
     const { nodeId, image } = this.#options;
     const leaders = new Set([nodeId]);
@@ -95,7 +96,7 @@ export class ThrottledRates {
         if (leader >= 0 && replicas.includes(follower) && !isr.includes(follower) && includes(listed, partition, follower))
           leaders.add(leader);
     }
-    this.#leaders.set(follower, leaders.size);
+    this.#leaderCounts.set(follower, leaders.size);
     return leaders.size;
   }
 }
