@@ -4,6 +4,7 @@ import type { ConnectionOptions } from "node:tls";
 import type { SecurityOptions } from "@ottla/client";
 import { openSocket } from "./open-socket.ts";
 
+/** The status code and body of an HTTP response. */
 export interface Page {
   readonly status: number | undefined;
   readonly text: string;
@@ -26,7 +27,7 @@ export function readPage(address: string, path: string, { tls, authorization, si
   });
 }
 
-/** The Authorization header for the listener for health and metrics; undefined without credentials. */
+/** The Authorization header for a node's HTTP listener; undefined without credentials. */
 export async function authorizationOf({ user, password, token }: SecurityOptions): Promise<string | undefined> {
   if (user !== undefined) return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
   const current = typeof token === "function" ? await token() : token;

@@ -12,6 +12,7 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
   readonly logger: Logger;
   connect(ottla: Ottla): Promise<void>;
 } {
+  // The time allowed for the first connection.
   const withinMs = Math.min(CONNECT_TIMEOUT_MS, timeoutMs);
   const failures = new Map<string, string>();
   let connecting = true;
@@ -31,7 +32,7 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
       terminal.error(`${[...failures.values()].join("; ")}. Trying again for ${withinMs / 1000} s\n`);
   };
   const error = ({ code }: { code?: string }, message: string): void => {
-    // Commands that go on while no broker answers say so themselves.
+    // Commands that keep running during an outage print their own message about it.
     if (!connecting && code !== "NO_BROKER_ANSWERS") terminal.error(`Warning: ${message}\n`);
   };
   return {

@@ -18,10 +18,10 @@ export function interruptSignal(): AbortSignal {
   if (process.connected) {
     process.once("disconnect", () => {
       // The parent may exit during a graceful shutdown, which must not count as a second interrupt.
-      if (!controller.signal.aborted) interrupt("the process that started it has ended");
+      if (!controller.signal.aborted) interrupt("its parent process has exited");
     });
     process.on("message", (message) => {
-      if (message === STOP) interrupt("the process that started it stops it");
+      if (message === STOP) interrupt("its parent process asked it to stop");
     });
     process.channel?.unref();
   }
@@ -36,6 +36,7 @@ export function untilAborted(signal: AbortSignal): Promise<void> {
   });
 }
 
+/** The abort reason of {@link interruptSignal}. */
 export class InterruptedError extends Error {
   /** The signal to forward to child processes. */
   readonly signal: NodeJS.Signals;

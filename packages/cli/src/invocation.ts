@@ -7,15 +7,16 @@ import { wholeNumber } from "./option-values.ts";
 import { type SecurityFlags, securityOf, withSecurityOptions } from "./security-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** What every command is given: where it writes, the environment, and the signal that ends it. */
+/** The context of every command: its output, the environment variables, and the signal that aborts it (Ctrl-C). */
 export interface CommandContext {
   readonly terminal: Terminal;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
-  /** Called by commands that run until stopped: the signal is then their normal end. */
+  /** Called by commands that run until they are stopped, so that an interrupt exits with code 0 instead of 130. */
   readonly runsUntilStopped: () => void;
 }
 
+/** The parsed options of a command that connects to a cluster. */
 export interface ClusterOptions {
   readonly bootstrap: readonly string[];
   readonly security: SecurityOptions;
@@ -29,7 +30,7 @@ export function withClusterOptions(command: Command): Command {
   const general = command
     .option(
       "-b, --bootstrap <list>",
-      "brokers to begin with, host:port[,host:port…], may be repeated (OTTLA_BOOTSTRAP, else localhost:9093 and the nodes of ./ottla-cluster)",
+      "brokers for the first connection, host:port[,host:port…], may be repeated (OTTLA_BOOTSTRAP, else localhost:9093 and the nodes of ./ottla-cluster)",
       (text: string, before: string | undefined) => (before === undefined ? text : `${before},${text}`),
     )
     .option("--timeout <ms>", "how long one request may take", "30000")
@@ -37,6 +38,7 @@ export function withClusterOptions(command: Command): Command {
   return withSecurityOptions(general);
 }
 
+/** The raw values of the options that {@link withClusterOptions} adds. */
 export interface ClusterFlags extends SecurityFlags {
   readonly bootstrap?: string;
   readonly timeout: string;

@@ -2,7 +2,7 @@ import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import type { SecurityOptions } from "@ottla/client";
 
-/** The options of node:tls for a listener that `@ottla/client` does not dial; null if the command was not asked to encrypt. */
+/** The options of node:tls for a connection that the command opens itself, without `@ottla/client`; null if the command was not asked to encrypt. */
 export function tlsOptions({ tls }: SecurityOptions, address: string): ConnectionOptions | null {
   if (tls === undefined || tls === false) return null;
   const { ca, cert, key = cert, passphrase, serverName = hostAndPort(address).host } = tls === true ? {} : tls;
@@ -18,7 +18,7 @@ export function tlsOptions({ tls }: SecurityOptions, address: string): Connectio
   };
 }
 
-/** Opens a connection; with `tls` null one that is not encrypted. */
+/** Opens a TLS connection, or a plain TCP connection if `tls` is null. */
 export function openSocket(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Socket {
   const socket = connect({ ...hostAndPort(address), signal });
   if (tls === null) return socket;

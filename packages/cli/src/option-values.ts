@@ -1,13 +1,14 @@
 import { UsageError } from "./exit-codes.ts";
 
-/** @throws UsageError naming the option, the value and the range */
+/** Parses the value of a command-line option as an integer from `min` to `max`.
+ * @throws UsageError naming the option, the value and the range */
 export function wholeNumber(option: string, text: string, min: number, max = Number.MAX_SAFE_INTEGER): number {
-  // An unset variable of the shell is an empty argument, which `Number` takes for 0.
+  // An unset variable of the shell is an empty argument, which `Number` converts to 0.
   const isEmpty = text.trim() === "";
   const value = Number(text);
   if (isEmpty || !Number.isSafeInteger(value) || value < min || value > max)
     throw new UsageError(
-      `${option} is ${isEmpty ? "empty" : text}; it takes a whole number from ${min}${max === Number.MAX_SAFE_INTEGER ? " on" : ` to ${max}`}`,
+      `${option} is ${isEmpty ? "empty" : text}; expected a whole number from ${min}${max === Number.MAX_SAFE_INTEGER ? " upwards" : ` to ${max}`}`,
     );
   return value;
 }
@@ -18,7 +19,7 @@ export function keyValues(option: string, texts: readonly string[]): Map<string,
   const entries = new Map<string, string>();
   for (const text of texts) {
     const equals = text.indexOf("=");
-    if (equals < 1) throw new UsageError(`${option} is "${text}"; it takes name=value, such as retention.ms=3600000`);
+    if (equals < 1) throw new UsageError(`${option} is "${text}"; expected name=value, such as retention.ms=3600000`);
     entries.set(text.slice(0, equals), text.slice(equals + 1));
   }
   return entries;

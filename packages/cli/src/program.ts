@@ -34,22 +34,23 @@ import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts
 /** Runs the command line.
  * @returns the exit code */
 export async function run(argv: readonly string[], given: Partial<CommandContext> = {}): Promise<number> {
-  let onInterrupt: number = exitCodes.interrupted;
+  let interruptExitCode: number = exitCodes.interrupted;
   const context: CommandContext = {
     terminal: given.terminal ?? processTerminal(),
     env: given.env ?? process.env,
     signal: given.signal ?? interruptSignal(),
     runsUntilStopped: () => {
-      onInterrupt = exitCodes.ok;
+      interruptExitCode = exitCodes.ok;
     },
   };
   const program = createProgram(context);
   try {
     await program.parseAsync(argv, { from: "user" });
-    return context.signal.aborted ? onInterrupt : exitCodes.ok;
+    return context.signal.aborted ? interruptExitCode : exitCodes.ok;
   } catch (error) {
+    // A command throws `EndedWith` to exit with a given code and no message.
     if (error instanceof EndedWith) return error.code;
-    if (isInterruption(error)) return onInterrupt;
+    if (isInterruption(error)) return interruptExitCode;
     return report(error, argv[0], context.terminal);
   }
 }
@@ -66,9 +67,9 @@ export function createProgram(context: CommandContext): Command {
     })
     .addHelpText(
       "after",
-      "\nStart a node with `ottla start`, then in another terminal:\n  ottla topic create orders\n  echo hello | ottla produce orders\n  ottla consume orders\n\nExit codes: 0 done (a node: stopped in order), 1 refused or failed, 2 wrong command line or setting, 130 interrupted.",
+      "\nStart a node with `ottla start`, then in another terminal:\n  ottla topic create orders\n  echo hello | ottla produce orders\n  ottla consume orders\n\nExit codes: 0 done (for a node: shut down cleanly), 1 refused or failed, 2 wrong command line or setting, 130 interrupted.",
     );
-  for (const make of [
+  for (const createCommand of [
     startCommand,
     topicCommand,
     produceCommand,
@@ -92,7 +93,7 @@ export function createProgram(context: CommandContext): Command {
     recoverCommand,
     debugCommand,
   ])
-    program.addCommand(make(context));
+    program.addCommand(createCommand(context));
   program.addCommand(completionCommand(context, program));
   program.addCommand(completeCommand(context, program), { hidden: true });
   program.addCommand(kafkaCommand(context), { hidden: true });

@@ -3,12 +3,12 @@ import type { Ottla } from "@ottla/client";
 import { formatAddress, type NodeConfig } from "@ottla/protocol";
 import { isFree } from "./free-port.ts";
 
-/** A node on this machine answers much sooner. */
-const ANSWER_MS = 3_000;
+/** How long to wait for a response from the process that occupies a port. A node on this machine responds much sooner. */
+const PROBE_TIMEOUT_MS = 3_000;
 const WILDCARDS = new Set(["0.0.0.0", "::"]);
 
-/** Checks that the ports of a node are free, before it makes a directory or certificates.
- * @throws Error naming the node that runs there already and how to use it, or the ports and their settings */
+/** Checks that the ports of a node are free, before the node creates a directory or certificates.
+ * @throws Error naming the node that is already running there and how to use it, or the ports and their settings */
 export async function checkPortsOf(config: NodeConfig): Promise<void> {
   const clients = config.processRoles.includes("broker") ? { listeners: config.listeners, "grpc.listeners": config.grpcListeners } : {};
   const bySetting = { ...clients, "http.listeners": config.httpListeners, "node.listeners": config.nodeListeners };
@@ -21,14 +21,14 @@ export async function checkPortsOf(config: NodeConfig): Promise<void> {
   const running = grpc && (await nodeAt(formatAddress({ host: WILDCARDS.has(grpc.host) ? "127.0.0.1" : grpc.host, port: grpc.port })));
   if (!running)
     throw new Error(
-      `Cannot listen on ${formatAddress(first)}: the port is in use, perhaps by a node that runs already; stop that process, or set ${first.setting} to another address`,
+      `Cannot listen on ${formatAddress(first)}: the port is in use, perhaps by a node that is already running; stop that process, or set ${first.setting} to another address`,
     );
   const flags = [...new Set(taken.map(({ setting }) => setting))].map((setting) => `--${setting.replace(".", "-")} 127.0.0.1:0`);
   throw new Error(
     [
       `${running.what}. Use it from any folder:`,
       `  npx ottla cluster status${running.at === "127.0.0.1:9093" ? "" : ` -b ${running.at}`}`,
-      "Or start another one beside it, on free ports and with data of its own:",
+      "Or start another one beside it, on free ports and with its own data directory:",
       `  npx ottla start --data-dir ./other-data ${flags.join(" ")}`,
     ].join("\n"),
   );
@@ -37,14 +37,14 @@ export async function checkPortsOf(config: NodeConfig): Promise<void> {
 /** Describes the node that answers at an address for clients; null if none does, or it requires authentication. */
 async function nodeAt(at: string): Promise<{ readonly at: string; readonly what: string } | null> {
   const { Ottla } = await import("@ottla/client");
-  await using ottla = new Ottla({ bootstrap: at, logger: false, requestTimeoutMs: ANSWER_MS });
+  await using ottla = new Ottla({ bootstrap: at, logger: false, requestTimeoutMs: PROBE_TIMEOUT_MS });
   try {
     const { nodes } = await ottla.admin().describeCluster();
     const port = Number(at.slice(at.lastIndexOf(":") + 1));
     const node = nodes.find(({ endpoints }) => endpoints.some((each) => each.listener === "GRPC" && each.port === port));
-    if (node === undefined) return { at, what: `A node runs here already, with clients at ${at}` };
+    if (node === undefined) return { at, what: `A node is already running here, listening for clients at ${at}` };
     const data = await directoryOf(ottla, node.nodeId);
-    return { at, what: `Node ${node.nodeId} runs here already, with clients at ${at}${data === null ? "" : ` and its data in ${data}`}` };
+    return { at, what: `Node ${node.nodeId} is already running here, listening for clients at ${at}${data === null ? "" : `, with its data in ${data}`}` };
   } catch {
     return null;
   }

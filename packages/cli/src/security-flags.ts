@@ -7,7 +7,7 @@ import { readValue } from "./text-files.ts";
 
 type Environment = CommandContext["env"];
 
-/** With `true`, as in the container image, `ottla start` interprets the `KAFKA_…` variables as Kafka's images do. */
+/** If this variable is `true`, as in the container image, `ottla start` interprets the `KAFKA_…` variables as Kafka's images do. */
 export const REPLACES_KAFKA = "OTTLA_REPLACES_KAFKA";
 
 /** The flags with which a command reaches a secured cluster. There is none for a password itself: other users of the machine can read command lines. */
@@ -24,9 +24,9 @@ export interface SecurityFlags {
 }
 
 const options = [
-  ["--tls", "encrypt connections, and trust the authorities that Node.js knows (OTTLA_TLS=true)"],
-  ["--tls-ca <file>", "encrypt connections, and trust the authorities in this PEM file (OTTLA_TLS_CA)"],
-  ["--tls-crl <file>", "refuse nodes whose certificates are on the lists of revoked ones in this PEM file (OTTLA_TLS_CRL)"],
+  ["--tls", "encrypt connections, and trust the certificate authorities built into Node.js (OTTLA_TLS=true)"],
+  ["--tls-ca <file>", "encrypt connections, and trust the certificate authorities in this PEM file (OTTLA_TLS_CA)"],
+  ["--tls-crl <file>", "refuse nodes whose certificates are on a revocation list (CRL) in this PEM file (OTTLA_TLS_CRL)"],
   ["--tls-cert <file>", "the client's certificate in PEM, with or without its key (OTTLA_TLS_CERT)"],
   ["--tls-key <file>", "the key of --tls-cert (OTTLA_TLS_KEY)"],
   [
@@ -38,7 +38,7 @@ const options = [
   ["--token-file <file>", "an OAuth token instead of user and password (OTTLA_TOKEN_FILE, or OTTLA_TOKEN)"],
 ] as const;
 
-/** The variables that commands for a cluster read. They are not settings of a node. */
+/** The environment variables of the commands that connect to a cluster. They are not settings of a node. */
 const variables: ReadonlySet<string> = new Set([
   "OTTLA_BOOTSTRAP",
   "OTTLA_TLS",
@@ -57,7 +57,7 @@ const variables: ReadonlySet<string> = new Set([
   "OTTLA_TOKEN_FILE",
 ]);
 
-/** The names of the variables that are set for commands. */
+/** Returns the names in {@link variables} that are set in `env`. */
 export function commandVariables(env: Environment): string[] {
   return [...variables].filter((name) => env[name] !== undefined);
 }

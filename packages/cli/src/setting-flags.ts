@@ -1,7 +1,8 @@
 import { nodeSettingRows } from "@ottla/protocol";
 import { UsageError } from "./exit-codes.ts";
 
-/** `--log-segment-bytes 1024`, `--log-segment-bytes=1024` and `--log.segment.bytes 1024` all mean log.segment.bytes; a flag without a value is "true".
+/** Parses command-line flags into node settings by their dotted names.
+ * `--log-segment-bytes 1024`, `--log-segment-bytes=1024` and `--log.segment.bytes 1024` all mean log.segment.bytes; a flag without a value is "true".
  * @throws UsageError for a word that is not a flag, a flag that is given twice, and a missing value */
 export function settingFlags(args: readonly string[]): Record<string, string> {
   const flags = new Map<string, string>();
@@ -17,15 +18,16 @@ export function settingFlags(args: readonly string[]): Record<string, string> {
       value = next;
       at += 1;
     }
-    if (value === undefined) refuseUnlessBoolean(arg, name);
-    if (flags.has(name)) throw new UsageError(`--${name} is given twice, with "${flags.get(name)}" and "${value ?? "true"}"; name it once`);
+    if (value === undefined) throwUnlessBoolean(arg, name);
+    if (flags.has(name)) throw new UsageError(`--${name} is given twice, with "${flags.get(name)}" and "${value ?? "true"}"; pass it only once`);
     flags.set(name, value ?? "true");
   }
   return Object.fromEntries(flags);
 }
 
-/** A flag has no value when a script passes an unset variable. An unknown name is accepted here and refused later, with the nearest known one. */
-function refuseUnlessBoolean(flag: string, name: string): void {
+/** Rejects a flag without a value, as when a script passes an unset variable, unless its setting is boolean. An unknown name passes here and is rejected
+ * later, with a suggestion of the closest known name. */
+function throwUnlessBoolean(flag: string, name: string): void {
   const setting = nodeSettingRows().find((row) => row.name === name);
-  if (setting && setting.type !== "boolean") throw new UsageError(`${flag} has no value; it takes ${setting.allowed}`);
+  if (setting && setting.type !== "boolean") throw new UsageError(`${flag} has no value; expected ${setting.allowed}`);
 }

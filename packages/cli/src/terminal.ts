@@ -1,6 +1,6 @@
 import { Writable } from "node:stream";
 
-/** The output of a command. Tests pass one that collects it. */
+/** The output of a command. Tests pass an implementation that collects the output. */
 export interface Terminal {
   /** Whether standard error is a terminal. */
   readonly interactive: boolean;
@@ -23,6 +23,7 @@ export class OutputClosedError extends Error {
   }
 }
 
+/** The terminal on this process's standard streams. */
 export function processTerminal(): Terminal {
   let closed: OutputClosedError | undefined;
   let waiting: (() => void)[] = [];

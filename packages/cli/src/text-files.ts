@@ -27,7 +27,7 @@ export async function readSettingsFile(path: string): Promise<SettingsText> {
     const text = bytes.toString("latin1");
     // The number of the first line with a byte outside ASCII, or 0 if there is none. Only values matter: comment lines are left out.
     const line = text.split(/\r\n|\n|\r/).findIndex((line) => /^(?![ \t\f]*[#!]).*[\x80-\xff]/.test(line)) + 1;
-    const warning = `${path} is not in UTF-8 and was read as Latin-1: look at the value on line ${line}, or save the file as UTF-8`;
+    const warning = `${path} is not in UTF-8 and was read as Latin-1: check the value on line ${line}, or save the file as UTF-8`;
     return { text, warning: line === 0 ? null : warning };
   }
 }

@@ -28,7 +28,7 @@ export async function showCommittedOffsets(
   const isShareGroup = rows.length === 0 && (await admin.listGroups({ signal })).some((one) => one.group === group && one.type === "share");
   await show(terminal, json, rows, {
     empty: isShareGroup
-      ? `Group ${group} is a share group, which commits no offsets; see how far it is with: ottla group describe ${group}`
+      ? `Group ${group} is a share group, which commits no offsets; see its progress with: ottla group describe ${group}`
       : `Group ${group} has committed nothing`,
     columns: [
       { title: "TOPIC" },

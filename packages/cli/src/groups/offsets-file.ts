@@ -4,20 +4,21 @@ import { InputError } from "../exit-codes.ts";
 import { markedEncoding } from "@ottla/records";
 
 /** The accepted header titles of each column, in order of preference. */
-const names = {
+const headerTitles = {
   group: ["group"],
   topic: ["topic"],
   partition: ["partition"],
   offset: ["new-offset", "new", "offset", "committed", "current-offset"],
 };
-const form = "a row is topic,partition,offset, as --export writes it";
+const expectedFormat = "a row is topic,partition,offset, as --export writes it";
 
 interface Row {
   readonly line: number;
   readonly cells: readonly string[];
 }
 
-type Column = keyof typeof names;
+type Column = keyof typeof headerTitles;
+/** The index of each column in a row. */
 type Layout = Readonly<Partial<Record<Column, number>>>;
 
 /** Formats offsets as `kafka-consumer-groups --export` does, so that either tool reads the file of the other. */
@@ -34,30 +35,31 @@ export async function readOffsetsFile(path: string, group: string): Promise<Topi
   });
   // The signature of a ZIP archive, which .xlsx and .ods files are.
   if (bytes.subarray(0, 4).equals(Buffer.from("PK\u0003\u0004")))
-    throw new InputError(`${path} is the workbook of a spreadsheet; save it as CSV there, and give that file`);
+    throw new InputError(`${path} is a spreadsheet workbook; save it as CSV and pass that file instead`);
   const rows = await parseRows(textOf(bytes), path);
+  // The index of the header row; -1 if the file has none.
   const header = rows.findIndex(({ cells }) => columnAt(cells, "topic") >= 0 && columnAt(cells, "partition") >= 0);
   const [first] = rows;
-  if (first === undefined) throw new InputError(`${path} has no offsets; ${form}`);
+  if (first === undefined) throw new InputError(`${path} has no offsets; ${expectedFormat}`);
   const columns = header < 0 ? layoutWithoutHeader(first, path) : layoutOf(rows[header]?.cells ?? [], path);
   const groups = new Set<string>();
   const offsets = new Map<string, TopicPartitionOffset & { readonly line: number }>();
   for (const { line, cells } of rows.slice(header + 1)) {
     const place = `Line ${line} of ${path}`;
     if (header < 0 && widthOf(cells) !== widthOf(first.cells))
-      throw new InputError(`${place} has ${widthOf(cells)} columns and line ${first.line} has ${widthOf(first.cells)}; ${form}`);
+      throw new InputError(`${place} has ${widthOf(cells)} columns and line ${first.line} has ${widthOf(first.cells)}; ${expectedFormat}`);
     const cell = (column: Column): string => cells[columns[column] ?? -1] ?? "";
     groups.add(cell("group"));
     if (columns.group !== undefined && cell("group") !== group) continue;
     const topic = cell("topic");
-    if (topic === "") throw new InputError(`${place} names no topic; ${form}`);
+    if (topic === "") throw new InputError(`${place} names no topic; ${expectedFormat}`);
     const partition = wholeNumber(cell("partition"), "partition", place);
     const before = offsets.get(`${topic}-${partition}`);
     if (before) throw new InputError(`${place} names ${topic}-${partition} again, after line ${before.line}; keep one of them`);
     offsets.set(`${topic}-${partition}`, { topic, partition, offset: wholeNumber(cell("offset"), "offset", place), line });
   }
   if (offsets.size > 0) return [...offsets.values()].map(({ topic, partition, offset }) => ({ topic, partition, offset }));
-  if (groups.size === 0) throw new InputError(`${path} has no offsets; ${form}`);
+  if (groups.size === 0) throw new InputError(`${path} has no offsets; ${expectedFormat}`);
   throw new InputError(`${path} has no rows for group "${group}", only for ${[...groups].slice(0, 5).join(", ")}`);
 }
 
@@ -92,9 +94,10 @@ async function parseRows(text: string, path: string): Promise<Row[]> {
   return rows;
 }
 
+/** The index of the cell that holds a title of this column; -1 if there is none. */
 function columnAt(cells: readonly string[], column: Column): number {
   const titles = cells.map((cell) => cell.toLowerCase().replaceAll(/[\s_]+/g, "-"));
-  const found = names[column].find((name) => titles.includes(name));
+  const found = headerTitles[column].find((name) => titles.includes(name));
   return found === undefined ? -1 : titles.indexOf(found);
 }
 
@@ -110,7 +113,7 @@ function layoutWithoutHeader({ line, cells }: Row, path: string): Layout {
   if (width === 3) return { topic: 0, partition: 1, offset: 2 };
   if (width === 4) return { group: 0, topic: 1, partition: 2, offset: 3 };
   const text = cells.slice(0, width).join(",").slice(0, 60);
-  throw new InputError(`Line ${line} of ${path} is "${text}", with ${width} ${width === 1 ? "column" : "columns"}; ${form}`);
+  throw new InputError(`Line ${line} of ${path} is "${text}", with ${width} ${width === 1 ? "column" : "columns"}; ${expectedFormat}`);
 }
 
 /** The number of columns, without the empty cells that spreadsheets add at the end of a row. */
@@ -125,6 +128,6 @@ function wholeNumber(text: string, what: string, place: string): number {
   // Matches scientific notation, such as 1.23E+11.
   const why = /^[\d.,]+E\+?\d+$/i.test(text)
     ? "a spreadsheet has rounded it: format the column as a whole number and save the file again"
-    : "it takes a whole number without separators";
+    : "expected a whole number without separators";
   throw new InputError(`${place} has the ${what} "${text}"; ${why}`);
 }

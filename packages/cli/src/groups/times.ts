@@ -1,8 +1,8 @@
 import { UsageError } from "../exit-codes.ts";
 
-export interface ReadTime {
+export interface ParsedTime {
   readonly timestamp: number;
-  /** How the text was understood, for people. */
+  /** How the text was interpreted, to show to the user: the time in ISO 8601, with a hint if UTC was assumed. */
   readonly read: string;
 }
 
@@ -14,7 +14,7 @@ const epochForm = /^@?(\d{10}|\d{13})$/;
 
 /** Reads a date with or without a time and a zone, or seconds or milliseconds since 1970. Without a zone it is UTC, as for Kafka's tools.
  * @throws UsageError naming the option, the value and the accepted forms */
-export function parseTime(option: string, given: string): ReadTime {
+export function parseTime(option: string, given: string): ParsedTime {
   const text = given.trim();
   const epoch = epochForm.exec(text)?.[1];
   if (epoch !== undefined) {
@@ -31,7 +31,7 @@ export function parseTime(option: string, given: string): ReadTime {
     date.getUTCMinutes() === Number(minute);
   if (!isReal || Number(second) > 59)
     throw new UsageError(
-      `${option} is "${given}"; it takes a date such as 2026-03-01, 2026-03-01T06:30:00Z or "2026-03-01 06:30 +01:00", or milliseconds since 1970`,
+      `${option} is "${given}"; expected a date such as 2026-03-01, 2026-03-01T06:30:00Z or "2026-03-01 06:30 +01:00", or milliseconds since 1970`,
     );
   const timestamp = date.getTime() + Number(fraction.padEnd(3, "0").slice(0, 3)) - zoneMs(zone);
   const utc = new Date(timestamp).toISOString();
@@ -44,7 +44,8 @@ function zoneMs(zone = "Z"): number {
 }
 
 const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
-const part = /(\d+(?:[.,]\d+)?)\s*(ms|min|[smhdw])/gi;
+/** Matches one number with its unit, such as the 30m in 1h30m. */
+const durationPart = /(\d+(?:[.,]\d+)?)\s*(ms|min|[smhdw])/gi;
 
 /** Reads a duration as people write it (1h30m, 2 d), or as ISO 8601 and Kafka's tools do (PT1H30M).
  * @returns milliseconds
@@ -54,9 +55,10 @@ export function parseDuration(option: string, given: string): number {
   // An ISO 8601 duration without years and months. Once P and T are removed, it has the form that people write: PT1H30M becomes 1H30M.
   const iso = /^P(?=.)(?:[\d.,]+W)?(?:[\d.,]+D)?(?:T(?=.)(?:[\d.,]+H)?(?:[\d.,]+M)?(?:[\d.,]+S)?)?$/i.test(text);
   const plain = iso ? text.replaceAll(/[PT]/gi, "") : text;
-  if (plain === "" || plain.replaceAll(part, "").trim() !== "")
-    throw new UsageError(`${option} is "${given}"; it takes a duration such as 90s, 1h30m, 2d or PT1H30M`);
+  if (plain === "" || plain.replaceAll(durationPart, "").trim() !== "")
+    throw new UsageError(`${option} is "${given}"; expected a duration such as 90s, 1h30m, 2d or PT1H30M`);
   let ms = 0;
-  for (const [, count = "", unit = ""] of plain.matchAll(part)) ms += Number(count.replace(",", ".")) * (unitsMs[unit.toLowerCase()] ?? 0);
+  for (const [, count = "", unit = ""] of plain.matchAll(durationPart))
+    ms += Number(count.replace(",", ".")) * (unitsMs[unit.toLowerCase()] ?? 0);
   return Math.round(ms);
 }

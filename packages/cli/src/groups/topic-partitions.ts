@@ -8,13 +8,13 @@ const MAX_PARTITIONS = 100_000;
 export function parseTopics(option: string, texts: readonly string[]): (string | TopicPartition)[] {
   return texts.flatMap((text): (string | TopicPartition)[] => {
     const [topic = "", partitions, ...rest] = text.split(":");
-    const wrong = new UsageError(`${option} is "${text}"; it takes a topic, or some of its partitions: orders, orders:0,2 or orders:0-3`);
-    if (topic === "" || rest.length > 0) throw wrong;
+    const invalid = new UsageError(`${option} is "${text}"; expected a topic, or some of its partitions: orders, orders:0,2 or orders:0-3`);
+    if (topic === "" || rest.length > 0) throw invalid;
     if (partitions === undefined) return [topic];
     return partitions.split(",").flatMap((range) => {
       const [, first, last = first] = /^\s*(\d+)(?:\s*-\s*(\d+))?\s*$/.exec(range) ?? [];
       const count = Number(last) - Number(first) + 1;
-      if (!(count >= 1 && count <= MAX_PARTITIONS)) throw wrong;
+      if (!(count >= 1 && count <= MAX_PARTITIONS)) throw invalid;
       return Array.from({ length: count }, (_, at) => ({ topic, partition: Number(first) + at }));
     });
   });

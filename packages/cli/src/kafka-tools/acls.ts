@@ -29,7 +29,7 @@ const table = {
   "authorizer-properties": { instead: "write --bootstrap-server HOST:PORT, with the address of a broker" },
 } as const;
 
-/** What each --resource-pattern-type finds. Only the first two can be added. */
+/** The filter for each --resource-pattern-type. --add accepts only the first two. */
 const patterns = new Map<string, Pick<AclFilter, "prefixed" | "concerning">>([
   ["literal", { prefixed: false }],
   ["prefixed", { prefixed: true }],
@@ -38,7 +38,7 @@ const patterns = new Map<string, Pick<AclFilter, "prefixed" | "concerning">>([
   ["match", { concerning: true }],
 ]);
 
-/** The rights that --producer and --consumer stand for. */
+/** The operations that --producer and --consumer stand for. */
 const roles: Readonly<Record<"producer" | "consumer", Partial<Record<ResourceType, readonly Operation[]>>>> = {
   producer: { topic: ["write", "describe", "create"], transactionalId: ["write", "describe"], cluster: ["idempotentWrite"] },
   consumer: { topic: ["read", "describe"], group: ["read"] },
@@ -46,7 +46,7 @@ const roles: Readonly<Record<"producer" | "consumer", Partial<Record<ResourceTyp
 
 type Resource = Pick<Acl, "resourceType" | "resource"> & Pick<AclFilter, "prefixed" | "concerning">;
 
-/** kafka-acls: who may do what. */
+/** Emulates kafka-acls: adds, removes and lists ACLs (called rules below). */
 export async function acls(args: readonly string[], context: CommandContext): Promise<void> {
   // Scripts often write the name of the cluster resource after --cluster, and Kafka's tool ignores it.
   const words = args.filter((word, at) => word !== CLUSTER_RESOURCE || args[at - 1] !== "--cluster");
@@ -69,18 +69,18 @@ function add(options: Options, resources: readonly Resource[], { terminal, signa
   if (rules.length === 0) throw new UsageError("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs");
   return async (admin) => {
     await admin.createAcls(rules, { signal });
-    await terminal.write(shown("Adding", rules));
+    await terminal.write(formatRules("Adding", rules));
     const { enabled } = await admin.describeAcls(resources[0], { signal });
     if (!enabled) terminal.error("The rules are not in force: every client may do everything until authorizer.class.name is set\n");
   };
 }
 
-/** Without a principal, removes all rules of the resources. --force only skips the confirmation, as in Kafka: the last right to change rules stays
- * protected. */
+/** Without a principal, removes all rules of the resources. --force only skips the confirmation, as in Kafka. A removal after which nobody could
+ * change ACLs is still refused. */
 function remove(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
   const rules = rulesOf(options, resources);
-  if (!options.has("force")) throw new UsageError("--remove does not ask here whether you are sure; add --force");
-  return async (admin) => await terminal.write(shown("Removed", await admin.deleteAcls(rules.length > 0 ? rules : resources, { signal })));
+  if (!options.has("force")) throw new UsageError("--remove cannot prompt for confirmation in Ottla; add --force");
+  return async (admin) => await terminal.write(formatRules("Removed", await admin.deleteAcls(rules.length > 0 ? rules : resources, { signal })));
 }
 
 function list(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
@@ -88,7 +88,7 @@ function list(options: Options, resources: readonly Resource[], { terminal, sign
   return async (admin) => {
     const found = await Promise.all((resources.length > 0 ? resources : [{}]).map((filter) => admin.describeAcls(filter, { signal })));
     const rules = found.flatMap((each) => each.acls).filter(({ principal }) => principals.length === 0 || principals.includes(principal));
-    await terminal.write(shown("Current", rules));
+    await terminal.write(formatRules("Current", rules));
   };
 }
 
@@ -96,7 +96,7 @@ function resourcesOf(options: Options): Resource[] {
   const written = options.get("resource-pattern-type") ?? "literal";
   const pattern = patterns.get(written.toLowerCase());
   if (pattern === undefined)
-    throw new UsageError(`--resource-pattern-type ${written} is not taken here; it takes ${[...patterns.keys()].join(", ")}`);
+    throw new UsageError(`--resource-pattern-type ${written} is not supported; expected one of ${[...patterns.keys()].join(", ")}`);
   const named = (option: string, resourceType: ResourceType): Resource[] =>
     options.all(option).map((name) => ({ resourceType, resource: name.trim(), ...pattern }));
   const cluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE, prefixed: false } as const;
@@ -110,7 +110,7 @@ function resourcesOf(options: Options): Resource[] {
 
 /** A rule for each combination of resource, operation, principal and host; none if no principal is named. */
 function rulesOf(options: Options, resources: readonly Resource[]): (Acl & Resource)[] {
-  if (options.has("principal")) throw new UsageError("--principal goes with --list; write --allow-principal or --deny-principal");
+  if (options.has("principal")) throw new UsageError("--principal is only valid with --list; use --allow-principal or --deny-principal");
   const subjects = (["allow", "deny"] as const).flatMap((verb) => {
     const hosts = options.has(`${verb}-host`) ? options.all(`${verb}-host`) : ["*"];
     return options
@@ -135,24 +135,24 @@ function operationsOfRoles(options: Options, type: ResourceType): Operation[] {
   return [...new Set((["producer", "consumer"] as const).flatMap((role) => (options.has(role) ? (roles[role][type] ?? []) : [])))];
 }
 
-/** Takes DescribeConfigs as well as DESCRIBE_CONFIGS. */
+/** Parses the values of --operation, which may be spelled DescribeConfigs or DESCRIBE_CONFIGS. */
 function namedOperations(options: Options, type: ResourceType): Operation[] {
   const possible: Operation[] = [...operationsOn[type], "all"];
   return (options.has("operation") ? options.all("operation") : ["all"]).map((written) => {
     const operation = possible.find((each) => each.toLowerCase() === written.trim().replaceAll("_", "").toLowerCase());
     if (operation !== undefined) return operation;
     throw new UsageError(
-      `--operation ${written} is not taken here: ${inCapitals(type)} only supports ${possible.map(inCapitals).join(", ")}`,
+      `--operation ${written} is not supported: ${upperSnakeCase(type)} only supports ${possible.map(upperSnakeCase).join(", ")}`,
     );
   });
 }
 
-/** The rules by resource, as Kafka's tool prints them. */
-function shown(verb: string, rules: readonly Acl[]): string {
+/** Groups the rules by resource, as Kafka's tool prints them. */
+function formatRules(verb: string, rules: readonly Acl[]): string {
   const lines = new Map<string, Set<string>>();
   for (const { resourceType, resource, prefixed, principal, host, operation, deny } of rules) {
-    const pattern = `resourceType=${inCapitals(resourceType)}, name=${resource}, patternType=${prefixed ? "PREFIXED" : "LITERAL"}`;
-    const entry = `principal=${principal}, host=${host}, operation=${inCapitals(operation)}, permissionType=${deny ? "DENY" : "ALLOW"}`;
+    const pattern = `resourceType=${upperSnakeCase(resourceType)}, name=${resource}, patternType=${prefixed ? "PREFIXED" : "LITERAL"}`;
+    const entry = `principal=${principal}, host=${host}, operation=${upperSnakeCase(operation)}, permissionType=${deny ? "DENY" : "ALLOW"}`;
     lines.set(pattern, (lines.get(pattern) ?? new Set<string>()).add(`\t(${entry})\n`));
   }
   return [...lines]
@@ -160,6 +160,6 @@ function shown(verb: string, rules: readonly Acl[]): string {
     .join("");
 }
 
-function inCapitals(name: string): string {
+function upperSnakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, "_$&").toUpperCase();
 }

@@ -4,7 +4,7 @@ import type { CommandContext } from "../invocation.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { Options } from "./options.ts";
 
-/** kafka-broker-api-versions: lists what each broker answers, and fails if none does. Health checks use it. */
+/** Emulates kafka-broker-api-versions: prints the supported API versions for each broker, and fails if no broker responds. Health checks use it. */
 export async function brokerApiVersions(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, connectionOptions);
   const nameOf = new Map(Object.values(kafka.apis).map(({ key, name }) => [key, name]));
@@ -17,6 +17,7 @@ export async function brokerApiVersions(args: readonly string[], context: Comman
         `\t${nameOf.get(apiKey) ?? `UNKNOWN(${apiKey})`}(${apiKey}): ${minVersion} to ${maxVersion} [usable: ${maxVersion}]`,
     );
     for (const { nodeId, endpoints, rack, broker, fenced } of nodes) {
+      // The broker's Kafka listener: any endpoint other than Ottla's own three.
       const at = endpoints.find(({ listener }) => !["GRPC", "HTTP", "NODE"].includes(listener));
       if (!broker || fenced || at === undefined) continue;
       await context.terminal.write(

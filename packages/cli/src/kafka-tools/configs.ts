@@ -23,7 +23,7 @@ const table = {
   "add-config-file": { instead: "give each setting with --add-config name=value" },
 } as const;
 
-/** kafka-configs: settings of topics and brokers, and passwords of users. */
+/** Emulates kafka-configs: describes and alters settings of topics and brokers, and passwords of users. */
 export async function configs(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, table);
   const action = options.action("describe", "alter");
@@ -96,14 +96,14 @@ function entityOf(options: Options): { readonly type: "topics" | "brokers" | "us
   const type = options.need("entity-type");
   if (type !== "topics" && type !== "brokers" && type !== "users")
     throw new UsageError(
-      `--entity-type ${type} is not taken here; it takes topics, brokers and users. ottla quota and ottla group config have the others`,
+      `--entity-type ${type} is not supported; expected topics, brokers or users. For the other types use ottla quota or ottla group config`,
     );
   if (type !== "brokers" && options.has("alter") && !options.has("entity-name"))
     throw new UsageError("--entity-name must be specified with --alter");
   return { type, name: options.get("entity-name") };
 }
 
-/** `retention.ms=1000,cleanup.policy=[compact,delete]`: commas within brackets belong to the value. */
+/** Parses a value of --add-config, such as `retention.ms=1000,cleanup.policy=[compact,delete]`. Commas within brackets belong to the value. */
 function settingsIn(text: string): [name: string, value: string][] {
   return [...text.matchAll(/([^=,\s]+)=(\[[^\]]*\]|[^,]*)/g)].map(([, name = "", value = ""]) => [
     name,
@@ -116,7 +116,7 @@ function passwordIn({ set, deleted }: Changes): string {
   const password = /(?:^|,)password=(.*)$/s.exec(scram[0]?.[1] ?? "")?.[1];
   if (password === undefined || deleted.length > 0 || scram.length < set.size)
     throw new UsageError(
-      "For users this command sets passwords: --add-config 'SCRAM-SHA-512=[password=…]'. ottla user delete removes one, ottla quota sets limits",
+      "For users, this command only sets passwords: --add-config 'SCRAM-SHA-512=[password=…]'. Use ottla user delete to remove a user, and ottla quota to set limits",
     );
   return password;
 }

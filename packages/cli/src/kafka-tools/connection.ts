@@ -7,21 +7,21 @@ import { type ClusterOptions, type CommandContext, withClient } from "../invocat
 import { readSettingsFile, readValue } from "../text-files.ts";
 import type { Options, OptionTable } from "./options.ts";
 
-/** The options by which a tool of Kafka's finds its cluster. */
+/** The connection options that Ottla's emulations of Kafka's command-line tools share. */
 export const connectionOptions = {
   "bootstrap-server": "value",
   "command-config": "value",
-  zookeeper: { instead: "write --bootstrap-server HOST:PORT, with the address of a broker. Kafka's own tools dropped --zookeeper, too" },
+  zookeeper: { instead: "use --bootstrap-server HOST:PORT, with the address of a broker. Kafka's own tools dropped --zookeeper, too" },
 } as const satisfies OptionTable;
 
 /** How long to wait for a broker. Kafka's tools wait this long too, and scripts rely on that while a broker starts. */
 const BROKER_WAIT_MS = 60_000;
 const PAUSE_MS = 500;
 
-/** The gRPC ports to try on a broker's host. The image listens on 9093, or on 9193 if a Kafka listener uses 9093. */
+/** The gRPC ports to try on a broker's host. Ottla's container image listens on 9093, or on 9193 if a Kafka listener uses 9093. */
 const GRPC_PORTS = [9193, 9093];
 
-/** Runs `work` on the cluster that the options name by its address for Kafka's clients. Waits for a broker that is about to start.
+/** Runs `work` with an Ottla client for the cluster whose Kafka address is in --bootstrap-server. Waits for a broker that is still starting.
  * @throws Error when no broker answers within a minute */
 export async function withCluster<T>(options: Options, context: CommandContext, work: (ottla: Ottla) => Promise<T>): Promise<T> {
   const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
@@ -30,7 +30,8 @@ export async function withCluster<T>(options: Options, context: CommandContext, 
   return await withClient(cluster, work);
 }
 
-/** @param servers addresses for Kafka's clients, `host:port` */
+/** Waits until one of the servers responds, and returns the options for Ottla's client, which connects to the gRPC port of the same hosts.
+ * @param servers addresses of Kafka listeners, `host:port` */
 export async function clusterAt(servers: readonly string[], security: SecurityOptions, context: CommandContext): Promise<ClusterOptions> {
   const addresses = servers.map((server) => server.trim()).filter((server) => server !== "");
   await untilOneAnswers(addresses, security, context);
@@ -61,7 +62,7 @@ async function untilOneAnswers(
 }
 
 /** Reads credentials and TLS options from the .properties file of a Kafka client.
- * @throws UsageError for what Ottla's client cannot use */
+ * @throws UsageError for a truststore that is not a PEM file */
 export async function securityIn(path: string): Promise<SecurityOptions> {
   const { text } = await readSettingsFile(path);
   const settings = new Map(parseProperties(text).map(({ name, value }) => [name, value]));
@@ -74,7 +75,7 @@ export async function securityIn(path: string): Promise<SecurityOptions> {
   const trusted = settings.get("ssl.truststore.location");
   if (trusted !== undefined && !/\.(pem|crt|cer)$/.test(trusted))
     throw new UsageError(
-      `${path}: ssl.truststore.location=${trusted} must be in PEM here, with ssl.truststore.type=PEM; openssl pkcs12 -in FILE -nokeys -out ca.pem writes it`,
+      `${path}: ssl.truststore.location=${trusted} must be a PEM file, with ssl.truststore.type=PEM; convert it with: openssl pkcs12 -in FILE -nokeys -out ca.pem`,
     );
   return { ...credentials, tls: trusted === undefined ? true : { ca: readValue(trusted) } };
 }

@@ -33,7 +33,7 @@ const table = {
 const parts = ["print.timestamp", "print.partition", "print.offset", "print.headers", "print.key", "print.value"] as const;
 const properties: readonly string[] = [...parts, "key.separator", "line.separator", "headers.separator", "null.literal"];
 
-/** kafka-console-consumer: prints records until it is stopped, or has printed as many as asked for. */
+/** Emulates kafka-console-consumer: prints records until it is stopped, or has printed as many as asked for. */
 export async function consoleConsumer(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, table);
   const show = formatOf(keyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
@@ -41,9 +41,9 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
   for (const option of ["key-deserializer", "value-deserializer"])
     if (!/StringDeserializer$|^$/.test(options.get(option) ?? ""))
       throw new UsageError(
-        `--${option} ${options.get(option)} is not taken here: records are printed as text; ottla consume --json shows every byte`,
+        `--${option} ${options.get(option)} is not supported: records are printed as text; ottla consume --json shows every byte`,
       );
-  const [most, idleMs] = ["max-messages", "timeout-ms"].map((name) => {
+  const [maxMessages, idleMs] = ["max-messages", "timeout-ms"].map((name) => {
     const text = options.get(name);
     return text === undefined || Number(text) < 0 ? undefined : wholeNumber(`--${name}`, text, 0);
   });
@@ -51,16 +51,16 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
   await withCluster(options, context, async (ottla) => {
     const idle = new AbortController();
     const signal = AbortSignal.any([context.signal, idle.signal]);
-    const wait = (): NodeJS.Timeout | undefined => (idleMs === undefined ? undefined : setTimeout(() => idle.abort(), idleMs));
-    let timer = wait();
+    const startIdleTimer = (): NodeJS.Timeout | undefined => (idleMs === undefined ? undefined : setTimeout(() => idle.abort(), idleMs));
+    let timer = startIdleTimer();
     try {
-      if (most === 0) return;
-      await using consumer = await open(ottla, options, { settings, most, signal }, context);
+      if (maxMessages === 0) return;
+      await using consumer = await openConsumer(ottla, options, { settings, maxMessages, signal }, context);
       for await (const record of consumer) {
         clearTimeout(timer);
         await context.terminal.write(show(record));
         count += 1;
-        timer = wait();
+        timer = startIdleTimer();
       }
     } catch (error) {
       if (!idle.signal.aborted) throw error;
@@ -71,14 +71,14 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
   context.terminal.error(`Processed a total of ${count} messages\n`);
 }
 
-async function open(
+async function openConsumer(
   ottla: Ottla,
   options: Options,
   {
     settings,
-    most,
+    maxMessages,
     signal,
-  }: { readonly settings: ReadonlyMap<string, string>; readonly most: number | undefined; readonly signal: AbortSignal },
+  }: { readonly settings: ReadonlyMap<string, string>; readonly maxMessages: number | undefined; readonly signal: AbortSignal },
   context: CommandContext,
 ): Promise<Consumer<ReceivedRecord>> {
   const group = options.get("group") ?? settings.get("group.id");
@@ -88,7 +88,7 @@ async function open(
   const common = {
     isolation,
     signal,
-    ...(most === undefined ? {} : { count: most }),
+    ...(maxMessages === undefined ? {} : { count: maxMessages }),
     offsetReset: isFromBeginning ? "earliest" : "latest",
   } as const;
   const pattern = options.get("include") ?? options.get("whitelist");
@@ -107,14 +107,15 @@ async function open(
   });
 }
 
-/** A line for each record, as Kafka's DefaultMessageFormatter writes it. */
+/** Returns a function that formats a record as one line, as Kafka's DefaultMessageFormatter writes it. */
 function formatOf(given: ReadonlyMap<string, string>): (record: ConsumerRecord) => Buffer {
   const unknown = [...given.keys()].find((name) => !properties.includes(name));
-  if (unknown !== undefined) throw new UsageError(`--property ${unknown} is not taken here; there are ${properties.join(", ")}`);
+  if (unknown !== undefined) throw new UsageError(`--property ${unknown} is not supported; the supported properties are ${properties.join(", ")}`);
   const text = (name: string, otherwise: string): Buffer =>
     Buffer.from((given.get(name) ?? otherwise).replaceAll("\\t", "\t").replaceAll("\\n", "\n"));
   const [separator, end, absent] = [text("key.separator", "\t"), text("line.separator", "\n"), text("null.literal", "null")];
   const betweenHeaders = text("headers.separator", ",").toString();
+  // By default only the value is printed.
   const shown = parts.filter((part) => (given.get(part) ?? String(part === "print.value")) === "true");
   const write: Readonly<Record<(typeof parts)[number], (record: ConsumerRecord) => Uint8Array>> = {
     "print.timestamp": ({ timestamp }) => Buffer.from(timestamp < 0 ? "NO_TIMESTAMP" : `CreateTime:${timestamp}`),

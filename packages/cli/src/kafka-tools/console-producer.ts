@@ -28,7 +28,7 @@ const table = {
 
 const lineProperties = ["parse.key", "key.separator", "ignore.error"];
 
-/** kafka-console-producer: each line of the input becomes a record. */
+/** Emulates kafka-console-producer by running `ottla produce`: each line of the input becomes a record. */
 export async function consoleProducer(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, table);
   const line = keyValues("--property", [...options.all("property"), ...options.all("reader-property")]);
@@ -36,7 +36,7 @@ export async function consoleProducer(args: readonly string[], context: CommandC
   const unknown = [...line.keys()].find((name) => !lineProperties.includes(name));
   if (unknown !== undefined)
     throw new UsageError(
-      `--property ${unknown} is not taken here; there are ${lineProperties.join(", ")}. ottla produce --format json takes headers, times and null`,
+      `--property ${unknown} is not supported; the supported properties are ${lineProperties.join(", ")}. For headers, timestamps and null values use ottla produce --format json`,
     );
   const topic = options.need("topic");
   const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
@@ -58,8 +58,9 @@ export async function consoleProducer(args: readonly string[], context: CommandC
     .parseAsync(words, { from: "user" });
 }
 
+/** The environment variables that pass the credentials and the TLS option to `ottla produce`. */
 function variablesOf({ user, password, tls }: Awaited<ReturnType<typeof securityIn>>): Record<string, string> {
-  if (typeof tls === "object") throw new UsageError("Write ottla produce --tls-ca FILE to a listener with a certificate of your own");
+  if (typeof tls === "object") throw new UsageError("A truststore is not supported by this tool; use ottla produce --tls-ca FILE to trust your own certificate authority");
   return {
     ...(user === undefined ? {} : { OTTLA_USER: user, OTTLA_PASSWORD: password ?? "" }),
     ...(tls === true ? { OTTLA_TLS: "true" } : {}),

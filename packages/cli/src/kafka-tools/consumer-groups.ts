@@ -30,12 +30,12 @@ const table = {
   "to-offset": "value",
   "to-datetime": "value",
   "shift-by": "value",
-  "by-duration": { instead: "write --to-datetime with a time, or ottla group reset-offsets GROUP --by-duration 2h" },
-  "from-file": { instead: "ottla offsets and ottla group reset-offsets take files" },
+  "by-duration": { instead: "use --to-datetime with a time, or ottla group reset-offsets GROUP --by-duration 2h" },
+  "from-file": { instead: "use ottla group reset-offsets, which reads offsets from a file" },
   export: { instead: "ottla group describe GROUP --json writes the offsets" },
 } as const;
 
-/** kafka-consumer-groups. */
+/** Emulates kafka-consumer-groups: lists, describes and deletes groups, and resets or deletes their offsets. */
 export async function consumerGroups(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, table);
   const action = options.action("list", "describe", "delete", "reset-offsets", "delete-offsets");
@@ -61,7 +61,7 @@ export async function consumerGroups(args: readonly string[], context: CommandCo
   });
 }
 
-/** `--topic orders` or `--topic orders:0,2`. */
+/** The partitions selected by `--topic orders`, `--topic orders:0,2` or `--all-topics`. */
 async function partitionsIn(admin: Admin, group: string, options: Options, signal: AbortSignal): Promise<PartitionToReset[]> {
   if (options.has("all-topics")) return [...new Set((await admin.fetchGroupOffsets(group, [], { signal })).map(({ topic }) => topic))];
   if (!options.has("topic")) throw new UsageError("Name a topic with --topic NAME or --topic NAME:0,1, or give --all-topics");
@@ -137,7 +137,7 @@ async function describe(admin: Admin, groups: readonly string[], options: Option
   }
 }
 
-/** A dash stands for what is unknown. */
+/** Formats rows as aligned columns. An unknown value is shown as a dash. */
 function columns(rows: readonly (readonly (string | number | null | undefined)[])[]): string {
   const texts = rows.map((row) => row.map((cell) => String(cell ?? "-")));
   const widths = texts[0]?.map((_, at) => Math.max(...texts.map((row) => row[at]?.length ?? 0))) ?? [];

@@ -3,15 +3,16 @@ import { UsageError } from "../exit-codes.ts";
 import { type CommandContext, withClient } from "../invocation.ts";
 import { clusterAt } from "./connection.ts";
 
-/** cub, with which Confluent's images wait: `cub kafka-ready -b HOST:PORT BROKERS SECONDS`. */
+/** Emulates cub, the tool in Confluent's images that waits until enough brokers are up: `cub kafka-ready -b HOST:PORT BROKERS SECONDS`. */
 export async function cub(args: readonly string[], context: CommandContext): Promise<void> {
   const [action, ...rest] = args;
+  // Ottla needs no ZooKeeper, so there is nothing to wait for.
   if (action === "zk-ready") return;
-  if (action !== "kafka-ready") throw new UsageError(`cub ${action ?? ""} is not here; it takes kafka-ready`);
+  if (action !== "kafka-ready") throw new UsageError(`cub ${action ?? ""} is not supported; use kafka-ready`);
   const at = rest.findIndex((word) => /^(-b|--bootstrap-servers?)$/.test(word));
   const servers = rest[at + 1];
   if (at < 0 || servers === undefined)
-    throw new UsageError("Write cub kafka-ready -b HOST:PORT BROKERS SECONDS: there is no ZooKeeper to ask (-z)");
+    throw new UsageError("Use cub kafka-ready -b HOST:PORT BROKERS SECONDS; -z is not supported, because Ottla has no ZooKeeper");
   const [wanted = "1", seconds = "60"] = rest.toSpliced(at, 2).filter((word) => /^\d+$/.test(word));
   const { signal } = context;
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(Number(seconds) * 1000)]);

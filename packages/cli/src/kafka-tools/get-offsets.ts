@@ -14,7 +14,7 @@ const offsetOptions = {
   "exclude-internal-topics": "flag",
 } as const;
 
-/** kafka-get-offsets, which was the class kafka.tools.GetOffsetShell. */
+/** Emulates kafka-get-offsets (formerly the class kafka.tools.GetOffsetShell): prints `topic:partition:offset` for each partition. */
 export async function getOffsets(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, offsetOptions);
   const time = options.get("time") ?? "latest";
@@ -34,8 +34,8 @@ export async function getOffsets(args: readonly string[], context: CommandContex
   });
 }
 
-/** kafka-run-class: scripts start tools by their class where they had no command. */
+/** Emulates kafka-run-class, with which older scripts start a tool by its Java class. Only GetOffsetShell is supported. */
 export async function runClass([name = "", ...args]: readonly string[], context: CommandContext): Promise<void> {
   if (name.endsWith("GetOffsetShell")) return await getOffsets(args, context);
-  throw new UsageError(`There is no Java here to run ${name}`);
+  throw new UsageError(`Cannot run the class ${name}: Ottla includes no Java`);
 }

@@ -3,7 +3,7 @@ import { EndedWith, exitCodes, UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { wholeNumber } from "../option-values.ts";
 
-/** nc -z, with which health checks ask whether a port is open. */
+/** Emulates `nc -z` (netcat), which container health checks use to test whether a port is open. */
 export async function nc(args: readonly string[], context: CommandContext): Promise<void> {
   const flags = args.filter((word) => word.startsWith("-")).join("");
   // The timeout follows -w, which may be the last of several combined flags, as in -zvw 5.
@@ -11,13 +11,13 @@ export async function nc(args: readonly string[], context: CommandContext): Prom
   const words = args.filter((word, at) => !word.startsWith("-") && !/^-[a-z]*w$/.test(args[at - 1] ?? ""));
   const [host, port] = words;
   if (!flags.includes("z") || host === undefined || port === undefined)
-    throw new UsageError("nc asks here whether a port is open, and no more: nc -z HOST PORT");
-  const isOpen = await opens(host, wholeNumber("The port", port, 1, 65_535), (seconds > 0 ? seconds : 10) * 1000, context.signal);
+    throw new UsageError("Ottla's nc only checks whether a port is open: nc -z HOST PORT");
+  const isOpen = await canConnect(host, wholeNumber("The port", port, 1, 65_535), (seconds > 0 ? seconds : 10) * 1000, context.signal);
   if (flags.includes("v")) context.terminal.error(`Connection to ${host} ${port} port [tcp/*] ${isOpen ? "succeeded!" : "failed"}\n`);
   if (!isOpen) throw new EndedWith(exitCodes.failed);
 }
 
-function opens(host: string, port: number, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
+function canConnect(host: string, port: number, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, timeout: timeoutMs, signal });
     const end = (isOpen: boolean): void => {

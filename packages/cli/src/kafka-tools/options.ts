@@ -8,15 +8,15 @@ export type OptionTable = Readonly<Record<string, OptionKind>>;
 export class Options {
   readonly #given = new Map<string, string[]>();
 
-  /** @throws UsageError for an option that the tool does not take */
+  /** @throws UsageError for an option that the tool does not support */
   constructor(args: readonly string[], table: OptionTable) {
     for (let at = 0; at < args.length; at += 1) {
       // Matches -name, --name and --name=value.
       const [, written, , attached] = /^--?([a-z][\w.-]*)(=(.*))?$/s.exec(args[at] ?? "") ?? [];
-      if (written === undefined) throw new UsageError(`"${args[at]}" is no option of this command; it takes ${namesOf(table)}`);
+      if (written === undefined) throw new UsageError(`"${args[at]}" is not an option of this command; its options are ${namesOf(table)}`);
       const name = fullName(written, table);
       const kind = table[name];
-      if (typeof kind === "object") throw new UsageError(`--${name} is not taken here: ${kind.instead}`);
+      if (typeof kind === "object") throw new UsageError(`--${name} is not supported: ${kind.instead}`);
       const value = kind === "flag" ? "" : (attached ?? args[(at += 1)]);
       if (value === undefined) throw new UsageError(`--${name} needs a value`);
       this.#given.set(name, [...(this.#given.get(name) ?? []), value]);
@@ -36,7 +36,7 @@ export class Options {
     return this.#given.get(name) ?? [];
   }
 
-  /** @throws UsageError where the option is missing */
+  /** @throws UsageError if the option is missing */
   need(name: string): string {
     const value = this.get(name);
     if (value === undefined) throw new UsageError(`Missing required argument "[${name}]"`);
@@ -57,7 +57,7 @@ function fullName(written: string, table: OptionTable): string {
   if (table[written] !== undefined) return written;
   const [first, second] = Object.keys(table).filter((name) => name.startsWith(written));
   if (first === undefined || second !== undefined)
-    throw new UsageError(`--${written} is not taken here; this command takes ${namesOf(table)}`);
+    throw new UsageError(`--${written} is not supported; the options of this command are ${namesOf(table)}`);
   return first;
 }
 

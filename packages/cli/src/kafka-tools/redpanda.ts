@@ -1,7 +1,8 @@
 import { UsageError } from "../exit-codes.ts";
 import type { Environment } from "../from-kafka/kafka-variables.ts";
 
-/** How a flag of `redpanda start` is translated. "see below" marks those that `clusterOf` and `settingsOf` handle; `refused` holds the reason. */
+/** Ottla can replace Redpanda in a compose file. This type says how a flag of `redpanda start` is translated.
+ * "see below" marks those that `clusterOf` and `settingsOf` handle; `refused` holds the reason. */
 type Meaning = { readonly variable: string } | "see below" | "no effect" | { readonly refused: string };
 
 const flags: Readonly<Record<string, Meaning>> = {
@@ -28,15 +29,15 @@ const flags: Readonly<Record<string, Meaning>> = {
   "schema-registry-addr": "no effect",
   "install-dir": "no effect",
   "node-id-assignment": "no effect",
-  config: { refused: "Ottla reads no settings of Redpanda; docs/config.md has its own" },
+  config: { refused: "Ottla does not read Redpanda's configuration file; docs/config.md lists Ottla's settings" },
 };
 
 /** Flags that take no value. */
 const withoutValue = new Set(["overprovisioned", "lock-memory"]);
 const RPC_PORT = 33_145;
 
-/** Translates the flags of `redpanda start` into variables of Kafka and Ottla.
- * @returns the environment of the node, and which flags have no effect
+/** Translates the flags of `redpanda start` into KAFKA_… and OTTLA_… environment variables.
+ * @returns the environment of the node, and a notice that lists the flags without effect (null if there are none)
  * @throws UsageError for a flag that is unknown, or that Ottla cannot honour */
 export function redpandaEnvironment(
   args: readonly string[],
@@ -48,7 +49,7 @@ export function redpandaEnvironment(
   for (let at = 0; at < words.length; at += 1) {
     const [, name = "", , attached] = /^--?([\w-]+)(=(.*))?$/.exec(words[at] ?? "") ?? [];
     const meaning = flags[name];
-    if (meaning === undefined) throw new UsageError(`"${words[at]}" is no flag of redpanda start that Ottla knows`);
+    if (meaning === undefined) throw new UsageError(`"${words[at]}" is not a flag of redpanda start that Ottla supports`);
     if (typeof meaning === "object" && "refused" in meaning) throw new UsageError(`--${name} is refused: ${meaning.refused}`);
     const next = words[at + 1];
     const hasValue = attached === undefined && !withoutValue.has(name) && next !== undefined && !next.startsWith("--");
@@ -83,7 +84,7 @@ function protocolsOf(variables: Readonly<Record<string, string>>): Record<string
   return { KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: [...new Set([...names, "PLAINTEXT"])].map((name) => `${name}:PLAINTEXT`).join(",") };
 }
 
-/** The first seed founds the cluster, and the others join it. */
+/** The variables for traffic between nodes. The first node in --seeds bootstraps the cluster, and the others join it. */
 function clusterOf(given: ReadonlyMap<string, readonly string[]>): Record<string, string> {
   const withPort = (address: string): string => (/:\d+$/.test(address) ? address : `${address}:${RPC_PORT}`);
   const plain = (name: string): string[] => (given.get(name) ?? []).flatMap((text) => text.split(",")).map(withPort);
@@ -92,7 +93,7 @@ function clusterOf(given: ReadonlyMap<string, readonly string[]>): Record<string
   const port = /\d+$/.exec(own ?? "")?.[0] ?? String(RPC_PORT);
   if (first === undefined)
     return own === undefined ? {} : { OTTLA_NODE_LISTENERS: `0.0.0.0:${port}`, OTTLA_NODE_ADVERTISED_LISTENERS: own };
-  if (own === undefined) throw new UsageError("--seeds goes with --advertise-rpc-addr, the address of this node for the others");
+  if (own === undefined) throw new UsageError("--seeds requires --advertise-rpc-addr, the address at which other nodes reach this one");
   const isFirst = first === own;
   return {
     KAFKA_NODE_ID: given.get("node-id")?.[0] ?? idIn(own),
@@ -106,7 +107,7 @@ function clusterOf(given: ReadonlyMap<string, readonly string[]>): Record<string
 function idIn(address: string): string {
   // Matches the first number that is followed by a dot or the port, such as the 1 in redpanda-1:33145 or redpanda-1.example:33145.
   const id = /(\d+)(?:\.[^:]*)?:\d+$/.exec(address)?.[1];
-  if (id === undefined) throw new UsageError(`Give each node a number of its own with --node-id: the host in ${address} has none`);
+  if (id === undefined) throw new UsageError(`Give each node a unique id with --node-id: the host name in ${address} contains no number to use as the id`);
   return id;
 }
 
@@ -119,11 +120,11 @@ const settings: Readonly<Record<string, string>> = {
   delete_retention_ms: "KAFKA_LOG_RETENTION_MS",
   kafka_batch_max_bytes: "KAFKA_MESSAGE_MAX_BYTES",
 };
-/** Settings that change nothing that a client notices here. */
+/** Settings of Redpanda that are ignored, because clients of Ottla notice no difference. */
 const harmless =
   /^(enable_transactions|enable_idempotence|group_initial_rebalance_delay|developer_mode|empty_seed_starts_cluster|cluster_id|disable_metrics|transaction_coordinator_.*|group_topic_partitions|storage_min_free_bytes|enable_metrics_reporter)$/;
 
-/** `--set redpanda.auto_create_topics_enabled=false`. */
+/** Translates the values of --set, such as `redpanda.auto_create_topics_enabled=false`, into environment variables. */
 function settingsOf(given: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     given.flatMap((text) => {
@@ -131,7 +132,7 @@ function settingsOf(given: readonly string[]): Record<string, string> {
       const variable = settings[name];
       if (variable !== undefined) return [[variable, value]];
       if (harmless.test(name) || (name === "enable_sasl" && value === "false")) return [];
-      throw new UsageError(`--set ${text} is refused: Ottla has no such setting, and it may matter; docs/config.md has what there is`);
+      throw new UsageError(`--set ${text} is refused: Ottla has no such setting, and ignoring it may not be safe; docs/config.md lists Ottla's settings`);
     }),
   );
 }

@@ -6,7 +6,7 @@ import { consoleProducer } from "./console-producer.ts";
 import { consumerGroups } from "./consumer-groups.ts";
 import { topics } from "./topics.ts";
 
-/** The flags that rpk's verbs share, with their short forms. */
+/** Maps the short forms and aliases of rpk's flags to one name each. */
 const flagNames: Readonly<Record<string, string>> = {
   p: "partitions",
   r: "replicas",
@@ -22,12 +22,13 @@ const flagNames: Readonly<Record<string, string>> = {
 /** Flags that take no value. */
 const withoutValue = new Set(["if-not-exists", "exit-when-healthy", "watch", "e", "w", "detailed", "summary", "print-partitions", "a"]);
 
-interface Words {
+interface ParsedArgs {
+  /** The arguments that are not flags. */
   readonly words: readonly string[];
   readonly flags: ReadonlyMap<string, readonly string[]>;
 }
 
-function parse(args: readonly string[]): Words {
+function parse(args: readonly string[]): ParsedArgs {
   const words: string[] = [];
   const flags = new Map<string, string[]>();
   for (let at = 0; at < args.length; at += 1) {
@@ -48,7 +49,8 @@ function parse(args: readonly string[]): Words {
   return { words, flags };
 }
 
-/** rpk, for what people do with it in compose files: topics, groups, records and the health of the cluster. */
+/** Emulates the parts of rpk, Redpanda's command-line tool, that compose files use: topics, groups, records and cluster health. Most subcommands are
+ * translated into calls of the emulated Kafka tools. */
 export async function rpk(args: readonly string[], context: CommandContext): Promise<void> {
   const { words, flags } = parse(args);
   const [subject = "", verb = "", ...names] = words;
@@ -56,9 +58,10 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
   const servers =
     flags.get("brokers")?.[0] ?? set.get("brokers") ?? context.env.RPK_BROKERS ?? context.env.REDPANDA_BROKERS ?? "localhost:9092";
   const cluster = ["--bootstrap-server", servers];
+  // Turns each value of the rpk flag `name` into the Kafka tool's `option`.
   const passed = (name: string, option: string): string[] => (flags.get(name) ?? []).flatMap((value) => [option, value]);
   const user = flags.get("user")?.[0] ?? set.get("user");
-  if (user !== undefined) throw new UsageError("rpk takes no user here; write ottla with OTTLA_USER and OTTLA_PASSWORD");
+  if (user !== undefined) throw new UsageError("Ottla's rpk does not support authentication; use the ottla command with OTTLA_USER and OTTLA_PASSWORD");
   switch (`${subject} ${verb}`) {
     case "topic create":
       for (const name of names)
@@ -102,12 +105,12 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
       return await showCluster(servers, verb === "health", context);
     default:
       throw new UsageError(
-        `rpk ${subject} ${verb} is not here; it takes topic create, list, describe, delete, produce and consume, group list, describe and delete, cluster health and info`,
+        `rpk ${subject} ${verb} is not supported; use topic create|list|describe|delete|produce|consume, group list|describe|delete, or cluster health|info`,
       );
   }
 }
 
-function replicas(flags: Words["flags"]): string[] {
+function replicas(flags: ParsedArgs["flags"]): string[] {
   const [given] = flags.get("replicas") ?? [];
   return given === undefined || given === "-1" ? [] : ["--replication-factor", given];
 }

@@ -6,17 +6,18 @@ import type { CommandContext } from "../invocation.ts";
 import { REPLACES_KAFKA } from "../security-flags.ts";
 import { redpandaEnvironment } from "./redpanda.ts";
 
+/** Runs `ottla start`, which then reads the KAFKA_… variables in `env` as Kafka's images do. */
 async function start(env: CommandContext["env"], context: CommandContext): Promise<void> {
   await startCommand({ ...context, env: { ...env, [REPLACES_KAFKA]: "true" } })
     .exitOverride()
     .parseAsync([], { from: "user" });
 }
 
-/** kafka-server-start FILE --override name=value. A missing FILE is ignored, because Kafka's images generate the usual files themselves. */
+/** Emulates `kafka-server-start FILE --override name=value`. A missing FILE is ignored, because Kafka's images generate the usual files themselves. */
 export async function serverStart(args: readonly string[], context: CommandContext): Promise<void> {
   const words = args.filter((word) => word !== "-daemon" && word !== "--override");
   const unknown = words.find((word) => word.startsWith("-"));
-  if (unknown !== undefined) throw new UsageError(`${unknown} is not taken here; write kafka-server-start FILE --override name=value`);
+  if (unknown !== undefined) throw new UsageError(`${unknown} is not supported; use kafka-server-start FILE --override name=value`);
   const file = words.find((word) => !word.includes("="));
   const overrides = words.filter((word) => word !== file);
   const given = Object.fromEntries(
@@ -28,15 +29,15 @@ export async function serverStart(args: readonly string[], context: CommandConte
   await start({ ...(file !== undefined && existsSync(file) ? variablesIn(file) : {}), ...context.env, ...given }, context);
 }
 
-/** redpanda start, which a compose file may write as one word. */
+/** Emulates `redpanda start`. A compose file may pass the whole command line as one argument, so arguments are split at spaces. */
 export async function redpanda(args: readonly string[], context: CommandContext): Promise<void> {
   const written = args.flatMap((word) => word.trim().split(/\s+/));
   const words = written[0] === "redpanda" ? written.slice(1) : written;
-  if (words[0] !== "start") throw new UsageError(`redpanda ${words[0] ?? ""} is not here; it takes start`);
+  if (words[0] !== "start") throw new UsageError(`redpanda ${words[0] ?? ""} is not supported; use redpanda start`);
   const unread = ["/etc/redpanda/redpanda.yaml", "/etc/redpanda/.bootstrap.yaml"].find((path) => existsSync(path));
   if (unread !== undefined)
     throw new UsageError(
-      `${unread} is not read here, and it may ask for passwords or encryption: write what it says as settings of Ottla (docs/config.md), and do not mount it`,
+      `Ottla does not read ${unread}, which may require passwords or encryption: translate the file into Ottla's settings (docs/config.md), and do not mount it`,
     );
   const { env, note } = redpandaEnvironment(words.slice(1), context.env);
   if (note !== null) context.terminal.error(`${note}\n`);

@@ -3,7 +3,7 @@ import type { CommandContext } from "../invocation.ts";
 
 type Tool = (args: readonly string[], context: CommandContext) => Promise<void>;
 
-/** The commands of Kafka's images that people use in compose files and scripts. Each is loaded when it is called. */
+/** Ottla's emulations of the commands in Kafka and Redpanda images that compose files and scripts use. Each is loaded when it is called. */
 const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   "kafka-topics": async () => (await import("./topics.ts")).topics,
   "kafka-console-producer": async () => (await import("./console-producer.ts")).consoleProducer,
@@ -46,6 +46,6 @@ export async function runTool(name: string, args: readonly string[], context: Co
   if (load !== undefined) return await (await load())(args, context);
   const other = instead[plain];
   throw new UsageError(
-    `${name} is not here; ${other === undefined ? `there are ${Object.keys(tools).join(", ")}. Kafka's own tools work from anywhere with this cluster` : `use ${other}, or Kafka's own tool from its own image`}`,
+    `${name} is not included in Ottla; ${other === undefined ? `the included tools are ${Object.keys(tools).join(", ")}. Kafka's own tools also work with this cluster` : `use ${other}, or Kafka's own tool from its own image`}`,
   );
 }

@@ -25,10 +25,10 @@ const table = {
   "unavailable-partitions": "flag",
   force: "flag",
   "replica-assignment": { instead: "ottla partition reassign moves the partitions of a topic to the brokers that you name" },
-  "delete-config": { instead: "write kafka-configs --alter --entity-type topics --delete-config NAME" },
+  "delete-config": { instead: "use kafka-configs --alter --entity-type topics --delete-config NAME" },
 } as const;
 
-/** kafka-topics, with the output that scripts look for. */
+/** Emulates kafka-topics, with the same output, because scripts parse it. */
 export async function topics(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new Options(args, table);
   const action = options.action("list", "create", "describe", "delete", "alter");
@@ -102,17 +102,17 @@ async function describe(admin: Admin, names: readonly string[], options: Options
   for (const [at, topic] of described.entries()) {
     const set = (configs[at]?.configs ?? []).filter(({ source }) => source === "topic");
     if (options.has("topics-with-overrides") && set.length === 0) continue;
-    if (!onlyTroubled) await terminal.write(headOf(topic, set));
-    if (!options.has("topics-with-overrides")) await terminal.write(partitionsOf(topic, options).join(""));
+    if (!onlyTroubled) await terminal.write(topicLine(topic, set));
+    if (!options.has("topics-with-overrides")) await terminal.write(partitionLines(topic, options).join(""));
   }
 }
 
-function headOf({ name, id, partitions }: TopicDescription, set: readonly ConfigEntry[]): string {
+function topicLine({ name, id, partitions }: TopicDescription, set: readonly ConfigEntry[]): string {
   const configs = set.map((entry) => `${entry.name}=${entry.value ?? ""}`).join(",");
   return `Topic: ${name}\tTopicId: ${id}\tPartitionCount: ${partitions.length}\tReplicationFactor: ${partitions[0]?.replicas.length ?? 0}\tConfigs: ${configs}\n`;
 }
 
-function partitionsOf({ name, partitions }: TopicDescription, options: Options): string[] {
+function partitionLines({ name, partitions }: TopicDescription, options: Options): string[] {
   return partitions
     .filter(({ leader, replicas, inSyncReplicas }) => {
       if (options.has("unavailable-partitions")) return leader === -1;

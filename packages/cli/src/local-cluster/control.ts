@@ -7,14 +7,15 @@ import { createInterface } from "node:readline";
 import { type ControlFile, controlFilePath } from "./control-file.ts";
 import type { LocalCluster, NodeAction } from "./local-cluster.ts";
 
-interface Answer {
+/** The response on the control socket: `done` says what was done, `failed` is the error message. */
+interface ControlResponse {
   readonly done?: string;
   readonly failed?: string;
 }
 
 const actions: readonly NodeAction[] = ["kill", "stop", "restart"];
 
-/** Receives `kill`, `stop` and `restart` from commands in other terminals of this user. */
+/** Runs inside `ottla cluster start`, and receives `ottla cluster kill`, `stop` and `restart` from other terminals of this user over a local socket. */
 export class ControlServer implements AsyncDisposable {
   readonly #server: Server;
   readonly #socket: string;
@@ -32,7 +33,7 @@ export class ControlServer implements AsyncDisposable {
     if (other !== null) {
       other.socket.destroy();
       throw new Error(
-        `The cluster in ${dataDir} runs already, in process ${other.pid}; end that one, or give another directory with --data-dir and other ports with --base-port`,
+        `The cluster in ${dataDir} is already running, in process ${other.pid}; stop that process, or choose another directory with --data-dir and other ports with --base-port`,
       );
     }
     const socket = await newSocketPath();
@@ -66,7 +67,7 @@ function serve(connection: Socket, cluster: LocalCluster): void {
   });
 }
 
-async function perform(line: string, cluster: LocalCluster): Promise<Answer> {
+async function perform(line: string, cluster: LocalCluster): Promise<ControlResponse> {
   try {
     const { action, nodeId }: { action?: unknown; nodeId?: unknown } = JSON.parse(line);
     const known = actions.find((one) => one === action);
@@ -83,7 +84,7 @@ async function perform(line: string, cluster: LocalCluster): Promise<Answer> {
 export async function requestAction(dataDir: string, action: NodeAction, nodeId: number, signal: AbortSignal): Promise<string> {
   const running = await connectTo(dataDir);
   if (running === null)
-    throw new Error(`No cluster runs in ${dataDir}; start one with ottla cluster start --data-dir ${dataDir}, or name its directory`);
+    throw new Error(`No cluster runs in ${dataDir}; start one with ottla cluster start --data-dir ${dataDir}, or pass the directory of a running cluster`);
   const { socket } = running;
   socket.write(`${JSON.stringify({ action, nodeId })}\n`);
   const line = await new Promise<string>((resolve, reject) => {
@@ -91,9 +92,9 @@ export async function requestAction(dataDir: string, action: NodeAction, nodeId:
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
     createInterface({ input: socket })
       .once("line", resolve)
-      .once("close", () => reject(new Error("The cluster ended before it answered")));
+      .once("close", () => reject(new Error("The cluster's process exited before it responded")));
   }).finally(() => socket.destroy());
-  const { done, failed }: Answer = JSON.parse(line);
+  const { done, failed }: ControlResponse = JSON.parse(line);
   if (done === undefined) throw new Error(failed);
   return done;
 }

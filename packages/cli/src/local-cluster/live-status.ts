@@ -8,7 +8,9 @@ import type { NodePlan } from "./plan.ts";
 export interface NodeStatus {
   readonly role: string | null;
   readonly state: string | null;
+  /** The number of partitions that the node leads. */
   readonly leads: number | null;
+  /** How many of the node's `replicas` are in sync. */
   readonly inSync: number | null;
   readonly replicas: number | null;
   readonly recordsPerSecond: number | null;
@@ -29,7 +31,7 @@ interface Counters {
 
 const timeoutMs = 2_000;
 
-/** Reads the status of a running cluster: nodes and partitions from the cluster, record and byte counters from each node. */
+/** Polls the status that `ottla cluster start` displays: nodes and partitions from the cluster, record and byte counters from each node. */
 export class StatusPoller {
   readonly #ottla: Ottla;
   readonly #plans: readonly Pick<NodePlan, "nodeId" | "http">[];

@@ -9,7 +9,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly nodes: readonly LocalNode[];
   /** Kills the nodes when this process exits: a node that is suspended (SIGSTOP) would not notice the exit and would stay. */
   readonly #killAll = (): void => {
-    for (const node of this.nodes) void node.kill("the process that runs the cluster ends");
+    for (const node of this.nodes) void node.kill("the process that runs the cluster is exiting");
   };
 
   private constructor(nodes: readonly LocalNode[]) {
@@ -23,15 +23,15 @@ export class LocalCluster implements AsyncDisposable {
     return new LocalCluster(plans.map((plan) => new LocalNode(plan, onChange)));
   }
 
-  /** Starts all; resolves when all are ready.
+  /** Starts all nodes; resolves when all are ready.
    * @throws Error with the last log lines of the first node that failed */
   async start(signal: AbortSignal): Promise<void> {
     const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason), { once: true }));
-    aborted.catch(() => {}); // raced below
+    aborted.catch(() => {}); // the error is thrown by the race below
     signal.throwIfAborted();
     const starting = this.nodes.map((node) => node.start());
     const all = Promise.all(starting);
-    all.catch(() => {}); // raced below
+    all.catch(() => {}); // the error is thrown by the race below
     await Promise.race([all, aborted]);
   }
 
@@ -54,8 +54,8 @@ export class LocalCluster implements AsyncDisposable {
       return `Node ${nodeId} was killed with SIGKILL`;
     }
     const how = await node.stop(why);
-    if (how !== "with exit code 0") throw new Error(`Node ${nodeId} was not stopped in order: it ended ${how}`);
-    return `Node ${nodeId} was stopped in order`;
+    if (how !== "with exit code 0") throw new Error(`Node ${nodeId} did not shut down cleanly: it ended ${how}`);
+    return `Node ${nodeId} was shut down cleanly`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

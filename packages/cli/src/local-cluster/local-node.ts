@@ -8,13 +8,14 @@ export type NodeState =
   | { readonly kind: "starting"; readonly pid: number }
   | { readonly kind: "ready"; readonly pid: number; readonly startMs: number }
   | { readonly kind: "stopping"; readonly pid: number }
-  | { readonly kind: "ended"; readonly how: string; /** Whether no command had stopped or killed the node. */ readonly unasked: boolean };
+  // `how` is a text such as "by SIGKILL" or "with exit code 0". `unasked` is true if the node exited although no command had stopped or killed it.
+  | { readonly kind: "ended"; readonly how: string; readonly unasked: boolean };
 
 /** The script that started this command. Nodes are started with it too. */
 const launcher = process.argv[1] ?? "";
 const keptLogLines = 5;
 
-/** One node process. It is never restarted automatically, so that the user can find out why it died. */
+/** One node process of `ottla cluster start`. It is never restarted automatically, so that the user can find out why it died. */
 export class LocalNode {
   readonly plan: NodePlan;
   readonly #log: LogFile;
@@ -44,7 +45,7 @@ export class LocalNode {
 
   /** Resolves when the node is ready; rejects with its last log lines if it ends before. */
   async start(): Promise<void> {
-    if (this.#state.kind !== "ended") throw new Error(`Node ${this.plan.nodeId} runs already`);
+    if (this.#state.kind !== "ended") throw new Error(`Node ${this.plan.nodeId} is already running`);
     this.#stopRequested = false;
     this.#lastLogLines = [];
     // The node gets its own process group, so that Ctrl-C reaches only this process, which then stops its nodes gracefully. Should this process be killed,
@@ -77,9 +78,9 @@ export class LocalNode {
       }),
     );
     const failed = this.#ended.then((): never => {
-      throw new Error(`Node ${this.plan.nodeId} ended before it was ready:\n${this.lastLogLines}`);
+      throw new Error(`Node ${this.plan.nodeId} exited before it was ready:\n${this.lastLogLines}`);
     });
-    failed.catch(() => {}); // raced below; after the node was ready nobody waits for it
+    failed.catch(() => {}); // the race below throws this error; an exit after the node was ready is not a failed start
     await Promise.race([ready, failed]);
   }
 
@@ -95,7 +96,7 @@ export class LocalNode {
   }
 
   async close(): Promise<void> {
-    await this.stop("the whole cluster stops");
+    await this.stop("the whole cluster is shutting down");
     await this.#log.close();
   }
 
@@ -105,9 +106,9 @@ export class LocalNode {
       // The reason is written here, because the node does not know who sent the signal, and does not notice SIGKILL at all.
       const { nodeId } = this.plan;
       // The line has the format of the node's own log (pino), in which level 30 is info.
-      const line = { level: 30, time: Date.now(), nodeId, msg: `Node ${nodeId} is sent ${signal}: ${why}` };
+      const line = { level: 30, time: Date.now(), nodeId, msg: `Sending ${signal} to node ${nodeId}: ${why}` };
       this.#log.write(Buffer.from(`${JSON.stringify(line)}\n`));
-      if (signal === "SIGTERM" && process.platform === "win32") this.#child?.send(STOP, () => {}); // the callback takes the error of a process that has just ended
+      if (signal === "SIGTERM" && process.platform === "win32") this.#child?.send(STOP, () => {}); // the callback ignores the error if the process has just exited
       else this.#child?.kill(signal);
     }
     return this.#ended;

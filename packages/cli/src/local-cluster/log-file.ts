@@ -2,7 +2,7 @@ import { createWriteStream, existsSync, renameSync, statSync, type WriteStream }
 
 const maxBytes = 16 << 20;
 
-/** The log of a node (its standard error), kept beside its data directory: the current file and the previous one. */
+/** The log of a node (its standard error), stored next to its data directory. It is rotated at 16 MiB, and one previous file is kept. */
 export class LogFile {
   readonly #path: string;
   #stream: WriteStream;

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { UsageError } from "../exit-codes.ts";
 import { isFree } from "../free-port.ts";
 
-/** The port of each listener, counted from the first port of its node. */
+/** The port of each listener, counted from the first port of its node. `node` is the listener for traffic between nodes. */
 const portOffsets = { kafka: 0, grpc: 1, http: 2, node: 3 } as const;
 const portsBetweenNodes = 100;
 /** Three voters survive the loss of any one. With more, every commit would wait for more disks. */
@@ -15,6 +15,7 @@ type Listener = keyof typeof portOffsets;
 /** The id, addresses and directories of one node of a cluster on this machine. */
 export interface NodePlan {
   readonly nodeId: number;
+  // The `host:port` of each listener.
   readonly kafka: string;
   readonly grpc: string;
   readonly http: string;
@@ -33,7 +34,8 @@ export interface PlanOptions {
   readonly settings: readonly string[];
 }
 
-/** Plans the nodes 1, 2, 3 and so on. The first of them are the voters of the controller quorum.
+/** Assigns ports and directories to the nodes of `ottla cluster start`, whose ids are 1, 2, 3 and so on. The first three are the voters of the
+ * controller quorum.
  * @throws UsageError when there are not enough ports above `basePort` */
 export function plan({ dataDir, nodes, basePort, settings }: PlanOptions): NodePlan[] {
   const portOf = (nodeId: number, listener: Listener): number => basePort + portsBetweenNodes * (nodeId - 1) + portOffsets[listener];
@@ -77,7 +79,8 @@ export async function nodesIn(dataDir: string): Promise<number> {
   return Math.max(0, ...names.map((name) => Number(/^node-(\d+)$/.exec(name)?.[1] ?? 0)));
 }
 
-/** Checks before any node starts that all ports are free. A node that finds its port taken suggests settings that `ottla cluster start` does not accept.
+/** Checks before any node starts that all ports are free. Otherwise a node would report the taken port itself, and suggest settings that
+ * `ottla cluster start` does not accept.
  * @throws Error naming every address that is taken */
 export async function checkPortsAreFree(plans: readonly NodePlan[]): Promise<void> {
   const addresses = plans.flatMap(({ kafka, grpc, http, node }) => [kafka, grpc, http, node]);

@@ -1,7 +1,7 @@
 import type { PartitionDescription } from "@ottla/client";
 import type { Cell, Column } from "./table.ts";
 
-/** The columns that say who leads a partition and who has its records. */
+/** The table columns for the leader and the replicas of a partition. */
 export const replicaColumns: readonly Column[] = [
   { title: "LEADER", align: "right" },
   { title: "EPOCH", align: "right" },
@@ -10,7 +10,7 @@ export const replicaColumns: readonly Column[] = [
   { title: "ELIGIBLE" },
 ];
 
-/** What a partition has in the {@link replicaColumns}. */
+/** The cells of a partition for the {@link replicaColumns}. */
 export function replicaCells({ leader, leaderEpoch, replicas, inSyncReplicas, eligibleReplicas }: PartitionDescription): Cell[] {
   return [
     leader < 0 ? "none" : leader,

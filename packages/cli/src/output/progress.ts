@@ -1,6 +1,7 @@
 import { formatBytes, formatCount } from "./size.ts";
 import type { Terminal } from "../terminal.ts";
 
+// In the strings below, "\r\u001b[2K" returns to the start of the line and erases it.
 const showAfterMs = 1_000;
 const redrawMs = 200;
 

@@ -1,6 +1,7 @@
 import type { Terminal } from "../terminal.ts";
 import { type Cell, type Column, table } from "./table.ts";
 
+/** How a list of items is shown as a table. */
 export interface View<Item> {
   /** Printed instead of a table without rows; "" prints nothing. */
   readonly empty: string;

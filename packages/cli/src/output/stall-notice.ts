@@ -3,10 +3,11 @@ import { messageOf } from "@ottla/host";
 import type { Terminal } from "../terminal.ts";
 
 /** Seconds without an acknowledgement before the notice is printed: longer than an election takes. */
-const PATIENCE_SECONDS = 3;
+const NOTICE_AFTER_SECONDS = 3;
 const PROBE_TIMEOUT_MS = 3_000;
 
-/** Prints why a command waits while none of its records is acknowledged. The producer itself retries silently until its timeout. */
+/** Tells the user of `ottla produce` why it is stalled when no record has been acknowledged for some seconds. The producer itself retries
+ * silently until its timeout. */
 export class StallNotice implements Disposable {
   readonly #terminal: Terminal;
   readonly #topic: string;
@@ -29,7 +30,7 @@ export class StallNotice implements Disposable {
     if (this.#recordsInFlight++ === 0) this.#quietSeconds = 0;
   }
 
-  /** Called when a record has its outcome. */
+  /** Called when a record has been acknowledged or has failed. */
   end(outcome: "acknowledged" | "failed"): void {
     this.#recordsInFlight--;
     this.#quietSeconds = 0;
@@ -45,17 +46,17 @@ export class StallNotice implements Disposable {
   }
 
   get #stalled(): boolean {
-    return this.#recordsInFlight > 0 && this.#quietSeconds >= PATIENCE_SECONDS;
+    return this.#recordsInFlight > 0 && this.#quietSeconds >= NOTICE_AFTER_SECONDS;
   }
 
   async #tick(): Promise<void> {
     this.#quietSeconds++;
-    if (this.#quietSeconds !== PATIENCE_SECONDS || !this.#stalled || this.#shown) return;
+    if (this.#quietSeconds !== NOTICE_AFTER_SECONDS || !this.#stalled || this.#shown) return;
     const reason = await this.#reason();
-    // A record may have got its outcome while the reason was looked up.
+    // A record may have been acknowledged, or have failed, while the reason was looked up.
     if (!this.#stalled) return;
     this.#shown = true;
-    this.#print(`${this.#topic} acknowledges no records; still trying. ${reason}`);
+    this.#print(`Records sent to ${this.#topic} are not being acknowledged; still trying. ${reason}`);
   }
 
   /** Replaces the progress line, if there is one. */
@@ -64,7 +65,7 @@ export class StallNotice implements Disposable {
   }
 }
 
-/** Says which brokers do not answer. */
+/** Returns a sentence that names the brokers that do not respond. DescribeLogDirs serves as the probe, because it is sent to every live broker. */
 export async function silentBrokers(admin: Pick<Admin, "describeCluster" | "describeLogDirs">, signal: AbortSignal): Promise<string> {
   const options = { timeoutMs: PROBE_TIMEOUT_MS, signal };
   try {

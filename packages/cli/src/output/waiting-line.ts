@@ -1,6 +1,6 @@
 import type { Terminal } from "../terminal.ts";
 
-/** Tells what a command waits for: on a terminal in one line that is redrawn, elsewhere with a new line for each change. */
+/** Shows what a command is waiting for: on a terminal in one line that is redrawn, elsewhere with a new line for each change. */
 export class WaitingLine implements Disposable {
   readonly #terminal: Terminal;
   #last = "";

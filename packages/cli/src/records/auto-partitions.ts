@@ -1,8 +1,8 @@
 import type { Ottla, OutgoingRecord } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 
-/** Creates a missing topic, and adds partitions to it as the records name them, so that a topic can be copied without creating the target first. A topic
- * that already existed is not changed. */
+/** For `ottla produce`: creates a missing topic, and adds partitions to it as the input records name them, so that a topic can be copied without
+ * creating the target first. A topic that already existed is not changed. */
 export class AutoPartitions {
   readonly #ottla: Ottla;
   readonly #topic: string;

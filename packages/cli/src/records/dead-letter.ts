@@ -15,7 +15,8 @@ export interface DeadLetter {
   readonly isEmpty: boolean;
 }
 
-/** @returns null for a record that is no dead letter */
+/** Reads the origin of a dead letter from its headers.
+ * @returns null for a record that is not a dead letter */
 export function deadLetterOf(record: ReceivedRecord): DeadLetter | null {
   // A dead letter that has failed again has both kinds of headers. The later ones name the topic that it came from last.
   const last = record.headers.findLast(({ key, value }) => value?.length && prefixes.some((each) => key === `${each}topic`));

@@ -11,7 +11,7 @@ export interface MemberOptions {
   readonly isolation: Isolation;
   readonly rack: string;
   readonly signal: AbortSignal;
-  /** Read until the whole group has reached the present ends. */
+  /** Read until the whole group has reached the current end offsets. */
   readonly until?: "end";
 }
 

@@ -1,4 +1,4 @@
-/** A histogram with buckets of 0.1 ms up to 10 s, so that memory does not grow with the run. */
+/** A latency histogram for `ottla bench`, with buckets of 0.1 ms up to 10 s, so that memory does not grow with the run. */
 export class Latencies {
   readonly #counts = new Uint32Array(100_001);
   #total = 0;
@@ -11,7 +11,7 @@ export class Latencies {
     this.#maxMs = Math.max(this.#maxMs, ms);
   }
 
-  /** The upper bound of the bucket that contains the quantile `share`, in milliseconds. */
+  /** The upper bound of the bucket that contains the quantile `share` (0 to 1), in milliseconds. */
   quantile(share: number): number {
     let count = 0;
     for (let bucket = 0; bucket < this.#counts.length; bucket += 1) {

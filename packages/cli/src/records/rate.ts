@@ -15,12 +15,12 @@ const unitBytes = new Map([
 ]);
 
 /** Parses a rate in bytes per second, such as `20MiB`, `500kB` or `1000000`.
- * @throws UsageError naming the option and what it takes */
+ * @throws UsageError naming the option and the accepted forms */
 export function bytesPerSecond(option: string, text: string): number {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)(?:\/s)?$/i.exec(text.trim());
   const unit = unitBytes.get((match?.[2] ?? "?").toUpperCase());
   const bytes = match === null || unit === undefined ? Number.NaN : Math.round(Number(match[1]) * unit);
   if (!Number.isSafeInteger(bytes) || bytes < 1)
-    throw new UsageError(`${option} is "${text}"; it takes bytes per second from 1 on, such as 20MiB or 500kB`);
+    throw new UsageError(`${option} is "${text}"; expected at least 1 byte per second, such as 20MiB or 500kB`);
   return bytes;
 }

@@ -3,7 +3,7 @@ import type { Admin, ListedOffset, Ottla, TopicPartition } from "@ottla/client";
 import type { Terminal } from "../terminal.ts";
 import { type Ends, offsetsAt } from "@ottla/records";
 
-/** Without a batch for this long, the monitor asks the leaders. */
+/** After this long without a batch, the monitor checks the offsets with the partition leaders. */
 const IDLE_MS = 2_000;
 /** Longer than an election takes, so that `--follow` reports only leaders that are really gone. */
 const LEADER_TIMEOUT_MS = 5_000;
@@ -11,7 +11,7 @@ const LEADER_TIMEOUT_MS = 5_000;
 export interface ReadMonitorOptions {
   readonly ottla: Ottla;
   readonly assigned: readonly TopicPartition[];
-  /** Null with `--follow`: reading has no end, and unavailable leaders are waited for. */
+  /** The offsets at which `ottla consume` stops reading. Null with `--follow`: reading has no end, and unavailable leaders are waited for. */
   readonly ends: Ends | null;
   readonly terminal: Terminal;
   /** The group whose members share the partitions. Offsets committed by the group count as read. */
@@ -73,10 +73,11 @@ class ReadMonitor {
   }
 
   reportRecovery(): void {
-    if (this.#reported) this.#terminal.error("Reading goes on\n");
+    if (this.#reported) this.#terminal.error("Reading has resumed\n");
     this.#reported = false;
   }
 
+  /** Prints a notice, once, if a leader does not respond. Returns true, because reading without an end always continues. */
   async #reportUnavailable(signal: AbortSignal): Promise<true> {
     try {
       await offsetsAt(this.#admin, this.#assigned, "latest", { signal, timeoutMs: LEADER_TIMEOUT_MS });
@@ -114,5 +115,5 @@ class ReadMonitor {
 
 function throwIfTruncated({ topic, partition, offset }: ListedOffset, wanted: number): void {
   if (offset < wanted)
-    throw new Error(`Partition ${topic}/${partition} ends at ${offset} now, and ended at ${wanted} when reading began: records were lost`);
+    throw new Error(`Partition ${topic}/${partition} now ends at offset ${offset}, but ended at ${wanted} when reading began: records were lost`);
 }

@@ -24,12 +24,12 @@ export class RetentionWarning {
     if (this.#retentionMs < 0 || ageMs <= this.#retentionMs) return;
     this.#warned = true;
     this.#terminal.error(
-      `Warning: records from ${new Date(timestamp).toISOString()} are older than ${this.#topic} keeps them (retention.ms=${this.#retentionMs}) and will soon be removed; ` +
+      `Warning: records from ${new Date(timestamp).toISOString()} are older than the retention of topic ${this.#topic} (retention.ms=${this.#retentionMs}) and will soon be removed; ` +
         `to keep them: ottla topic alter ${this.#topic} --set retention.ms=-1\n`,
     );
   }
 
-  /** Returns undefined while the topic does not exist: the first record may create it. */
+  /** Returns the topic's retention.ms, or undefined while the topic does not exist: the first record may create it. */
   async #fetch(): Promise<number | undefined> {
     try {
       const [described] = await this.#ottla.admin().describeConfigs([{ topic: this.#topic }], { names: ["retention.ms"] });

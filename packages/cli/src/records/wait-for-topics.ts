@@ -8,7 +8,7 @@ const POLL_INTERVAL_MS = 500;
 const REPEAT_MS = 60_000;
 
 /** Waits until all topics exist.
- * @returns whether one did not exist at first */
+ * @returns whether any topic was missing at first */
 export async function waitForTopics(ottla: Ottla, topics: readonly string[], { terminal, signal }: CommandContext): Promise<boolean> {
   let reportedMs: number | null = null;
   for (;;) {

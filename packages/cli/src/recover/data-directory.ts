@@ -3,7 +3,7 @@ import { type DirectoryLock, type Disk, DiskError, type Host, silentLogger } fro
 import { type Log, LogDirectory } from "@ottla/log";
 import type { NodeConfig } from "@ottla/protocol";
 
-/** Locks a data directory, so that no node starts on it.
+/** Locks a data directory during a recovery command such as `ottla recover`, so that no node starts on it.
  * @throws Error when it is not a data directory, or in use */
 export async function lockDataDirectory(disk: Disk, dataDir: string): Promise<DirectoryLock> {
   // Locking creates the directory, which must not happen for a mistyped path.
@@ -58,6 +58,7 @@ export async function withLogs(
           () => {},
         ),
       );
+    // Stays false if `work` throws.
     undamaged = !(await work(logs));
   } finally {
     // Opening removed the marker of a clean shutdown. It is restored if nothing is damaged, so that the next start need not recover the logs.

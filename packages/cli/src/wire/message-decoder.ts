@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 
-/** Something that happened on a connection: a message, or a note for people. */
+/** An event on a connection through the proxy of `ottla debug wire`: a Kafka request or response ("answer"), or a note such as "closed by the client". */
 export type WireEvent = Note | Message;
 
 export interface Note {
@@ -59,7 +59,7 @@ export class MessageDecoder {
       if (getsAnswer) this.#pending.set(correlationId, pending);
       return { ...message, ...decoded };
     } catch (error) {
-      return { kind: "note", connection: this.#connection, text: `-> ${frame.length} bytes that are no request: ${messageOf(error)}` };
+      return { kind: "note", connection: this.#connection, text: `-> ${frame.length} bytes that are not a valid request: ${messageOf(error)}` };
     }
   }
 
@@ -69,7 +69,7 @@ export class MessageDecoder {
     const pending = correlationId === undefined ? undefined : this.#pending.get(correlationId);
     if (correlationId === undefined || pending === undefined)
       return {
-        event: { kind: "note", connection: this.#connection, text: `<- ${frame.length} bytes that answer no request of this connection` },
+        event: { kind: "note", connection: this.#connection, text: `<- ${frame.length} bytes that match no pending request of this connection` },
       };
     this.#pending.delete(correlationId);
     const { api, version } = pending;
@@ -92,7 +92,7 @@ export class MessageDecoder {
   }
 }
 
-/** A server that does not support the requested version of ApiVersions responds in version 0. */
+/** Decodes a response. For ApiVersions it falls back to version 0, in which a server responds if it does not support the requested version. */
 function readAnswer(api: kafka.Api, version: number, frame: Uint8Array): unknown {
   try {
     return kafka.decodeResponse(api, version, frame).body;
@@ -102,7 +102,7 @@ function readAnswer(api: kafka.Api, version: number, frame: Uint8Array): unknown
   }
 }
 
-/** The fields that `decode` finds, or the problem that it has with them. */
+/** Returns the decoded fields, or the reason why they cannot be decoded. */
 function decodeFields(
   api: kafka.Api | undefined,
   version: number,

@@ -11,12 +11,12 @@ export interface WireProxyOptions {
   readonly listen: Address;
   /** The servers to connect to; the first that accepts a connection is used. */
   readonly targets: readonly Address[];
-  /** Whether to replace the addresses of brokers in answers, so that clients stay with this proxy. */
+  /** Whether to replace the addresses of brokers in answers, so that clients keep connecting through this proxy. */
   readonly follow: boolean;
   print(event: WireEvent): void;
 }
 
-/** Passes bytes between Kafka clients and servers, and prints each request and answer. */
+/** The proxy of `ottla debug wire`: forwards bytes between Kafka clients and servers, and prints each request and answer. */
 export class WireProxy {
   readonly #options: WireProxyOptions;
   /** The proxy's listeners, keyed by the address of the broker that each forwards to. The key of the initial listener is "" if it has several targets. */
@@ -67,11 +67,11 @@ export class WireProxy {
   async #accept(client: Socket, targets: readonly Address[]): Promise<void> {
     const connection = (this.#connections += 1);
     const note = (text: string): void => this.#options.print({ kind: "note", connection, text });
-    this.#keep(client);
+    this.#trackSocket(client);
     client.on("error", () => {});
     try {
       const server = await dial(targets);
-      this.#keep(server);
+      this.#trackSocket(server);
       note(`opened by ${client.remoteAddress}:${client.remotePort}, to ${server.remoteAddress}:${server.remotePort}`);
       server.on("error", () => {});
       client.on("close", () => server.destroy());
@@ -81,33 +81,33 @@ export class WireProxy {
         server.once("end", () => resolve("server")).once("close", () => resolve("server"));
       });
       void closer.then((who) => note(`closed by the ${who}`));
-      this.#pass(connection, client, server);
+      this.#forward(connection, client, server);
     } catch (error) {
       note(messageOf(error));
       client.destroy();
     }
   }
 
-  #pass(connection: number, client: Socket, server: Socket): void {
+  #forward(connection: number, client: Socket, server: Socket): void {
     const { print, follow } = this.#options;
     const decoder = new MessageDecoder(connection);
-    const noteUnread = (whose: string): void =>
-      print({ kind: "note", connection, text: `what the ${whose} sends is not Kafka's: passed on unread` });
-    passUnchanged(client, server, {
+    const reportNotKafka = (sender: string): void =>
+      print({ kind: "note", connection, text: `the ${sender} does not speak Kafka's protocol: its bytes are forwarded without decoding` });
+    forwardUnchanged(client, server, {
       onFrame: (frame) => print(decoder.request(frame)),
-      onBroken: () => noteUnread("client"),
+      onBroken: () => reportNotKafka("client"),
     });
-    if (follow) this.#passAnswers(client, server, decoder, () => noteUnread("server"));
+    if (follow) this.#forwardResponses(client, server, decoder, () => reportNotKafka("server"));
     else
-      passUnchanged(server, client, {
+      forwardUnchanged(server, client, {
         onFrame: (frame) => print(decoder.answer(frame).event),
-        onBroken: () => noteUnread("server"),
+        onBroken: () => reportNotKafka("server"),
       });
     client.resume();
   }
 
   /** Forwards responses to the client, replacing each broker address in them with an address of this proxy. */
-  #passAnswers(client: Socket, server: Socket, decoder: MessageDecoder, onBroken: () => void): void {
+  #forwardResponses(client: Socket, server: Socket, decoder: MessageDecoder, onBroken: () => void): void {
     const splitter = new FrameSplitter();
     let sending: Promise<void> = Promise.resolve();
     server.on("data", (chunk: Buffer) => {
@@ -133,7 +133,7 @@ export class WireProxy {
     this.#options.print(event);
     const parts =
       api && version !== undefined && correlationId !== undefined && event.kind !== "note" && event.fields !== undefined
-        ? await rewriteAddresses(api, version, correlationId, event.fields, (address) => this.#proxied(address, client))
+        ? await rewriteAddresses(api, version, correlationId, event.fields, (address) => this.#proxyAddressFor(address, client))
         : null;
     const bytes = parts === null ? frame : Buffer.concat(parts);
     const size = Buffer.alloc(4);
@@ -143,7 +143,7 @@ export class WireProxy {
   }
 
   /** The address at which this proxy listens for connections to a broker. It begins to listen there when an answer first names the broker. */
-  async #proxied(broker: Address, client: Socket): Promise<Address> {
+  async #proxyAddressFor(broker: Address, client: Socket): Promise<Address> {
     const key = formatAddress(broker);
     const listening = this.#servers.get(key) ?? this.#listen({ host: this.#options.listen.host, port: 0 }, [broker]);
     this.#servers.set(key, listening);
@@ -152,7 +152,7 @@ export class WireProxy {
     return { host: anyHost ? (client.localAddress ?? host) : host, port: portOf(await listening) };
   }
 
-  #keep(socket: Socket): void {
+  #trackSocket(socket: Socket): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
   }
@@ -168,7 +168,7 @@ interface FrameCallbacks {
   readonly onBroken: () => void;
 }
 
-function passUnchanged(from: Socket, to: Socket, { onFrame, onBroken }: FrameCallbacks): void {
+function forwardUnchanged(from: Socket, to: Socket, { onFrame, onBroken }: FrameCallbacks): void {
   const splitter = new FrameSplitter();
   from.on("data", (chunk: Buffer) => {
     if (!splitter.broken) {

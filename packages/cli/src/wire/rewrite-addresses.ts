@@ -6,12 +6,12 @@ export interface Address {
   readonly port: number;
 }
 
-/** APIs whose answers contain addresses of brokers. */
+/** APIs whose responses contain addresses of brokers. */
 const apisWithAddresses = new Set(["Metadata", "FindCoordinator", "DescribeCluster", "Produce", "Fetch"]);
 
-/** Encodes an answer again with every broker address replaced.
+/** Re-encodes a Kafka response with every broker address replaced, so that clients keep connecting through the proxy of `ottla debug wire`.
  * @param replace returns the new address
- * @returns null if the answer contains no address and can be passed on unchanged */
+ * @returns null if the response contains no address and can be passed on unchanged */
 export async function rewriteAddresses(
   api: kafka.Api,
   version: number,

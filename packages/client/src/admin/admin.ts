@@ -71,7 +71,7 @@ import { createPartitions, createTopics, deleteTopics, describeTopics } from "./
 import type { TransactionDescription, TransactionListing } from "./transactions/api.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
 
-/** Manages topics with their settings and records, groups, transactions, the cluster itself, and who may use it. Made by {@link Ottla.admin}.
+/** Manages topics with their settings and records, groups, transactions, the cluster itself, and access to it. Created by {@link Ottla.admin}.
  *
  * Retriable errors are retried until `timeoutMs`. If a response was lost, the retry may find that the call already had its effect: `createTopic` then
  * reports that the topic exists, unless `ifNotExists` allows it. If some items of a call fail, the others succeed, and an {@link AdminError} names each
@@ -167,7 +167,7 @@ export class Admin {
     return await describeGroups(this.#cluster, groups, callLimits(options));
   }
 
-  /** Returns how far groups have read each partition, in records and in time, and which member reads it.
+  /** Returns the lag of groups in each partition, in records and in time, and which member reads the partition.
    * @param options with `ages: false` the lag in time is left out, because it costs a read for each partition
    * @throws AdminError GROUP_ID_NOT_FOUND */
   async groupLag(groups: string | readonly string[], options: CallOptions & { ages?: boolean } = {}): Promise<PartitionLag[]> {
@@ -198,7 +198,7 @@ export class Admin {
     await commitGroupOffsets(this.#cluster, group, offsets, callLimits(options));
   }
 
-  /** Finds where the group would resume after a reset, and changes nothing. {@link commitGroupOffsets} takes the result. */
+  /** Finds where the group would resume after a reset, and changes nothing. Pass the result to {@link commitGroupOffsets}. */
   async planGroupReset(
     group: string,
     partitions: readonly PartitionToReset[],
@@ -307,14 +307,14 @@ export class Admin {
   }
 
   /** Drains a broker and yields the progress every `intervalMs` (1000) until no replica is left. Ends early when all remaining replicas are stuck. If
-   * another broker is offline, the loop first waits up to 30 s for that broker, which may take the stuck replicas when it returns. Leaving the loop does
+   * another broker is offline, the loop first waits up to 30 s for that broker, which may accept the stuck replicas when it returns. Leaving the loop does
    * not cancel the drain. */
   async *drainingBroker(nodeId: number, options: MoveOptions & { intervalMs?: number } = {}): AsyncGenerator<DrainProgress, void> {
     const intervalMs = wholeNumber("intervalMs", options.intervalMs, 1_000, { min: 10, max: 3_600_000, unit: "ms" });
     yield* drainUntilDone(this.#cluster, checkNode(nodeId), rateOf(options), intervalMs, callLimits(options));
   }
 
-  /** Lets the broker take replicas again. Replicas that have moved stay where they are. */
+  /** Lets the broker receive new replicas again. Replicas that have moved stay where they are. */
   async cancelDrain(nodeId: number, options: CallOptions = {}): Promise<DrainProgress> {
     return await drain(this.#cluster, checkNode(nodeId), 0, true, callLimits(options));
   }
@@ -359,7 +359,7 @@ export class Admin {
     return await describeQuorum(this.#cluster, callLimits(options));
   }
 
-  /** Makes a voter of a node that runs with the controller role and has caught up. Resolves once the change is committed.
+  /** Adds a node to the voters. It must run with the controller role and have caught up. Resolves once the change is committed.
    * @throws ProtocolError DUPLICATE_VOTER, VOTER_NOT_FOUND */
   async addVoter(nodeId: number, options: CallOptions = {}): Promise<QuorumMember[]> {
     return await changeVoters(this.#cluster, pb.ChangeVotersCall_Change.ADD, checkNode(nodeId), callLimits(options));

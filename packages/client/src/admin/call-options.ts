@@ -7,7 +7,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** @throws OptionError when `timeoutMs` is out of range */
+/** Validates the options of an admin call, and converts them for `Cluster.call`.
+ * @throws OptionError when `timeoutMs` is out of range */
 export function callLimits({ timeoutMs, signal }: CallOptions): CallLimits {
   return {
     timeoutMs:

@@ -6,7 +6,9 @@ interface ItemResult {
   readonly errorMessage: string;
 }
 
-/** Returns the results if all items succeeded.
+/** Checks the per-item results of an admin call, and returns them if all items succeeded.
+ * @param action the verb for the error message, such as "delete"
+ * @param item names the item of a result in the error message, such as `topic "orders"`
  * @throws AdminError naming each item that failed */
 export function requireSuccess<T extends ItemResult>(action: string, results: readonly T[], item: (result: T) => string): T[] {
   const failed = results.filter(({ errorCode }) => errorCode !== 0);

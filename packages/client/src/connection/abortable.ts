@@ -2,7 +2,7 @@ import { onAbort } from "@ottla/host";
 
 export { onAbort };
 
-/** Makes a child signal for one call, which aborts when `signal` does. The call adds its listeners to the child, so that many calls can share `signal`. */
+/** Creates a child signal for one call, which aborts when `signal` does. The call adds its listeners to the child, so that many calls can share `signal`. */
 export function follow(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined } {
   if (signal === undefined) return { signal, [Symbol.dispose]: () => {} };
   const own = new AbortController();
@@ -16,7 +16,7 @@ export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefine
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     if (signal.aborted) reject(signal.reason);
-    const end = onAbort(signal, () => reject(signal.reason));
-    promise.then(resolve, reject).finally(end);
+    const removeListener = onAbort(signal, () => reject(signal.reason));
+    promise.then(resolve, reject).finally(removeListener);
   });
 }

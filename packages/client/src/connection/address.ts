@@ -4,8 +4,8 @@ import { show } from "../options.ts";
 
 const DEFAULT_PORT = 9093;
 
-/** Reads `host:port`, `host` (port 9093) or `[::1]:port`.
- * @throws OptionError also for what the types exclude, such as the value of an environment variable that is not set */
+/** Parses the client's `bootstrap` option. Each entry is `host:port`, `host` (port 9093) or `[::1]:port`.
+ * @throws OptionError for an invalid entry, and for a value that the types rule out, such as `undefined` from an unset environment variable */
 export function parseBootstrap(bootstrap: string | readonly string[]): readonly [Address, ...Address[]] {
   const given: unknown = bootstrap;
   if (given === undefined || given === null)

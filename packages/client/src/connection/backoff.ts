@@ -15,11 +15,11 @@ const FAST_MS = 100;
  * @param failures the number of failed attempts, from 1 */
 export function backoffMs(random: Random, failures: number, { firstMs, maxMs }: BackoffBounds): number {
   const fast = Math.min(FAST_MS, firstMs * 2 ** Math.min(failures - 1, 20));
-  const whole = Math.min(maxMs, fast * 2 ** Math.min(Math.max(0, failures - FAST_ATTEMPTS), 20));
-  return withJitter(random, whole);
+  const baseMs = Math.min(maxMs, fast * 2 ** Math.min(Math.max(0, failures - FAST_ATTEMPTS), 20));
+  return withJitter(random, baseMs);
 }
 
-/** Changes a time by up to 20 %. */
+/** Lengthens or shortens a time randomly by up to 20 %. */
 export function withJitter(random: Random, ms: number): number {
   return ms * (0.8 + (0.4 * random.below(JITTER_STEPS)) / JITTER_STEPS);
 }

@@ -14,6 +14,7 @@ const CONNECT_TIMEOUT_MS = 3_000;
 const RECONNECT = { firstMs: 20, maxMs: 500 };
 /** A broker that takes longer to accept a connection is suspected to be down. */
 const DIAL_SUSPECT_MS = 500;
+/** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */
 const NO_KEYS = {};
 
 export interface BrokerConnectionOptions {
@@ -34,7 +35,8 @@ export interface BrokerConnectionOptions {
   readonly checkCluster: (clusterId: string, label: string) => string | null;
 }
 
-/** The connection to one broker: three streams, their backoff after failures, and whether the broker responds. */
+/** The connection to one broker: three gRPC streams (produce, fetch, and `call` for all other requests), their backoff after failures, and whether
+ * the broker responds. */
 export class BrokerConnection {
   readonly nodeId: number | null;
   readonly address: Address;
@@ -47,7 +49,8 @@ export class BrokerConnection {
   heardMs = Number.NEGATIVE_INFINITY;
   /** The monotonic time of the last attempt to connect. */
   triedMs = Number.NEGATIVE_INFINITY;
-  /** 0 unless the broker was demoted for an outdated or failed response. A higher value means a more recent demotion; see {@link BrokerConnections.demote}. */
+  /** 0 unless the broker was demoted (made the last choice for requests that any broker can answer) after an outdated or failed response. A higher value
+   * means a more recent demotion; see {@link BrokerConnections.demote}. */
   demotion = 0;
   /** Why the broker cannot be reached; null if it can. */
   failure: ConnectionError | null = null;
@@ -118,7 +121,7 @@ export class BrokerConnection {
       },
       onBroken: (hadFrames, lostResponses) => {
         this.#lostResponses ||= lostResponses;
-        if (!hadFrames) this.#failed();
+        if (!hadFrames) this.#startBackoff();
         this.#options.onFailure();
       },
     });
@@ -126,7 +129,7 @@ export class BrokerConnection {
 
   async #dial(service: string): Promise<Session> {
     const { host, clientId, security, nodeId, address } = this.#options;
-    const own = {
+    const clientAttributes = {
       // The lowest and the highest protocol version that this client speaks.
       "ottla-protocol": "1-1",
       "ottla-client-id": clientId,
@@ -138,7 +141,7 @@ export class BrokerConnection {
     this.#diallingSinceMs ??= this.triedMs;
     this.#options.onRequest();
     try {
-      const attributes = { ...own, ...(await abortable(security.credentials(), limit.signal)) };
+      const attributes = { ...clientAttributes, ...(await abortable(security.credentials(), limit.signal)) };
       const session = await host.network.dial(address, service, {
         attributes,
         maxFrameBytes: MAX_FRAME_BYTES,
@@ -160,7 +163,7 @@ export class BrokerConnection {
   async #failureOf(cause: unknown, service: string, signal: AbortSignal): Promise<ConnectionError> {
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
     let unusable = cause instanceof NetworkError ? unusableAddress(this.label, this.#options.security.who, cause) : null;
-    if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#takesOnlyTls(service, signal)))
+    if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(service, signal)))
       unusable = wantsTls(this.label);
     if (unusable !== null) return new ConnectionError(this.label, false, unusable.message, { error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(formatAddress(this.address), cause) : messageOf(cause);
@@ -168,7 +171,7 @@ export class BrokerConnection {
   }
 
   /** Whether an address that closes plain connections speaks TLS. A certificate that is not trusted proves that too. */
-  async #takesOnlyTls(service: string, signal: AbortSignal): Promise<boolean> {
+  async #requiresTls(service: string, signal: AbortSignal): Promise<boolean> {
     const { host, security } = this.#options;
     if (security.tls !== null) return false;
     try {
@@ -181,7 +184,7 @@ export class BrokerConnection {
   }
 
   #recordFailure(failure: ConnectionError): ConnectionError {
-    this.#failed();
+    this.#startBackoff();
     if (this.failure === null && !this.#closing.signal.aborted) {
       const { message: error, retriable } = failure;
       const what = retriable ? "cannot reach a broker; trying again" : "this client cannot use an address";
@@ -192,7 +195,7 @@ export class BrokerConnection {
     return failure;
   }
 
-  #failed(): void {
+  #startBackoff(): void {
     const { clock, random } = this.#options.host;
     this.#failures++;
     this.#readyMs = clock.monotonicMs() + (this.#failures === 1 ? 0 : backoffMs(random, this.#failures - 1, RECONNECT));

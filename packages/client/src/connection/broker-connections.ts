@@ -29,7 +29,7 @@ export class BrokerConnections {
   /** The first cluster that answered. Brokers of another one are refused. */
   #cluster: { readonly id: string; readonly label: string } | null = null;
   /** Fallback brokers from the first metadata response. They are used only when no bootstrap address answers. */
-  #reserve: ReadonlyMap<number, Address> = new Map();
+  #fallbackBrokers: ReadonlyMap<number, Address> = new Map();
   #demotions = 0;
   readonly #outageWatch: OutageWatch;
 
@@ -53,7 +53,7 @@ export class BrokerConnections {
 
   /** Returns undefined for a node that is not in the metadata. */
   to(nodeId: number): BrokerConnection | undefined {
-    const address = this.#options.brokers().get(nodeId) ?? this.#reserve.get(nodeId);
+    const address = this.#options.brokers().get(nodeId) ?? this.#fallbackBrokers.get(nodeId);
     const known = this.#known.get(nodeId);
     if (address === undefined || (known !== undefined && known.address.host === address.host && known.address.port === address.port))
       return known;
@@ -65,7 +65,7 @@ export class BrokerConnections {
 
   /** Sets the brokers to use once no bootstrap address answers. */
   setReserve(brokers: ReadonlyMap<number, Address>): void {
-    this.#reserve = brokers;
+    this.#fallbackBrokers = brokers;
   }
 
   /** Makes a broker the last choice of {@link pick}, because its response was outdated or its request failed. It may be cut off from the other nodes. */
@@ -73,12 +73,12 @@ export class BrokerConnections {
     connection.demotion = ++this.#demotions;
   }
 
-  /** Chooses a connection for a request that any broker can answer. First choice is the responsive broker that was heard from most recently; demoted brokers
+  /** Chooses a connection for a request that any broker can answer. First choice is the healthy broker that responded most recently; demoted brokers
    * come last and take turns. Second choice is a bootstrap address, demoted ones again last. Otherwise it is the connection whose backoff ends first. */
   pick(): BrokerConnection | undefined {
     const isReady = (connection: BrokerConnection): boolean => connection.backoffMs === 0 && !connection.suspect;
     const brokers = this.#options.brokers();
-    const nodeIds = brokers.size > 0 || this.#bootstrap.some(isReady) ? brokers.keys() : this.#reserve.keys();
+    const nodeIds = brokers.size > 0 || this.#bootstrap.some(isReady) ? brokers.keys() : this.#fallbackBrokers.keys();
     const known = [...nodeIds].flatMap((nodeId) => this.to(nodeId) ?? []);
     const candidates = known.some(isReady) ? known.toSorted((one, other) => other.heardMs - one.heardMs) : this.#bootstrap;
     const ready = candidates.filter(isReady).toSorted((one, other) => one.demotion - other.demotion)[0];
@@ -135,12 +135,12 @@ export class BrokerConnections {
       },
       onFrame: () => this.#outageWatch.heard(),
       onRequest,
-      checkCluster: (clusterId, label) => this.#foreignCluster(clusterId, label),
+      checkCluster: (clusterId, label) => this.#clusterMismatch(clusterId, label),
     });
   }
 
   /** Returns an error text if the broker belongs to another cluster than those before it, else null. */
-  #foreignCluster(id: string, label: string): string | null {
+  #clusterMismatch(id: string, label: string): string | null {
     if (id === "") return null;
     this.#cluster ??= { id, label };
     const { id: expected, label: first } = this.#cluster;

@@ -11,6 +11,7 @@ import type { RequestOptions } from "./pending-requests.ts";
 import type { OttlaOptions } from "../ottla.ts";
 import type { Security } from "./security.ts";
 
+/** The default, and longest, time for one attempt of a call. */
 const ATTEMPT_MS = 10_000;
 /** The time for a broker to answer a request that every broker can answer. After this time another broker is asked. */
 export const ANY_BROKER_ATTEMPT_MS = 1_000;
@@ -190,7 +191,7 @@ export class Cluster {
 
   close(): void {
     this.#failureDetector.close();
-    this.#closing.abort(new ClosedError("go on", "this client"));
+    this.#closing.abort(new ClosedError("continue", "this client"));
     this.#connections.close();
   }
 

@@ -1,25 +1,27 @@
 import { messageOf, type NetworkError } from "@ottla/host";
 import type { ErrorName } from "@ottla/protocol";
 
+/** Why the client can never use an address: a connection error that retrying does not fix. */
 interface Unusable {
   readonly error: ErrorName;
   readonly message: string;
 }
 
-const RIGHT_PORT = "use the port of grpc.listeners, 9093 by default";
+const PORT_HINT = "use the port of grpc.listeners, 9093 by default";
 
 /** Authentication and TLS errors. Once all brokers return one of them, even a client that is already running fails with it. */
-const refusals: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED"]);
+const securityErrors: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED"]);
 
+/** Whether the error is an authentication or TLS failure. */
 export function isRefusal(error: ErrorName): boolean {
-  return refusals.has(error);
+  return securityErrors.has(error);
 }
 
 /** Explains why a client can never use this address, or returns null if a retry may help.
  * @param who names the client's credentials in error texts, see {@link Security.who} */
 export function unusableAddress(label: string, who: string | null, { reason }: NetworkError): Unusable | null {
   if (reason.code === "SASL_AUTHENTICATION_FAILED") {
-    const fix = "use the options user and password, or token (--user and --password-file of commands)";
+    const fix = "use the options user and password, or token (on the command line: --user and --password-file)";
     const message = who === null ? `${label} requires authentication: ${fix}` : `${label} refuses ${who}: ${reason.message}`;
     return { error: reason.code, message };
   }
@@ -27,12 +29,12 @@ export function unusableAddress(label: string, who: string | null, { reason }: N
   if (reason.code === "UNIMPLEMENTED")
     return {
       error: "UNSUPPORTED_PROTOCOL",
-      message: `${label} speaks gRPC, but is not a listener for clients (perhaps node.listeners, 9095 by default): ${RIGHT_PORT}`,
+      message: `${label} speaks gRPC, but is not a listener for clients (perhaps node.listeners, 9095 by default): ${PORT_HINT}`,
     };
   if (reason.kind === "unreachable" && reason.message.includes("Protocol error"))
     return {
       error: "UNSUPPORTED_PROTOCOL",
-      message: `${label} does not speak gRPC (perhaps http.listeners, 9094 by default, or a Kafka listener, 9092): ${RIGHT_PORT}`,
+      message: `${label} does not speak gRPC (perhaps http.listeners, 9094 by default, or a Kafka listener, 9092): ${PORT_HINT}`,
     };
   if (reason.code === "UNSUPPORTED_ENDPOINT_TYPE") return { error: "UNSUPPORTED_ENDPOINT_TYPE", message: `${label}: ${reason.message}` };
   if (reason.code === "UNSUPPORTED_PROTOCOL")
@@ -46,24 +48,24 @@ function tlsProblem(label: string, code: "NO_TLS" | "TLS_FAILED", message: strin
   const why =
     code === "NO_TLS"
       ? "it does not speak TLS; leave out the option tls, or use the port of a listener that does"
-      : inOptions(message.slice(message.indexOf(": ") + 2));
+      : withClientOptionNames(message.slice(message.indexOf(": ") + 2));
   return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: ${why}` };
 }
 
 /** Rewrites a TLS error text, which names node settings, so that it names the client's options instead. */
-function inOptions(why: string): string {
+function withClientOptionNames(why: string): string {
   if (why.startsWith("its certificate is for other host names")) return `${why}; use one of those in bootstrap, or as tls.serverName`;
-  if (why === "it does not speak this protocol") return `it does not speak gRPC; ${RIGHT_PORT}`;
+  if (why === "it does not speak this protocol") return `it does not speak gRPC; ${PORT_HINT}`;
   return why
-    .replace("ssl.truststore.location", "option tls.ca; --tls-ca of commands")
-    .replace("ssl.crl.location", "option tls.crl; --tls-crl of commands")
-    .replace("ssl.keystore.location", "option tls.cert; --tls-cert of commands");
+    .replace("ssl.truststore.location", "option tls.ca; --tls-ca on the command line")
+    .replace("ssl.crl.location", "option tls.crl; --tls-crl on the command line")
+    .replace("ssl.keystore.location", "option tls.cert; --tls-cert on the command line");
 }
 
 /** The error for an address that closes plain connections and speaks TLS. */
 export function wantsTls(label: string): Unusable {
-  const fix = "use the option tls (--tls-ca or --tls of commands)";
-  return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: it takes only encrypted connections; ${fix}` };
+  const fix = "use the option tls (on the command line: --tls-ca or --tls)";
+  return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: it accepts only encrypted connections; ${fix}` };
 }
 
 /** Whether an address accepts connections and closes them at once. */
@@ -75,8 +77,8 @@ export function closesAtOnce({ reason }: NetworkError): boolean {
  * another protocol listens. */
 export function unreachableReason(address: string, error: NetworkError): string {
   if (error.reason.message.includes("closed the connection after the TLS handshake"))
-    return `${messageOf(error).replace(`${address} `, "it ")}. Perhaps it is the port for other nodes (9095 by default): ${RIGHT_PORT}`;
+    return `${messageOf(error).replace(`${address} `, "it ")}. Perhaps it is the port for other nodes (9095 by default): ${PORT_HINT}`;
   return closesAtOnce(error)
-    ? `it accepts connections and closes them at once; if that is a listener for Kafka's clients (9092 by default), ${RIGHT_PORT}`
+    ? `it accepts connections and closes them at once; if that is a listener for Kafka's clients (9092 by default), ${PORT_HINT}`
     : messageOf(error).replace(`${address} `, "it ");
 }

@@ -19,7 +19,8 @@ const operationNames = new Map(
 );
 const typeNames = new Map(Object.entries(resourceTypes).map(([name, number]): [number, ResourceType] => [number, name as ResourceType]));
 
-const tooOld = olderBrokerCannot("keep rules about who may do what");
+/** Turns the error of a broker that is too old for these calls into UNSUPPORTED_VERSION. */
+const tooOld = olderBrokerCannot("store ACLs");
 
 export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: CallLimits): Promise<AclDescription> {
   const call = { case: "describeAcls", value: { filter: filterOf(filter) } } as const;
@@ -79,7 +80,7 @@ function toWire({ principal, operation, resourceType, resource, prefixed = false
 function fromWire({ operation, resourceType, ...acl }: pb.Acl): Required<Acl> {
   const [operationName, typeName] = [operationNames.get(operation), typeNames.get(resourceType)];
   if (operationName === undefined || typeName === undefined)
-    throw new ProtocolError("UNSUPPORTED_VERSION", "A rule names what this version of the client does not know; use a newer one");
+    throw new ProtocolError("UNSUPPORTED_VERSION", "An ACL has an operation or resource type that this client does not know; upgrade the client");
   return { ...acl, operation: operationName, resourceType: typeName };
 }
 

@@ -30,6 +30,7 @@ export interface AclDescription {
   readonly acls: readonly Required<Acl>[];
 }
 
+/** The input of `Admin.explainAccess`: may this principal perform this operation on this resource? */
 export interface AccessQuestion extends Pick<Acl, "principal" | "resourceType" | "resource"> {
   readonly operation: AccessOperation;
   /** The client's address. By default only rules for every address count. */
@@ -44,7 +45,8 @@ export interface AccessExplanation {
   readonly acl: Required<Acl> | null;
 }
 
-/** Whom a quota limits: a user, a client id, a user with a client id, or an address. Null means the default quota, for all that have no quota of their own. */
+/** The entity that a quota applies to: a user, a client id, a user with a client id, or an IP address. Null means the default quota, which applies to
+ * every entity without a quota of its own. */
 export interface QuotaTarget {
   readonly user?: string | null;
   readonly clientId?: string | null;

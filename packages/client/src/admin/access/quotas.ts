@@ -3,7 +3,7 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { Quota, QuotaChange, QuotaTarget } from "./api.ts";
 
-/** Kafka's entity types, with the fields of {@link QuotaTarget}. */
+/** Kafka's entity types, each paired with its field in {@link QuotaTarget}. */
 const types = [
   ["user", "user"],
   ["client-id", "clientId"],
@@ -13,7 +13,7 @@ const types = [
 export async function listQuotas(cluster: Cluster, limits: CallLimits): Promise<Quota[]> {
   const { quotas } = await cluster
     .call("describeQuotas", { case: "describeQuotas", value: {} }, limits)
-    .catch(olderBrokerCannot("keep quotas"));
+    .catch(olderBrokerCannot("store quotas"));
   return quotas.map(({ entity, values }) => ({
     ...targetOf(entity),
     limits: Object.fromEntries(values.map(({ key, value }) => [key, Number(value)])),
@@ -35,7 +35,7 @@ export async function alterQuotas(
     }),
     validateOnly,
   };
-  const { outcomes } = await cluster.call("alterQuotas", { case: "alterQuotas", value }, limits).catch(olderBrokerCannot("keep quotas"));
+  const { outcomes } = await cluster.call("alterQuotas", { case: "alterQuotas", value }, limits).catch(olderBrokerCannot("store quotas"));
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the quota of ${describe(value.changes[at]?.entity ?? [])}` }));
   requireSuccess("change", named, ({ item }) => item);
 }

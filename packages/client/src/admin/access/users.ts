@@ -39,7 +39,7 @@ export async function deleteUsers(cluster: Cluster, names: readonly string[], li
 async function describe(cluster: Cluster, users: readonly string[], limits: CallLimits): Promise<pb.UserDescription[]> {
   const answer = await cluster
     .call("describeUsers", { case: "describeUsers", value: { users: [...users] } }, limits)
-    .catch(olderBrokerCannot("keep users"));
+    .catch(olderBrokerCannot("store users"));
   return answer.users;
 }
 
@@ -48,7 +48,7 @@ async function describe(cluster: Cluster, users: readonly string[], limits: Call
 async function alter(cluster: Cluster, action: string, changes: pb.CredentialChange[], limits: CallLimits): Promise<void> {
   const { outcomes } = await cluster
     .call("alterUsers", { case: "alterUsers", value: { changes } }, limits)
-    .catch(olderBrokerCannot("keep users"));
+    .catch(olderBrokerCannot("store users"));
   const byUser = new Map<string, pb.Outcome>();
   for (const [at, { user }] of changes.entries()) {
     const outcome = outcomes[at];

@@ -56,6 +56,7 @@ export interface LogDirPartition {
   readonly hindered: string;
 }
 
+/** A requested reassignment of one partition. */
 export interface Move extends TopicPartition {
   /** The node ids of the new replicas, the preferred leader first. */
   readonly replicas: readonly number[];
@@ -81,6 +82,7 @@ export interface Reassignment extends TopicPartition {
   readonly hindered: readonly Hindrance[];
 }
 
+/** The reason why the new replica on a broker cannot catch up, such as a full disk. */
 export interface Hindrance {
   readonly nodeId: number;
   readonly why: string;
@@ -96,7 +98,7 @@ export interface ElectedPartition extends TopicPartition {
 export interface DrainProgress {
   /** Replicas that are still on the broker. At 0 the broker can be removed safely. */
   readonly replicasLeft: number;
-  /** Replicas that cannot move, with the reason: no other broker can take them, or the target broker has died. */
+  /** Replicas that cannot move, with the reason: no other broker can accept them, or the target broker has died. */
   readonly stuck: readonly Failure[];
   /** Moves in progress whose new replicas cannot catch up at present, with the reason, which may be temporary. */
   readonly hindered: readonly Failure[];
@@ -112,7 +114,7 @@ export interface QuorumMember {
   readonly port: number;
   /** The last index that is known to be durable on this node. */
   readonly matchIndex: number;
-  /** The time since the leader last heard from this node; -1 if never. */
+  /** The time since this node last responded to the leader; -1 if never. */
   readonly silentMs: number;
 }
 
@@ -138,9 +140,9 @@ export interface ClusterEvent {
   /** Rises by one with each event. */
   readonly number: number;
   readonly timeMs: number;
-  /** founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated, reassigned, feature. */
+  /** One of: founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated, reassigned, feature. */
   readonly kind: string;
-  /** null if the event does not concern a certain node. */
+  /** null if the event does not concern a particular node. */
   readonly nodeId: number | null;
   /** The name of the topic, or its id if it was deleted; null if the event does not concern a topic. */
   readonly topic: string | null;

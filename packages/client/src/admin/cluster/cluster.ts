@@ -21,7 +21,7 @@ export async function updateFeature(
 ): Promise<Feature> {
   const { feature } = await cluster.call("updateFeatures", { case: "updateFeatures", value: { name, level, validateOnly } }, limits);
   if (feature === undefined)
-    throw new ProtocolError("INVALID_REQUEST", `The answer about feature "${name}" does not say which level it has`);
+    throw new ProtocolError("INVALID_REQUEST", `The response to the update of feature "${name}" does not contain the feature's level`);
   return feature;
 }
 

@@ -5,14 +5,15 @@ import type { Hindrance, Reassignment } from "./api.ts";
 /** A broker that does not answer in this time is treated as if it had reported no problem. */
 const TIMEOUT_MS = 2_000;
 
+/** A partition that is being reassigned (a "move"). */
 export type MovingPartition = Omit<Reassignment, "hindered"> & { readonly topicId: string };
 
-/** Adds to each move the reasons why its new replicas cannot catch up at present, as their brokers report them. */
+/** Fills in `hindered` for each move: the reasons, such as a full disk, why its new replicas cannot catch up at present, as their brokers report them. */
 export async function withHindrances(cluster: Cluster, moves: readonly MovingPartition[], limits: CallLimits): Promise<Reassignment[]> {
   // The brokers in `waitingFor` are not live, so they are not asked.
   const asked = new Set(moves.flatMap(({ adding, waitingFor }) => adding.filter((nodeId) => !waitingFor.includes(nodeId))));
   const reasonsByBroker = new Map(
-    await Promise.all([...asked].map(async (nodeId) => [nodeId, await reasonsAt(cluster, nodeId, moves, limits)] as const)),
+    await Promise.all([...asked].map(async (nodeId) => [nodeId, await fetchReasons(cluster, nodeId, moves, limits)] as const)),
   );
   return moves.map(({ topicId, ...move }) => ({
     ...move,
@@ -29,7 +30,7 @@ function keyOf(topicId: Uuid, partition: number): string {
 
 /** Asks a broker why its new replicas cannot catch up.
  * @returns the reasons by {@link keyOf}; empty for a replica that can catch up */
-async function reasonsAt(
+async function fetchReasons(
   cluster: Cluster,
   nodeId: number,
   moves: readonly MovingPartition[],

@@ -11,7 +11,8 @@ const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTI
 type NodeDirectory = pb.DescribeLogDirsAnswer & { readonly nodeId: number };
 type RemainingLimits = CallLimits & { readonly timeoutMs: number };
 
-/** @param nodes undefined: every live broker that can be reached */
+/** Asks brokers for their log directories, and adds the topic names. All requests share one timeout.
+ * @param nodes the brokers to ask; undefined for every live broker that can be reached */
 export async function describeLogDirs(
   cluster: Cluster,
   nodes: readonly number[] | undefined,

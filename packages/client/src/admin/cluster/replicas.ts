@@ -20,14 +20,14 @@ export function reassign(cluster: Cluster, moves: readonly Move[], rate: number,
   });
 }
 
-/** @param chosen undefined: all partitions that are being moved
+/** @param chosen the partitions whose reassignments ("moves") are cancelled; undefined for all
  * @returns the partitions whose moves were cancelled */
 export async function cancelReassignments(
   cluster: Cluster,
   chosen: readonly TopicPartition[] | undefined,
   limits: CallLimits,
 ): Promise<TopicPartition[]> {
-  const wanted = chosen ?? (await moves(cluster, limits)).map(({ topic, partition }) => ({ topic, partition }));
+  const wanted = chosen ?? (await listMoves(cluster, limits)).map(({ topic, partition }) => ({ topic, partition }));
   if (wanted.length === 0) return [];
   const action = "cancel the reassignment of";
   return await withTopics(cluster, action, wanted, limits, async (topics) => {
@@ -43,10 +43,10 @@ export async function cancelReassignments(
 }
 
 export async function listReassignments(cluster: Cluster, limits: CallLimits): Promise<Reassignment[]> {
-  return await withHindrances(cluster, await moves(cluster, limits), limits);
+  return await withHindrances(cluster, await listMoves(cluster, limits), limits);
 }
 
-async function moves(cluster: Cluster, limits: CallLimits): Promise<MovingPartition[]> {
+async function listMoves(cluster: Cluster, limits: CallLimits): Promise<MovingPartition[]> {
   const topics = await describeTopics(cluster, null, limits);
   return topics.flatMap(({ name, id, partitions }) =>
     partitions
@@ -74,7 +74,7 @@ export function electLeaders(
   return withTopics(cluster, action, chosen, limits, async (topics) => {
     const partitions = chosen.map(({ topic, partition }) => ({ topicId: resolvedTopic(topics, topic).idBytes, partition }));
     const answer = await cluster.call("electLeaders", { case: "electLeaders", value: { partitions, unclean } }, limits);
-    const label = await labels(cluster, answer.partitions, limits);
+    const label = await partitionLabeler(cluster, answer.partitions, limits);
     const isFailure = ({ errorCode }: pb.PartitionOutcome): boolean => errorCode !== 0 && errorName(errorCode) !== "ELECTION_NOT_NEEDED";
     // In an election for all partitions, failures are returned rather than thrown, because often some partitions wait for an offline broker.
     if (chosen.length > 0) requireSuccess(action, answer.partitions.filter(isFailure), (outcome) => label(outcome).item);
@@ -91,13 +91,13 @@ export function electLeaders(
 export async function drain(cluster: Cluster, nodeId: number, rate: number, cancel: boolean, limits: CallLimits): Promise<DrainProgress> {
   const value = { nodeId, rate, cancel };
   const { replicasLeft, stuck } = await cluster.call("drainBroker", { case: "drainBroker", value }, limits);
-  const label = await labels(cluster, stuck, limits);
-  const movesOffBroker = (await moves(cluster, limits)).filter(({ removing }) => removing.includes(nodeId));
+  const label = await partitionLabeler(cluster, stuck, limits);
+  const movesOffBroker = (await listMoves(cluster, limits)).filter(({ removing }) => removing.includes(nodeId));
   const hindered = (await withHindrances(cluster, movesOffBroker, limits)).flatMap((move) =>
     move.hindered.map((each): Failure => ({
       item: `${move.topic}-${move.partition}`,
       error: "REPLICA_NOT_AVAILABLE",
-      message: `broker ${each.nodeId} cannot take it at present: ${each.why}`,
+      message: `broker ${each.nodeId} cannot replicate it at present: ${each.why}`,
     })),
   );
   return { replicasLeft, stuck: stuck.map((outcome) => failureOf(outcome, label(outcome).item)), hindered };
@@ -140,7 +140,7 @@ function failureOf({ errorCode, errorMessage }: pb.PartitionOutcome, item: strin
 }
 
 /** Returns a function that names the topic and partition of an outcome. Brokers only send the topic id. */
-async function labels(
+async function partitionLabeler(
   cluster: Cluster,
   outcomes: readonly pb.PartitionOutcome[],
   limits: CallLimits,

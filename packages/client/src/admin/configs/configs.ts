@@ -29,7 +29,7 @@ export async function describeConfigs(
   limits: CallLimits,
 ): Promise<DescribedConfigs[]> {
   const value = { resources: resources.map((resource) => ({ ...target(resource), keys: [...names] })) };
-  const answer = await describedBy(cluster, resources, value, limits);
+  const answer = await requestFromEachNode(cluster, resources, value, limits);
   return requireSuccess("describe", answer, label).map(({ type, name, configs }) => ({
     resource: resourceOf(type, name),
     configs: configs.map(toConfigEntry),
@@ -56,7 +56,7 @@ export async function alterConfigs(
 }
 
 /** Sends the request for the settings of a node to that node, because no other node knows them. */
-async function describedBy(
+async function requestFromEachNode(
   cluster: Cluster,
   resources: readonly ConfigResource[],
   value: pb.DescribeConfigsCall,

@@ -39,5 +39,5 @@ export async function alterGroupConfigs(
 function requireGroupConfigSupport(resources: readonly { readonly errorCode: number; readonly errorMessage: string }[]): void {
   const { code } = errors.INVALID_REQUEST;
   const refusal = resources.find(({ errorCode, errorMessage }) => errorCode === code && errorMessage.includes(` of type ${type}:`));
-  if (refusal !== undefined) olderBrokerCannot("keep settings of groups")(new ProtocolError("INVALID_REQUEST", refusal.errorMessage));
+  if (refusal !== undefined) olderBrokerCannot("store group settings")(new ProtocolError("INVALID_REQUEST", refusal.errorMessage));
 }

@@ -49,7 +49,7 @@ export interface GroupMember {
   readonly target: readonly TopicPartition[];
 }
 
-/** A setting of a group. `group`: set for the group. `node`: taken from the controllers' own settings. */
+/** A setting of a group. `group`: set for the group. `node`: inherited from the node settings of the controllers. */
 export interface GroupConfigEntry extends Omit<ConfigEntry, "source"> {
   readonly source: "group" | "node" | "default";
 }
@@ -127,20 +127,20 @@ export interface OffsetToCommit extends TopicPartition {
  * committed offset, or at the end if there is none. `given`: at the offset that the caller gives with each partition. */
 export type ResetTarget = SeekTarget | { readonly shift: number } | "committed" | "given";
 
-/** The name of a topic stands for all its partitions. The offset is only looked at with the target `given`. */
+/** The name of a topic stands for all its partitions. The offset is only used with the target `given`. */
 export type PartitionToReset = string | (TopicPartition & { readonly offset?: number });
 
 export interface PlannedOffset extends TopicPartitionOffset {
   /** The offset that is committed now; null if there is none. */
   readonly committed: number | null;
-  /** The requested offset if it lies outside the log; `offset` is then clamped to the log's start or end. Otherwise null. */
+  /** The requested offset if it is outside the log; `offset` is then clamped to the log's start or end. Otherwise null. */
   readonly outside: number | null;
 }
 
 /** The progress of a share group in a partition. */
 export interface ShareProgress extends TopicPartition {
   readonly group: string;
-  /** The share-partition start offset: the first record that is neither acknowledged nor given up. */
+  /** The share-partition start offset: the first record that is neither acknowledged nor given up as unprocessable. */
   readonly start: number;
   /** The next offset that will be written; null if the partition's leader does not answer. */
   readonly end: number | null;

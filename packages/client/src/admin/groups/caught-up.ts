@@ -6,12 +6,14 @@ import { listOffsets, type OffsetRequest } from "../../connection/list-offsets.t
  * offsets: the one after the last record, and those after transaction markers. A group that is still unchecked after the last round counts as behind. */
 const MAX_ROUNDS = 8;
 
+/** The position of one group in one partition: `atOffset` is the next offset that the group reads. */
 interface Position extends OffsetRequest {
   readonly atOffset: number;
 }
 
-/** Returns the committed positions after which no record is left to read. Each round checks only the furthest group of each partition: if that group has a
- * record left, so have all the others. Thousands of groups thus cost little more than one. */
+/** Finds the groups whose lag is really 0: returns the positions after which only transaction markers and aborted records follow.
+ * Each round checks only the furthest group of each partition: if that group has a record left, so have all the others. Thousands of groups thus
+ * cost little more than one. */
 export async function findCaughtUp<P extends Position>(cluster: Cluster, positions: readonly P[], limits: CallLimits): Promise<P[]> {
   const caughtUp: P[] = [];
   let unchecked = positions;

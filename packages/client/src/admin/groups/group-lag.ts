@@ -12,6 +12,7 @@ const LEADER_TIMEOUT_MS = 5_000;
 /** The most requests for committed offsets in flight at a time. */
 const GROUPS_AT_ONCE = 16;
 
+/** A group's committed offset in one partition, and the member to which the partition is assigned. */
 interface Position extends TopicPartition {
   readonly group: string;
   readonly committed: number | null;
@@ -20,17 +21,17 @@ interface Position extends TopicPartition {
 
 /** Computes the lag of groups from their committed offsets and the end offsets of the partitions.
  * @param ages whether to find the age of the oldest unread record
- * @returns a row for each partition that a group has committed or one of its members holds, sorted by group, topic and partition */
+ * @returns a row for each partition that has a committed offset or is assigned to a member, sorted by group, topic and partition */
 export async function groupLag(cluster: Cluster, groups: readonly string[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
   const positions = new Map<string, Position>();
   const [described, committed] = await Promise.all([membersOf(cluster, groups, limits), committedOffsets(cluster, groups, limits)]);
   for (const position of committed) positions.set(keyOf(position), position);
   for (const { group, members } of described)
     for (const { memberId, instanceId, clientId, clientHost, assigned } of members)
-      for (const place of assigned) {
+      for (const topicPartition of assigned) {
         const owner = { memberId, instanceId, clientId, clientHost };
-        const key = keyOf({ group, ...place });
-        positions.set(key, { group, ...place, committed: positions.get(key)?.committed ?? null, owner });
+        const key = keyOf({ group, ...topicPartition });
+        positions.set(key, { group, ...topicPartition, committed: positions.get(key)?.committed ?? null, owner });
       }
   const order = new Map(groups.map((group, at) => [group, at]));
   const sorted = [...positions.values()].sort(
@@ -66,6 +67,7 @@ async function committedOffsets(cluster: Cluster, groups: readonly string[], lim
   });
 }
 
+/** Adds the end offset and the lag, in records and in time, to each position. */
 function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
   const timeoutMs = Math.min(limits.timeoutMs ?? cluster.requestTimeoutMs, LEADER_TIMEOUT_MS);
   return withTopics(cluster, "read the lag on", positions, limits, async (topics) => {
@@ -74,7 +76,8 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
       topic: resolvedTopic(topics, topic),
       partition,
     }));
-    const found = async (timestamp: number): Promise<Map<string, number>> => {
+    // The third argument of `listOffsets` is the isolation level: 0 is read_uncommitted, 1 is read_committed.
+    const offsetsAt = async (timestamp: number): Promise<Map<string, number>> => {
       const answers = await listOffsets(
         cluster,
         requests.map((request) => ({ ...request, timestamp })),
@@ -86,11 +89,11 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
         if (!(answer instanceof ProtocolError)) offsets.set(`${topic.name}-${partition}`, answer.offset);
       return offsets;
     };
-    const [starts, ends] = await Promise.all([found(EARLIEST), found(LATEST)]);
+    const [starts, ends] = await Promise.all([offsetsAt(EARLIEST), offsetsAt(LATEST)]);
     const rows = positions.map((position) => {
-      const place = `${position.topic}-${position.partition}`;
-      const end = ends.get(place) ?? null;
-      const lag = end === null || position.committed === null ? null : Math.max(0, end - nextOf(position.committed, starts.get(place)));
+      const partitionKey = `${position.topic}-${position.partition}`;
+      const end = ends.get(partitionKey) ?? null;
+      const lag = end === null || position.committed === null ? null : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
       return { ...position, end, lag };
     });
     // For each row with a lag, a request for its first unread record, whose timestamp gives the lag in time. `atOffset` overrides `timestamp`.
@@ -100,7 +103,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
             topic: resolvedTopic(topics, topic),
             partition,
             timestamp: LATEST,
-            atOffset: nextOf(committed, starts.get(`${topic}-${partition}`)),
+            atOffset: nextReadableOffset(committed, starts.get(`${topic}-${partition}`)),
             row: keyOf({ ...row, topic, partition }),
           }
         : [],
@@ -123,7 +126,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
 }
 
 /** The next offset that the group can read. Records after its committed offset may have been deleted. */
-function nextOf(committed: number, start = 0): number {
+function nextReadableOffset(committed: number, start = 0): number {
   return Math.max(committed, start);
 }
 

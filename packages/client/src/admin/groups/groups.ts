@@ -34,7 +34,7 @@ export async function listGroups(cluster: Cluster, limits: CallLimits): Promise<
   return groups.map(({ type, state, ...listed }) => ({ ...listed, type: groupType(type), state: groupState(state) }));
 }
 
-/** @throws AdminError GROUP_ID_NOT_FOUND; ProtocolError UNSUPPORTED_VERSION of an older broker */
+/** @throws AdminError GROUP_ID_NOT_FOUND; ProtocolError UNSUPPORTED_VERSION from an older broker */
 export async function describeGroups(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<GroupDescription[]> {
   const wanted = [...new Set(groups)];
   const answer = await cluster
@@ -51,10 +51,10 @@ export async function describeGroups(cluster: Cluster, groups: readonly string[]
         message: "there is no such group: it has no members and no committed offsets",
       })),
   );
-  const held = answer.groups.flatMap(({ members }) => members.flatMap(({ assigned, target }) => [...assigned, ...target]));
+  const memberPartitions = answer.groups.flatMap(({ members }) => members.flatMap(({ assigned, target }) => [...assigned, ...target]));
   const names = await topicNames(
     cluster,
-    held.map(({ topicId }) => uuidFromBytes(topicId)),
+    memberPartitions.map(({ topicId }) => uuidFromBytes(topicId)),
     limits,
   );
   const named = (topics: readonly pb.TopicPartitions[]): TopicPartition[] =>
@@ -83,7 +83,7 @@ export async function describeGroups(cluster: Cluster, groups: readonly string[]
 export async function groupHistory(cluster: Cluster, group: string, limits: CallLimits): Promise<GroupEvent[]> {
   const { events } = await cluster
     .call("groupHistory", { case: "groupHistory", value: { group } }, limits)
-    .catch(olderBrokerCannot("tell the history of a group"));
+    .catch(olderBrokerCannot("report the history of a group"));
   return events.map(({ kind, instanceId, ...event }) => ({ ...event, kind: kinds[kind] ?? "unknown", instanceId: instanceId ?? null }));
 }
 

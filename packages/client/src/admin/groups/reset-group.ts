@@ -57,9 +57,9 @@ export function planGroupReset(
         failures.push({ item, error: "INVALID_REQUEST", message });
         return [];
       }
-      const nearest = Math.min(Math.max(offset, start), end);
-      const place = { topic: one.topic.name, partition: one.partition };
-      return { ...place, offset: nearest, committed, outside: nearest === offset ? null : offset };
+      const clamped = Math.min(Math.max(offset, start), end);
+      const topicPartition = { topic: one.topic.name, partition: one.partition };
+      return { ...topicPartition, offset: clamped, committed, outside: clamped === offset ? null : offset };
     });
     throwFailures(action, failures);
     return planned;
@@ -74,6 +74,7 @@ async function findOffsets(
   to: ResetTarget,
   limits: CallLimits,
 ): Promise<(one: SelectedPartition) => PartitionOffsets> {
+  // Lists the offset of each partition at a timestamp, with isolation level 0 (read_uncommitted).
   const listed = async (timestamp: number): Promise<Map<SelectedPartition, number>> => {
     const requests = chosen.map((one) => ({ topic: one.topic, partition: one.partition, timestamp, one }));
     const answers = requireResponses(
@@ -90,7 +91,7 @@ async function findOffsets(
   const [starts, times, offsets] = await Promise.all([
     listed(EARLIEST),
     hasTime ? listed(to.timestamp) : new Map<SelectedPartition, number>(),
-    presentOffsets(cluster, group, limits),
+    currentOffsets(cluster, group, limits),
   ]);
   const committed = new Map(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
   return (one) => {
@@ -106,7 +107,7 @@ async function findOffsets(
 }
 
 /** Returns the group's committed offsets. A share group commits none, so its start offsets (the first unfinished records) are returned instead. */
-async function presentOffsets(cluster: Cluster, group: string, limits: CallLimits): Promise<TopicPartitionOffset[]> {
+async function currentOffsets(cluster: Cluster, group: string, limits: CallLimits): Promise<TopicPartitionOffset[]> {
   const committed = await fetchGroupOffsets(cluster, group, [], limits);
   const isShareGroup =
     committed.length === 0 && (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");

@@ -21,6 +21,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
       { case: "describeShareOffsets", value: { group, partitions } },
       node === undefined ? limits : { ...limits, node, once: true },
     );
+  // An empty list asks for all partitions of the group.
   const { partitions } = await ask([]);
   const names = await topicNames(
     cluster,
@@ -33,8 +34,9 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
     return topic === undefined || one.startOffset < 0 ? [] : { ...one, topic };
   });
   return withTopics(cluster, "describe the share group on", started, limits, async (topics) => {
-    const requests = started.map((one) => ({ topic: resolvedTopic(topics, one.topic), partition: one.partition, timestamp: LATEST, one }));
-    const oldestRequests = requests.map((request) => ({ ...request, atOffset: request.one.startOffset }));
+    const requests = started.map((one) => ({ topic: resolvedTopic(topics, one.topic), partition: one.partition, timestamp: LATEST, stored: one }));
+    const oldestRequests = requests.map((request) => ({ ...request, atOffset: request.stored.startOffset }));
+    // The end offsets (isolation 0, read_uncommitted), the first unfinished records (isolation 1, read_committed), and the leaders' counters.
     const [ends, oldest, activities] = await Promise.all([
       listOffsets(cluster, requests, 0, limits),
       listOffsets(cluster, oldestRequests, 1, limits),
@@ -43,7 +45,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
     const nowMs = cluster.host.clock.wallMs();
     return requests
       .map((request, at): ShareProgress => {
-        const { topic, partition, one } = request;
+        const { topic, partition, stored } = request;
         const answer = ends.get(request);
         const end = answer === undefined || answer instanceof ProtocolError ? null : answer.offset;
         const first = oldestRequests[at] && oldest.get(oldestRequests[at]);
@@ -51,11 +53,11 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
         const activity = activities.get(`${topic.id}-${partition}`);
         // Transaction markers and aborted records may follow the last record; they do not count as records left.
         const hasNoRecord = first !== undefined && !(first instanceof ProtocolError) && first.offset < 0;
-        // `one.endOffset` is how far the group's stored progress reaches: `one.unfinished` records below it are left, and all records from there on.
-        const left = end === null ? null : one.unfinished + (hasNoRecord ? 0 : Math.max(0, end - one.endOffset));
+        // The group's stored progress covers the offsets below `stored.endOffset`, of which `stored.unfinished` are left. All later records are left too.
+        const left = end === null ? null : stored.unfinished + (hasNoRecord ? 0 : Math.max(0, end - stored.endOffset));
         const { taken = null, waiting = null, repeated = null, givenUp = null } = activity ?? {};
         const oldestMs = left === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
-        return { group, topic: topic.name, partition, start: one.startOffset, end, left, taken, waiting, oldestMs, repeated, givenUp };
+        return { group, topic: topic.name, partition, start: stored.startOffset, end, left, taken, waiting, oldestMs, repeated, givenUp };
       })
       .toSorted(byPlace);
   });
@@ -64,11 +66,11 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
 /** Asks the leader of each partition for the share group's counters (locked, waiting, redelivered, given up). Leaders that do not answer are left out.
  * @returns the answers by `topicId-partition` */
 async function activityOf(
-  places: readonly { readonly topic: TopicInfo; readonly partition: number }[],
+  topicPartitions: readonly { readonly topic: TopicInfo; readonly partition: number }[],
   ask: (partitions: pb.TopicPartition[], node: number) => Promise<pb.DescribeShareOffsetsAnswer>,
 ): Promise<Map<string, pb.ShareActivity>> {
   const byLeader = new Map<number, pb.TopicPartition[]>();
-  for (const { topic, partition } of places) {
+  for (const { topic, partition } of topicPartitions) {
     const leader = topic.partitions[partition]?.leader ?? -1;
     if (leader >= 0) byLeader.set(leader, [...(byLeader.get(leader) ?? []), { topicId: uuidToBytes(topic.id), partition }]);
   }

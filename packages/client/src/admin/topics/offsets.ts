@@ -6,8 +6,9 @@ import { requireResponses } from "../results.ts";
 import type { DeletedRecords, DeleteRecordsBefore, ListedOffset, OffsetQuery } from "./api.ts";
 import { resolvedTopic, withTopics } from "./resolve.ts";
 
-const named = { earliest: EARLIEST, latest: LATEST, max: MAX_TIMESTAMP };
+const specialTimestamps = { earliest: EARLIEST, latest: LATEST, max: MAX_TIMESTAMP };
 
+/** Implements `Admin.listOffsets`: resolves the topic names, and asks the partition leaders for the offsets. */
 export function listedOffsets(
   cluster: Cluster,
   queries: readonly OffsetQuery[],
@@ -18,7 +19,7 @@ export function listedOffsets(
     const requests = queries.map(({ topic, partition, at }) => ({
       topic: resolvedTopic(topics, topic),
       partition,
-      timestamp: typeof at === "number" ? at : named[at],
+      timestamp: typeof at === "number" ? at : specialTimestamps[at],
     }));
     const answers = requireResponses("list the offsets of", await listOffsets(cluster, requests, isolation, limits), label);
     return [...answers].map(([{ topic, partition }, { offset, timestamp, leaderEpoch }]) => ({
@@ -42,11 +43,11 @@ export function deleteRecords(cluster: Cluster, partitions: readonly DeleteRecor
     const answers = await requestFromLeaders(
       cluster,
       requests,
-      async (batch, each) => {
+      async (batch, attemptLimits) => {
         const value = {
           partitions: batch.map(({ topic, partition, beforeOffset }) => ({ topicId: topic.idBytes, partition, beforeOffset })),
         };
-        return (await cluster.call("deleteRecords", { case: "deleteRecords", value }, each)).partitions;
+        return (await cluster.call("deleteRecords", { case: "deleteRecords", value }, attemptLimits)).partitions;
       },
       limits,
     );

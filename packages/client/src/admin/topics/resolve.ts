@@ -6,6 +6,8 @@ import { checkedName } from "../../topic/topic.ts";
 import { throwFailures } from "../results.ts";
 
 /** Resolves the names of topics, and keeps their metadata up to date while `use` runs.
+ * @param action the verb for error messages, such as "delete records of"
+ * @param wanted the partitions that must exist; with `partition: null` only the topic must
  * @throws AdminError naming each topic or partition that does not exist */
 export async function withTopics<T>(
   cluster: Cluster,
@@ -19,7 +21,7 @@ export async function withTopics<T>(
   const { timeoutMs = cluster.requestTimeoutMs, signal } = limits;
   const limit = new AbortController();
   const timer = cluster.host.clock.after(timeoutMs, () =>
-    limit.abort(new ProtocolError("REQUEST_TIMED_OUT", `no broker described it within ${timeoutMs} ms`)),
+    limit.abort(new ProtocolError("REQUEST_TIMED_OUT", `no broker returned its metadata within ${timeoutMs} ms`)),
   );
   const timeoutOrAbort = signal === undefined ? limit.signal : AbortSignal.any([limit.signal, signal]);
   try {
@@ -52,10 +54,11 @@ export async function withTopics<T>(
     return await use(topics);
   } finally {
     timer.cancel();
-    for (const end of unwatchers) end();
+    for (const unwatch of unwatchers) unwatch();
   }
 }
 
+/** Looks up a topic in the map that {@link withTopics} passes to `use`. */
 export function resolvedTopic(topics: ReadonlyMap<string, TopicInfo>, name: string): TopicInfo {
   const info = topics.get(name);
   if (info === undefined) throw new Error(`Invariant broken: topic "${name}" is not among the ${topics.size} that were resolved`);

@@ -103,6 +103,7 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
   }));
 }
 
+/** As in Kafka's CreateTopics, -1 means that the cluster's default or the explicit assignments decide. */
 function toNewTopic({ name, partitions = -1, replicationFactor = -1, assignments = [], configs = {} }: NewTopic): pb.NewTopic {
   return {
     name: checkedName(name),

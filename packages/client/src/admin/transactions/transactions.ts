@@ -11,7 +11,7 @@ const unfinished: ReadonlySet<TransactionState> = new Set<TransactionState>(["on
 
 export async function listTransactions(cluster: Cluster, onlyUnfinished: boolean, limits: CallLimits): Promise<TransactionListing[]> {
   const listed = (await describe(cluster, { transactionalIds: [], onlyUnfinished }, limits)).map(toListing);
-  // Older brokers list all in any case.
+  // Older brokers ignore `onlyUnfinished`, so the list is filtered here too.
   return onlyUnfinished ? listed.filter(({ state }) => unfinished.has(state)) : listed;
 }
 
@@ -24,7 +24,7 @@ export async function describeTransactions(
   if (ids.length === 0) return [];
   const found = await describe(cluster, { transactionalIds: [...ids], onlyUnfinished: false }, limits);
   const missing = [...new Set(ids)].filter((id) => !found.some(({ transactionalId }) => transactionalId === id));
-  const message = "there is none: it was never used, or not for days (transactional.id.expiration.ms)";
+  const message = "there is no such id: it was never used, or has expired (transactional.id.expiration.ms)";
   throwFailures(
     "describe",
     missing.map((id) => ({ item: `transactional id "${id}"`, error: "TRANSACTIONAL_ID_NOT_FOUND", message })),
