@@ -4,7 +4,7 @@ import type { FlushPolicy } from "@ottla/protocol";
 export interface LogSettings {
   /** The maximum size of a segment file; an append that would exceed it starts a new one. At most 2^31 - 1. */
   readonly segmentBytes: number;
-  /** The maximum age of a segment's first append, by the wall clock. The next append after it starts a new segment. */
+  /** Once this much wall-clock time has passed since the first append to a segment, the next append starts a new segment. */
   readonly segmentMs: number;
   /** The approximate number of bytes between two entries of the sparse indexes. */
   readonly indexIntervalBytes: number;

@@ -8,6 +8,7 @@ import type { Topic } from "./facts/topics.ts";
 import { ChangeCollector, type ImageChange } from "./image-change.ts";
 import { metadataVersions } from "./metadata-version.ts";
 
+/** The data of an image: the latest metadata record for each key (`facts`), and the inherited lookup tables over them. */
 class Content extends ClusterTables {
   readonly facts = new Facts<ClusterTables>(clusterFacts, this);
 
@@ -27,7 +28,7 @@ export class ClusterImage {
   #index = 0;
   #term = 0;
   #controllerId = -1;
-  /** A snapshot that is arriving in several parts. It replaces the present content when it is complete. */
+  /** A snapshot that is arriving in several parts. It replaces the current content when it is complete. */
   #incoming: { readonly index: number; readonly content: Content; parts: number } | null = null;
 
   /** The last entry of the controllers' log that the image includes, 0 before the first delta. */
@@ -128,7 +129,7 @@ export class ClusterImage {
    * @returns what has changed
    * @throws Error for a record type that this version does not know, or a delta older than the image */
   apply(delta: pb.MetadataDelta): ImageChange {
-    assert(delta.index >= this.#index, `a delta leads to index ${delta.index}, the image is at ${this.#index}`);
+    assert(delta.index >= this.#index, `a delta ends at index ${delta.index}, but the image is already at ${this.#index}`);
     if (delta.snapshot) return this.#applySnapshot(delta);
     this.#incoming = null;
     const change = new ChangeCollector(false);

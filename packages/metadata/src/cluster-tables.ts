@@ -10,7 +10,7 @@ import type { FactRows } from "./facts/facts.ts";
 import { markerFacts } from "./facts/markers.ts";
 import { topicFacts, Topics } from "./facts/topics.ts";
 
-/** Lookup tables over the cluster's metadata records (facts), which brokers and the decisions of controllers read. */
+/** Lookup tables over the cluster's current metadata records, which are called facts. Brokers read them, and so do the controllers' request handlers. */
 export class ClusterTables {
   cluster: pb.ClusterRecord | null = null;
   /** The latest change of the voters; null while the cluster still has its initial voters. */
@@ -20,7 +20,7 @@ export class ClusterTables {
   readonly topics = new Topics();
   /** Deleted topics whose logs may still exist on the named brokers. */
   readonly deletedTopics = new Map<Uuid, pb.DeletedTopicRecord>();
-  /** Settings of brokers under their node ids, and the defaults of all topics under "". */
+  /** Dynamic broker settings by node id. The key "" holds the cluster-wide defaults for topics. */
   readonly brokerConfigs = new ResourceConfigs();
   readonly groupConfigs = new ResourceConfigs();
   /** Ended transactions whose markers are not yet written to all their partitions. By producer id. */
@@ -29,7 +29,7 @@ export class ClusterTables {
   readonly credentials = new Credentials();
   readonly quotas = new Quotas();
 
-  /** The defaults of all topics. */
+  /** The cluster-wide defaults for topic settings. */
   get brokerDefaults(): ReadonlyMap<string, string> {
     return this.brokerConfigs.of("");
   }
@@ -39,7 +39,7 @@ export class ClusterTables {
   }
 }
 
-/** The kinds of records that brokers get from the controllers' log. */
+/** How each kind of record that brokers receive from the controllers' log is applied to the tables. */
 export const clusterFacts = {
   ...wholeClusterFacts,
   ...brokerFacts,

@@ -2,7 +2,7 @@ import { pb, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import { groupSettingOf } from "./facts/configs.ts";
 import type { Change } from "./facts/facts.ts";
 
-/** What a delta has changed, so that users of an image need to look only at that. */
+/** The parts of the cluster's metadata image that a delta has changed, so that listeners need to look only at those. */
 export interface ImageChange {
   /** Whether the whole image was replaced. `topics` then names all topics, `brokers` all old and new brokers, and `deleted` the topics that only the
    * old image had. */
@@ -20,6 +20,7 @@ export interface ImageChange {
   readonly access: boolean;
 }
 
+/** Builds an {@link ImageChange} from the changes of single metadata records. */
 export class ChangeCollector implements ImageChange {
   readonly snapshot: boolean;
   readonly topics = new Set<Uuid>();

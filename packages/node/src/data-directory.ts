@@ -3,8 +3,8 @@ import { DiskError, type DirectoryLock, type Disk, type Logger } from "@ottla/ho
 import { freeReserves } from "@ottla/log";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.ts";
 
-/** The free space that a node needs to start, because it writes locks, checkpoints and the states of its logs. On a full disk it is freed from the reserve
- * files (reserve.space). */
+/** The free space that a node needs to start, because it writes locks, checkpoints and the states of its logs. On a full disk this much is released from the
+ * reserve files, which set space aside for that case (reserve.space). */
 const START_BYTES = 1 << 20;
 
 /** The explanation and remedy for each error code of the disk. */
@@ -14,14 +14,14 @@ const remedies = new Map([
   ["EROFS", "its file system is mounted read-only: mount it writable"],
   ["ENOLCK", "its file system has no file locks: mount it with locks"],
   ["ENAMETOOLONG", "its path has more than the 200 characters that Windows allows: set a shorter one"],
-  ["EMFILE", "this process may open no more files: raise its limit (ulimit -n)"],
+  ["EMFILE", "this process has too many open files: raise its limit (ulimit -n)"],
 ]);
 
 /** The explanation for each error code with which creating the directory can fail. */
-const obstacles = new Map([
+const createFailures = new Map([
   ["EEXIST", "it is a file"],
   ["ENOTDIR", "a part of its path is a file"],
-  ["ENOENT", "nobody can make a directory there"],
+  ["ENOENT", "no directory can be created there"],
 ]);
 
 const CONTROLLER = "controller";
@@ -42,7 +42,7 @@ export class DataDirectory implements AsyncDisposable {
   }
 
   /** Locks the directory and reads its meta.properties. Creates both at the first start.
-   * @throws Error naming path and fix: not writable, in use by a live process, of another node, or of a newer format */
+   * @throws Error naming the path and the fix, if the directory is not writable, is in use, belongs to another node, or has a newer format */
   static async open(disk: Disk, path: string, nodeId: number, logger: Logger): Promise<DataDirectory> {
     const lock = await lockDirectory(disk, path);
     try {
@@ -101,9 +101,9 @@ export class DataDirectory implements AsyncDisposable {
 async function lockDirectory(disk: Disk, path: string): Promise<DirectoryLock> {
   try {
     await disk.makeDirectory(path).catch((error: unknown) => {
-      const obstacle = error instanceof DiskError ? obstacles.get(error.code) : undefined;
-      if (obstacle === undefined) throw error;
-      throw new Error(`Cannot use data directory ${path}: ${obstacle}; set another data.dir`, { cause: error });
+      const reason = error instanceof DiskError ? createFailures.get(error.code) : undefined;
+      if (reason === undefined) throw error;
+      throw new Error(`Cannot use data directory ${path}: ${reason}; set another data.dir`, { cause: error });
     });
     // On a full disk, the lock file needs space that the reserve files hold.
     await freeReserves(disk, [join(path, LOG), join(path, CONTROLLER, "raft")], START_BYTES);
@@ -117,8 +117,8 @@ async function lockDirectory(disk: Disk, path: string): Promise<DirectoryLock> {
 }
 
 function unusable(path: string, error: DiskError): Error {
-  // EIO is not among the remedies, because an error of that kind later in the start names the file that failed.
-  const otherwise = error.code === "EIO" ? "its disk has failed: look at the system's log, mend it" : "make it writable for this user";
+  // EIO is not in `remedies`, so that `explain` leaves such errors unchanged: they name the file that failed.
+  const otherwise = error.code === "EIO" ? "its disk has failed: check the system log and repair the disk" : "make it writable for this user";
   return new Error(`Cannot use data directory ${path}: ${error.code}; ${remedies.get(error.code) ?? otherwise} or set another data.dir`, {
     cause: error,
   });

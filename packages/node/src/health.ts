@@ -8,7 +8,8 @@ import type { Health } from "./http/http-listener.ts";
 export function healthOf(starting: boolean, controller: Controller | null, broker: Broker | null): Health {
   const problems = controller ? problemsOf(controller) : [];
   if (starting) return { live: true, serving: false, ready: false, reasons: ["This node is starting", ...problems] };
-  // `inspect` returns null while the controller is closed or rebuilding. Concerns are only reported; they never affect readiness.
+  // `inspect` returns null while the controller is closed or rebuilding. Concerns are differences between this node's settings and its cluster.
+  // They are only reported, and never affect readiness.
   const concerns = controller?.inspect() ? controller.status.concerns : [];
   const isHealthy = problems.length === 0;
   if (!broker) return { live: true, serving: isHealthy, ready: isHealthy, reasons: [...problems, ...concerns] };

@@ -21,9 +21,10 @@ interface StoredMeta {
   readonly damage: string | null;
 }
 
+/** The result of reading one of the two files. "newer": its format version is too high for this release. */
 type Copy =
   | { readonly state: "missing" }
-  | { readonly state: "whole"; readonly meta: MetaProperties; readonly text: string }
+  | { readonly state: "intact"; readonly meta: MetaProperties; readonly text: string }
   | { readonly state: "newer"; readonly version: number }
   | { readonly state: "damaged" };
 
@@ -32,7 +33,7 @@ type Copy =
  * @throws Error naming the file when both are damaged, or of a newer format */
 export async function readMetaProperties(disk: Disk, directory: string): Promise<StoredMeta | null> {
   const paths = fileNames.map((name) => join(directory, name));
-  const copies = await Promise.all(paths.map(async (path) => ({ path, copy: parsed(await readText(disk, path)) })));
+  const copies = await Promise.all(paths.map(async (path) => ({ path, copy: parseCopy(await readText(disk, path)) })));
   for (const { copy } of copies)
     if (copy.state === "newer")
       throw new Error(
@@ -40,13 +41,13 @@ export async function readMetaProperties(disk: Disk, directory: string): Promise
       );
   // The first file is always written first, so it is the newer one when the two differ.
   for (const { copy } of copies) {
-    if (copy.state !== "whole") continue;
-    const other = copies.find((each) => each.copy.state !== "whole" || each.copy.text !== copy.text);
-    return { meta: copy.meta, damage: other ? `${other.path} is ${other.copy.state === "whole" ? "older" : other.copy.state}` : null };
+    if (copy.state !== "intact") continue;
+    const other = copies.find((each) => each.copy.state !== "intact" || each.copy.text !== copy.text);
+    return { meta: copy.meta, damage: other ? `${other.path} is ${other.copy.state === "intact" ? "older" : other.copy.state}` : null };
   }
   if (copies.every(({ copy }) => copy.state === "missing")) return null;
   throw new Error(
-    `Cannot read ${paths.join(" and ")}: both are damaged; write version=${formatVersion}, node.id and cluster.id of this node into the first, a line each, and remove the second`,
+    `Cannot read ${paths.join(" and ")}: both are damaged; write version=${formatVersion}, node.id and cluster.id of this node into the first file, one per line, and remove the second file`,
   );
 }
 
@@ -67,7 +68,7 @@ function checksum(text: string): string {
   return crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, "0");
 }
 
-function parsed(text: string | null): Copy {
+function parseCopy(text: string | null): Copy {
   if (text === null) return { state: "missing" };
   const end = text.lastIndexOf("crc=");
   const crc = end === -1 ? null : crcLine.exec(text.slice(end));
@@ -89,7 +90,7 @@ function parsed(text: string | null): Copy {
     // A file without checksum was written by hand. It is accepted if it contains no unknown names.
     (crc !== null || (!entries.has("crc") && [...entries.keys()].every((name) => knownKeys.includes(name)))) &&
     (clusterId === null || clusterIdPattern.test(clusterId));
-  return isIntact ? { state: "whole", meta: { nodeId, clusterId }, text: textOf({ nodeId, clusterId }) } : { state: "damaged" };
+  return isIntact ? { state: "intact", meta: { nodeId, clusterId }, text: textOf({ nodeId, clusterId }) } : { state: "damaged" };
 }
 
 async function readText(disk: Disk, path: string): Promise<string | null> {

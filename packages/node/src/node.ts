@@ -14,7 +14,7 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 export interface NodeOptions {
   /** Settings by their dotted names; omitted settings have their defaults (docs/config.md). */
   readonly config?: Settings;
-  /** Instead of `config`: settings already gathered from a file, the environment and flags. */
+  /** Instead of `config`: settings already loaded from a file, the environment and flags. */
   readonly loaded?: LoadedConfig;
   /** The machine to run on; the real one by default. */
   readonly host?: Host;
@@ -37,7 +37,7 @@ export interface NodeOptions {
 export class Node implements AsyncDisposable {
   readonly nodeId: number;
   readonly dataDirectory: string;
-  /** Resolves when the node has ended: with null after `close`, with the error that ended it otherwise. Never rejects. */
+  /** Resolves when the node has stopped: with null after `close`, otherwise with the error that stopped it. Never rejects. */
   readonly closed: Promise<Error | null>;
   /** Resolves when the node has failed. It then stops by itself, which a broken disk may delay. Never rejects, and stays pending if the node does not fail. */
   readonly failed: Promise<Error>;
@@ -53,7 +53,7 @@ export class Node implements AsyncDisposable {
   private constructor({ config }: LoadedConfig, directory: DataDirectory, parts: Parts, release: () => Promise<void>, logger: Logger) {
     this.nodeId = config.nodeId;
     const { path, clusterId } = directory;
-    assert(clusterId !== null, `node ${config.nodeId} serves, and its data directory belongs to no cluster`);
+    assert(clusterId !== null, `node ${config.nodeId} has started, but its data directory belongs to no cluster`);
     this.dataDirectory = path;
     this.clusterId = clusterId;
     this.#parts = parts;
@@ -66,7 +66,7 @@ export class Node implements AsyncDisposable {
 
   /** Resolves once the node serves: it is registered, its partitions are open and its listeners answer.
    * @throws ConfigError listing every wrong setting
-   * @throws Error naming the obstacle and the setting that resolves it: data directory, port, damaged files */
+   * @throws Error naming the problem and the setting that resolves it: data directory, port, damaged files */
   static async start(options: NodeOptions = {}): Promise<Node> {
     const loaded = options.loaded ?? loadSettings(options.config ?? {});
     const { config } = loaded;
@@ -101,7 +101,7 @@ export class Node implements AsyncDisposable {
     fatal.onRaise((error) => {
       logger.error({ err: error }, `Node ${config.nodeId} is shutting down after an error: ${error.message}`);
       node.#settleFailed(error);
-      void node.#end(error);
+      void node.#stop(error);
     });
     logger.info(
       { clusterId: node.clusterId, bootstrap: node.bootstrap, kafka: node.kafkaBootstrap, dataDir: node.dataDirectory },
@@ -110,12 +110,12 @@ export class Node implements AsyncDisposable {
     return node;
   }
 
-  /** For `new Ottla({ bootstrap })`, such as `["127.0.0.1:9093"]`; empty for a node that is no broker. */
+  /** For `new Ottla({ bootstrap })`, such as `["127.0.0.1:9093"]`; empty for a node that is not a broker. */
   get bootstrap(): string[] {
     return this.#parts.clients.bootstrap;
   }
 
-  /** For Kafka's clients (`bootstrap.servers`), such as `["127.0.0.1:9092"]`; empty for a node that is no broker. */
+  /** For Kafka's clients (`bootstrap.servers`), such as `["127.0.0.1:9092"]`; empty for a node that is not a broker. */
   get kafkaBootstrap(): string[] {
     return this.#parts.kafka.bootstrap;
   }
@@ -129,6 +129,7 @@ export class Node implements AsyncDisposable {
     return this.#parts.health();
   }
 
+  /** The current values of the node's metrics. */
   samples(): Metric[] {
     return this.#parts.samples();
   }
@@ -136,14 +137,14 @@ export class Node implements AsyncDisposable {
   /** Shuts the node down gracefully: it accepts no new requests, answers those in flight and closes the logs cleanly, all within `shutdown.timeout.ms`.
    * Idempotent. */
   close(): Promise<void> {
-    return this.#end(null);
+    return this.#stop(null);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  #end(error: Error | null): Promise<void> {
+  #stop(error: Error | null): Promise<void> {
     this.#closing ??= (async () => {
       try {
         await (error === null ? this.#parts.close(this.#shutdownTimeoutMs) : this.#parts.abandon(error));
@@ -167,7 +168,7 @@ async function warnOfExposedSecrets({ secretFiles }: LoadedConfig, logger: Logge
     const command = newOwner === null ? `chmod 600 ${file}` : `sudo chown ${newOwner} ${file} && sudo chmod 600 ${file}`;
     logger.warn(
       { path },
-      `Every user of this machine may read ${path}, in which a password or private key stands; mend it with: ${command}`,
+      `Every user of this machine may read ${path}, which contains a password or private key; fix it with: ${command}`,
     );
   }
 }

@@ -28,6 +28,7 @@ const NODE_LISTENER_GRACE_MS = 500;
 
 /** The components of a node (listeners, controller, broker), and the order in which they start and stop. */
 export class Parts {
+  /** The listeners for gRPC clients. */
   readonly clients: GrpcListeners;
   readonly kafka: KafkaListeners;
   readonly #environment: NodeEnvironment;
@@ -57,7 +58,7 @@ export class Parts {
       () => this.#broker,
       () => this.#controller,
     );
-    this.#api = new HttpApi(environment, () => this.#broker, this.#failedAt("http"));
+    this.#api = new HttpApi(environment, () => this.#broker, this.#requestErrorLogger("http"));
     const onForeignProtocol = (peer: string): void =>
       clientWarnings.warn(
         "no gRPC",
@@ -68,7 +69,7 @@ export class Parts {
       config,
       environment.host,
       () => this.#nodes.name,
-      { onForeignProtocol, onFailed: this.#failedAt("grpc") },
+      { onForeignProtocol, onFailed: this.#requestErrorLogger("grpc") },
       () => this.health().ready,
     );
     this.#nodes = new NodeListeners({
@@ -78,7 +79,7 @@ export class Parts {
       clusterId: () => environment.directory.clusterId ?? this.#controller?.clusterId ?? null,
       clientAddresses: () => this.clients.bootstrap,
       onOtherCluster: (peer, text) => clientWarnings.warn("another cluster", { peer }, text),
-      onFailed: this.#failedAt("node"),
+      onFailed: this.#requestErrorLogger("node"),
     });
   }
 
@@ -153,7 +154,7 @@ export class Parts {
   async #start(inspector: NodeInspector): Promise<void> {
     const { host, loaded, fatal, directory } = this.#environment;
     const { processRoles, httpListeners, nodeListeners } = loaded.config;
-    // The listeners open first: so a port in use is found before anything else starts, and `/readyz` can say that the node is starting.
+    // The listeners open first, so that a port in use is found before anything else starts, and `/readyz` can say that the node is starting.
     const http = await openHttp(
       httpListeners[0],
       {
@@ -162,7 +163,7 @@ export class Parts {
         health: () => this.health(),
         samples: () => this.samples(),
         refusal: (client) => this.#admission.refusal(client),
-        failed: this.#failedAt("http"),
+        failed: this.#requestErrorLogger("http"),
         api: this.#api,
       },
       this.#security.ofOwn("http"),
@@ -170,20 +171,20 @@ export class Parts {
     this.#http = http;
     if (http) this.#cleanups.push(() => http.close());
     // The other listeners open while the controller starts: they load the gRPC library, and the controller waits for the disk.
-    const forNodes = this.#open(this.#nodes, this.#nodes.open(this.#security.ofOwn("node")));
-    const forClients = processRoles.includes("broker")
+    const nodeListenersOpen = this.#registerCleanup(this.#nodes, this.#nodes.open(this.#security.ofOwn("node")));
+    const clientListenersOpen = processRoles.includes("broker")
       ? Promise.all([
-          this.#open(this.clients, this.clients.open(this.#security.ofOwn("grpc"))),
-          this.#open(
+          this.#registerCleanup(this.clients, this.clients.open(this.#security.ofOwn("grpc"))),
+          this.#registerCleanup(
             this.kafka,
             this.kafka.open((name) => this.#security.ofKafka(name)),
           ),
         ])
       : Promise.resolve();
     // Prevents an unhandled rejection if a listener fails before the promise is awaited below.
-    forClients.catch(() => {});
+    clientListenersOpen.catch(() => {});
     // A port picked by the system is known only when the listener is open, and the controller needs it.
-    if (nodeListeners.some(({ port }) => port === 0)) await forNodes;
+    if (nodeListeners.some(({ port }) => port === 0)) await nodeListenersOpen;
     // Resolves when the node has joined its cluster: the data directory has stored the cluster id, and the broker, if there is one, is ready.
     let joined: Promise<void> = Promise.resolve();
     if (processRoles.includes("controller")) {
@@ -194,7 +195,7 @@ export class Parts {
       joined = controller.founded.then((clusterId) => directory.join(clusterId));
       joined.catch(() => {});
     }
-    await Promise.all([forNodes, forClients]);
+    await Promise.all([nodeListenersOpen, clientListenersOpen]);
     this.#certificates.announce(this.#advertisedHosts());
     if (processRoles.includes("broker")) {
       const listeners = { clients: this.clients, kafka: this.kafka, nodes: this.#nodes, http };
@@ -211,8 +212,8 @@ export class Parts {
   }
 
   /** Returns a function that logs the unexpected error of a single request. Such an error does not stop the node. */
-  #failedAt(listener: string): (error: unknown) => void {
-    return (error) => this.#environment.logger.error({ err: error, listener }, `A request at the listener ${listener} failed unexpectedly`);
+  #requestErrorLogger(listener: string): (error: unknown) => void {
+    return (error) => this.#environment.logger.error({ err: error, listener }, `A request to the ${listener} listener failed unexpectedly`);
   }
 
   /** The advertised addresses of the listeners that require TLS. */
@@ -227,11 +228,13 @@ export class Parts {
 
   async #join({ clusterId }: Broker): Promise<void> {
     const { loaded, directory } = this.#environment;
-    if (clusterId === null) throw new Error(`Node ${loaded.config.nodeId} registered, yet the metadata name no cluster`);
+    if (clusterId === null) throw new Error(`Node ${loaded.config.nodeId} registered, but the metadata has no cluster id`);
     await directory.join(clusterId);
   }
 
-  #open(listener: GrpcListeners | KafkaListeners | NodeListeners, opening: Promise<void>): Promise<void> {
+  /** Registers the cleanup of a listener that is still opening.
+   * @returns `opening` */
+  #registerCleanup(listener: GrpcListeners | KafkaListeners | NodeListeners, opening: Promise<void>): Promise<void> {
     opening.catch(() => {});
     this.#cleanups.push(async () => {
       // Waits for the open to finish: a listener that is closed while it is still opening would stay open.

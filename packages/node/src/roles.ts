@@ -13,8 +13,10 @@ import { readTokenKeys } from "./http/read-token-keys.ts";
 import type { Certificates } from "./tls/certificates.ts";
 import type { NodeTls } from "./tls/listener-security.ts";
 
+/** The dependencies that all parts of a node share. */
 export interface NodeEnvironment {
   readonly host: Host;
+  /** The node's settings, with the source of each. */
   readonly loaded: LoadedConfig;
   readonly logger: Logger;
   readonly fatal: FatalSignal;
@@ -32,7 +34,7 @@ function diallerOf({ host, processId }: NodeEnvironment, tls: NodeTls | null): D
 export async function startController(environment: NodeEnvironment, listener: NodeListeners, tls: NodeTls | null): Promise<Controller> {
   const { host, loaded, logger, fatal, directory } = environment;
   const { config } = loaded;
-  const from = diallerOf(environment, tls);
+  const dialler = diallerOf(environment, tls);
   const controller = await Controller.start({
     host,
     config,
@@ -44,7 +46,7 @@ export async function startController(environment: NodeEnvironment, listener: No
     onFatal: fatal.raise,
     nodeAddress: () => listener.address,
     dial: ({ nodeId, address }, service, attributes, signal) =>
-      dialNode(from, address, nodeId === UNKNOWN_NODE ? null : nodeId, service, attributes, signal),
+      dialNode(dialler, address, nodeId === UNKNOWN_NODE ? null : nodeId, service, attributes, signal),
   });
   const accept = (session: Session): Attributes => controller.accept(session);
   listener.serve([services.session, services.metadata, services.raft].map((name) => ({ name, accept })));
@@ -66,7 +68,7 @@ export async function startBroker(
 ): Promise<Broker> {
   const { host, loaded, logger, fatal, directory } = environment;
   const { config } = loaded;
-  const from = diallerOf(environment, tls);
+  const dialler = diallerOf(environment, tls);
   const { clients, kafka, nodes, http } = listeners;
   const broker = await Broker.start({
     host,
@@ -87,9 +89,9 @@ export async function startBroker(
       nodes.endpoint(),
       ...(http ? [http.endpoint(host.network.hostName)] : []),
     ],
-    ownController: controller && (async (service, attributes) => reachOwnController(controller, config.nodeId, service, attributes)),
+    ownController: controller && (async (service, attributes) => connectToLocalController(controller, config.nodeId, service, attributes)),
     controllerBehind: (index) => controller?.whyBehind(index) ?? null,
-    dialNode: (address, nodeId, service, attributes, signal) => dialNode(from, address, nodeId, service, attributes, signal),
+    dialNode: (address, nodeId, service, attributes, signal) => dialNode(dialler, address, nodeId, service, attributes, signal),
   });
   clients.serve(broker.services);
   nodes.serve(broker.nodeServices);
@@ -97,7 +99,7 @@ export async function startBroker(
 }
 
 /** Connects the broker to the controller in its own process. They exchange the same frames as with a remote controller, without a socket. */
-function reachOwnController(controller: Controller, nodeId: number, service: string, attributes: Attributes): Session {
+function connectToLocalController(controller: Controller, nodeId: number, service: string, attributes: Attributes): Session {
   const self = `node ${nodeId}`;
   const [dialling, accepting] = createSessionPair(service, attributes, {}, { dialling: self, accepting: self });
   controller.accept(accepting);

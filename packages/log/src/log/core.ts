@@ -13,7 +13,7 @@ import { RelaxedDurability } from "./relaxed-durability.ts";
 
 /** What recovery found when a log was opened. */
 export interface Recovery {
-  /** The size of the torn tail that was cut off: unsynced bytes that did not verify. */
+  /** The size of the torn tail that was truncated: unsynced bytes that did not verify. */
   readonly tornBytes: number;
   /** Whether durable bytes are damaged. Then this replica may have lost acknowledged records. */
   readonly damaged: boolean;
@@ -37,6 +37,7 @@ export interface LogContent {
 export class LogCore {
   readonly name: string;
   readonly path: string;
+  /** The resources that all logs of a log directory share: the disk, open files, caches, and the journal in which their states are saved. */
   readonly shared: Shared;
   readonly recovery: Recovery;
   settings: LogSettings;
@@ -45,7 +46,7 @@ export class LogCore {
   epochs: EpochCache;
   damage: DamageRange[];
   compaction: CompactionState;
-  /** The compaction that is running. */
+  /** The running compaction; null if there is none. */
   compacting: { readonly tombstonesRemovedTo: number; stop(): void } | null = null;
   /** The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. */
   lowestTruncation = Infinity;
@@ -55,7 +56,7 @@ export class LogCore {
   readonly relaxedDurability: RelaxedDurability;
   /** Batches below this offset are written to the operating system. */
   writtenOffset: number;
-  /** The durable mark: all batches below it are synced. */
+  /** The durable mark: the position (offset, segment and byte) below which all batches are synced. */
   durable: Mark;
   /** Why the log refuses appends; null while it accepts them. */
   failure: LogFailedError | null = null;
@@ -80,11 +81,11 @@ export class LogCore {
   };
   readonly #onProgress: () => void;
   readonly #background = new Set<Promise<void>>();
-  #progressDue = false;
+  #isProgressScheduled = false;
   /** Resolves once the last job of {@link exclusive} has ended. */
   #lastJob: Promise<void> = Promise.resolve();
-  /** The recovery point in the saved state; -1 before the first save. */
-  #savedPoint = -1;
+  /** The recovery point (the offset from which recovery scans) in the saved state; -1 before the first save. */
+  #savedRecoveryPoint = -1;
 
   constructor(name: string, shared: Shared, settings: LogSettings, content: LogContent, onDisk: boolean, onProgress: () => void) {
     this.name = name;
@@ -155,7 +156,7 @@ export class LogCore {
       relaxedDurability: this.relaxedDurability.recordedOrPending,
       compaction: this.compaction,
     };
-    this.#savedPoint = this.durable.offset;
+    this.#savedRecoveryPoint = this.durable.offset;
     const saving = this.shared.states.put(this.name, state);
     this.stateSaving = saving;
     saving.then(
@@ -167,7 +168,7 @@ export class LogCore {
         if (isDiskFull(error))
           return this.fail(new LogFailedError(`${what}: the disk is full. Free some space; appends then resume`, "ENOSPC", error));
         this.fail(
-          new LogFailedError(`${what}, which cannot be repeated. Restart the node; recovery keeps all acknowledged records`, "SYNC", error),
+          new LogFailedError(`${what}, and the write cannot be retried. Restart the node; recovery keeps all acknowledged records`, "SYNC", error),
         );
         this.shared.fatal(new Error(what, { cause: error }));
       },
@@ -177,7 +178,7 @@ export class LogCore {
 
   /** Whether more batches are durable than the saved state says, so that recovery would scan more than necessary. */
   get recoveryPointIsStale(): boolean {
-    return this.#savedPoint !== this.durable.offset;
+    return this.#savedRecoveryPoint !== this.durable.offset;
   }
 
   /** Replaces the list of damaged ranges, saves it and notifies the owner. Reads of these ranges fail from now on. */
@@ -188,12 +189,12 @@ export class LogCore {
     this.notifyProgress();
   }
 
-  /** Calls `onProgress` of the owner in a microtask, once for all changes up to then. */
+  /** Calls the `onProgress` callback of the log's owner in a microtask, once for all changes up to then. */
   notifyProgress(): void {
-    if (this.#progressDue) return;
-    this.#progressDue = true;
+    if (this.#isProgressScheduled) return;
+    this.#isProgressScheduled = true;
     queueMicrotask(() => {
-      this.#progressDue = false;
+      this.#isProgressScheduled = false;
       this.#onProgress();
     });
   }
@@ -208,7 +209,8 @@ export class LogCore {
     return result;
   }
 
-  /** Runs work that only `settled` waits for. A failure is only logged, so use it for files that can be rebuilt or removed later. */
+  /** Tracks a background job, so that {@link settled} waits for it. A failure is only logged, so use this for files that can be rebuilt or removed later.
+   * @param what the action, worded to follow "Cannot" */
   inBackground(what: string, job: Promise<void>): void {
     const guarded = job
       .catch((error: unknown) => this.shared.logger.warn({ err: error, log: this.name }, `Cannot ${what}`))
@@ -216,7 +218,7 @@ export class LogCore {
     this.#background.add(guarded);
   }
 
-  /** Resolves once all jobs have ended, those in the background too. */
+  /** Resolves once all exclusive and background jobs have finished. */
   async settled(): Promise<void> {
     await this.#lastJob;
     while (this.#background.size > 0) await Promise.all(this.#background);

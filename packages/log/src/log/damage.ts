@@ -33,7 +33,7 @@ export function splitDamage(ranges: readonly DamageRange[], offset: number): Dam
   );
 }
 
-/** The ranges that overlap with a log from `start` to `end`. */
+/** Keeps the ranges that overlap the offsets from `start` to `end` (exclusive). */
 export function clipDamage(ranges: readonly DamageRange[], start: number, end: number): DamageRange[] {
   return ranges.filter((range) => range.until > start && range.from < end);
 }
@@ -41,6 +41,6 @@ export function clipDamage(ranges: readonly DamageRange[], start: number, end: n
 export function logDamage(logger: Logger, log: { readonly name: string; readonly path: string }, range: DamageRange): void {
   logger.error(
     { log: log.name, file: `${log.path}/${segmentName(range.segmentBase)}`, ...range },
-    "A segment is damaged; its offsets `from` to `until` cannot be read. Other replicas repair them if they have the records",
+    "A segment is damaged; the offsets between `from` and `until` cannot be read. They will be repaired from other replicas that have the records",
   );
 }

@@ -3,7 +3,7 @@ import type { Shared } from "../directory/open-shared.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
-/** Copies a damaged file to PATH.damaged, so that an expert can try to rescue data. If there is no space, only a warning is logged. */
+/** Copies a damaged file to PATH.damaged, so that an expert can try to rescue data. If the copy fails, only a warning is logged. */
 export async function backUpDamagedFile(shared: Shared, from: DiskFile, path: string, sizeBytes: number): Promise<void> {
   const copy = `${path}.damaged`;
   try {
@@ -29,7 +29,8 @@ export async function backUpDamagedFile(shared: Shared, from: DiskFile, path: st
   }
 }
 
-/** Reads a part of a file and writes the same bytes again, so that the next sync writes them to the disk. */
+/** Reads a part of a file and writes the same bytes again, so that the next sync writes them to the disk. After a failed sync the kernel may
+ * treat pages as clean although they never reached the disk. */
 export async function rewrite(file: DiskFile, fromPosition: number, untilPosition: number): Promise<void> {
   for (let at = fromPosition; at < untilPosition;) {
     const chunk = new Uint8Array(Math.min(CHUNK_BYTES, untilPosition - at));

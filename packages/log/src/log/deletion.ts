@@ -25,7 +25,8 @@ async function removeAll(core: LogCore, paths: readonly string[]): Promise<void>
   for (const path of paths) await removeIfExists(core.shared.disk, path);
 }
 
-/** Raises the start of the log, durably, and then deletes the segments below it, except the active one. */
+/** Advances the log start offset, durably, and then deletes the segments below it, except the active one.
+ * @returns the deleted segments */
 export async function raiseStart(core: LogCore, offset: number): Promise<Segment[]> {
   const { active } = core;
   const deleted = core.segments.filter((segment) => segment !== active && segment.endOffset <= offset);

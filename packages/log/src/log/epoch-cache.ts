@@ -22,14 +22,14 @@ export class EpochCache {
     return this.#entries.at(-1)?.epoch ?? -1;
   }
 
-  /** Adds an epoch, and removes earlier ones that have no record. */
+  /** Adds an epoch, and removes earlier epochs in which no record was appended. */
   begin(epoch: number, startOffset: number): void {
-    assert(epoch > this.last, `epoch ${epoch} begins at offset ${startOffset} after epoch ${this.last}`);
+    assert(epoch > this.last, `cannot begin epoch ${epoch} at offset ${startOffset}: the last epoch is already ${this.last}`);
     while ((this.#entries.at(-1)?.startOffset ?? -1) >= startOffset) this.#entries.pop();
     this.#entries.push({ epoch, startOffset });
   }
 
-  /** Adds the epoch of a batch that recovery found beyond the durable mark, where the saved epochs may be incomplete.
+  /** Adds the epoch of a batch that recovery found beyond the durable (synced) end of the log, where the saved epochs may be incomplete.
    * @returns whether the epoch was unknown */
   addIfUnknown(epoch: number, offset: number): boolean {
     if (this.at(offset) === epoch) return false;
@@ -38,21 +38,24 @@ export class EpochCache {
     return true;
   }
 
+  /** The epoch that contains the offset; null if the offset is before the first known epoch. */
   at(offset: number): number | null {
     return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch ?? null;
   }
 
+  /** The start offset of an epoch; null if the epoch is unknown. */
   start(epoch: number): number | null {
     return this.#entries.find((entry) => entry.epoch === epoch)?.startOffset ?? null;
   }
 
   /** The largest known epoch that is not above `epoch`, and its end offset. Both are -1 if `epoch` is above all known ones. If it is below all, the result is
-   * `epoch` itself with the start of the first one, as in Kafka. */
+   * `epoch` itself with the start offset of the first known epoch, as in Kafka.
+   * @param endOffset the end offset of the log */
   end(epoch: number, endOffset: number): EpochEnd {
     const later = this.#entries.findIndex((entry) => entry.epoch > epoch);
     if (later < 0) return this.last === epoch && epoch >= 0 ? { epoch, endOffset } : { epoch: -1, endOffset: -1 };
     const next = this.#entries[later];
-    assert(next !== undefined, `epoch entry ${later} of ${this.#entries.length}`);
+    assert(next !== undefined, `epoch entry ${later} of ${this.#entries.length} is missing`);
     return { epoch: this.#entries[later - 1]?.epoch ?? epoch, endOffset: next.startOffset };
   }
 

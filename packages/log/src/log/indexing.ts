@@ -7,7 +7,7 @@ import { type IndexEntry, SegmentIndex } from "../segment/segment-index.ts";
 import { Window } from "../segment/window.ts";
 import type { LogCore } from "./core.ts";
 
-/** A segment of up to this many index intervals has no index files and is read from its start. */
+/** A segment no larger than this many times `indexIntervalBytes` has no index files and is read from its start. */
 const UNINDEXED_INTERVALS = 4;
 
 const segmentStart: IndexEntry = { relativeOffset: 0, position: 0, timestampBefore: -1 };
@@ -20,6 +20,7 @@ export async function indexOf(core: LogCore, segment: Segment): Promise<SegmentI
   }
   // The index may have been evicted again during the wait.
   const index = segment.index ?? (await load(core, segment));
+  // Marks the index as recently used. All logs share a memory limit for indexes, which calls back to evict this one.
   core.shared.indexes.touch(segment, () => evict(core, segment));
   return index;
 }
@@ -59,11 +60,11 @@ async function load(core: LogCore, segment: Segment): Promise<SegmentIndex> {
   const index = (segment.index ??= new SegmentIndex(segment.writtenBytes, core.settings.indexIntervalBytes));
   const small = !segment.onDisk || isSmall(core, segment);
   const stored = small ? null : await readIndexFiles(disk, core.path, segment.base);
-  const fits = stored !== null && stored.coveredBytes <= segment.writtenBytes;
-  if (!fits && !small)
+  const isUsable = stored !== null && stored.coveredBytes <= segment.writtenBytes;
+  if (!isUsable && !small)
     logger.info({ file: core.filePath(segment) }, "The index of a segment is missing or damaged; it is rebuilt from the segment");
-  const entries = fits ? stored.entries : [];
-  if (!small && index.fromPosition > (fits ? stored.coveredBytes : 0)) {
+  const entries = isUsable ? stored.entries : [];
+  if (!small && index.fromPosition > (isUsable ? stored.coveredBytes : 0)) {
     const last = entries.at(-1);
     const more = await scan(core, segment, last ?? segmentStart, index.fromPosition);
     entries.push(...more);
@@ -95,6 +96,7 @@ async function scanFile(file: DiskFile, base: number, from: IndexEntry, untilPos
   let nextEntryAt = from.position + interval;
   for (let position = from.position; position < untilPosition;) {
     const batch = await batchAt(window, position);
+    // A string is the reason why there is no batch at this position.
     if (typeof batch === "string") break;
     try {
       const header = readBatchHeader(batch);

@@ -19,11 +19,11 @@ export interface Gap {
   readonly until: number;
   /** The leader epochs that start within the range. */
   readonly epochs: readonly EpochEntry[];
-  /** Whether an operator gave up the records: then reads skip the range. */
+  /** Whether an operator has accepted the loss of the records: then reads skip the range. */
   readonly accepted: boolean;
 }
 
-/** The state of a log that can be read without disk access. */
+/** The read-only view of a log: its offsets, leader epochs, damage and compaction state. No member accesses the disk. `Log` extends it. */
 export class LogStatus {
   readonly #core: LogCore;
 
@@ -54,10 +54,12 @@ export class LogStatus {
     return this.#core.endOffset;
   }
 
+  /** Batches below this offset are written to the operating system. */
   get writtenOffset(): number {
     return this.#core.writtenOffset;
   }
 
+  /** Batches below this offset are synced to the disk. */
   get durableOffset(): number {
     return this.#core.durable.offset;
   }
@@ -76,6 +78,7 @@ export class LogStatus {
     return this.#core.epochs.last;
   }
 
+  /** Why the log refuses appends; null while it accepts them. */
   get failure(): Error | null {
     return this.#core.failure;
   }
@@ -146,7 +149,7 @@ export class LogStatus {
     return endOffset === startOffset ? -1 : (epochs.at(endOffset - 1) ?? -1);
   }
 
-  /** The end of an epoch, with which a follower finds out where its log diverges: the largest epoch that is not above the given one, and its end offset.
+  /** The largest known epoch that is not above the given one, and its end offset. A follower uses them to find where its log diverges.
    * Both are -1 when the epoch is above all known ones. @see KIP-101, KIP-320 */
   epochEnd(epoch: number): EpochEnd {
     return this.#core.epochs.end(epoch, this.endOffset);

@@ -12,7 +12,7 @@ import { Reader, type ReadOptions, type ReadResult } from "./reader.ts";
 import { firstAtOrAfter, type FoundBatch, withMaxTimestamp } from "./times.ts";
 import type { Writer } from "./writer.ts";
 
-const HEADERS_STEP_BYTES = 1 << 20;
+const BYTES_PER_READ = 1 << 20;
 
 /** An append-only log of record batches. Offsets are contiguous; batches are immutable once appended.
  *
@@ -93,7 +93,7 @@ export class Log extends LogStatus {
     return from < end ? shared.cache.read(cached, from, end, maxBytes) : { parts: [], bytes: 0, nextOffset: from };
   }
 
-  /** The headers of {@link batches}. */
+  /** Like {@link batches}, but yields only the batch headers. */
   async *headers(from: number): AsyncGenerator<BatchHeader, void, undefined> {
     for await (const { header } of this.batches(from)) yield header;
   }
@@ -104,7 +104,7 @@ export class Log extends LogStatus {
   async *batches(from: number): AsyncGenerator<{ readonly header: BatchHeader; readonly bytes: Uint8Array }, void, undefined> {
     const until = this.endOffset;
     for (let offset = from; offset < until;) {
-      const { parts, nextOffset } = await this.#reader.read({ from: offset, until, maxBytes: HEADERS_STEP_BYTES });
+      const { parts, nextOffset } = await this.#reader.read({ from: offset, until, maxBytes: BYTES_PER_READ });
       if (nextOffset === offset) return;
       for (const part of parts) yield* batches(part);
       offset = nextOffset;
@@ -124,7 +124,7 @@ export class Log extends LogStatus {
   /** Records that a new leader epoch starts at the end of the log. Resolves once that is durable. */
   async recordEpochStart(epoch: number): Promise<void> {
     const core = this.#core;
-    // An epoch that is known already is durable, unless a save of the state is still in flight.
+    // If the epoch is already known, it is also durable, unless a save of the state is still in flight.
     if (epoch !== core.epochs.last) core.epochs.begin(epoch, this.endOffset);
     else if (core.stateSaving === null) return;
     await core.saveState();
@@ -136,7 +136,7 @@ export class Log extends LogStatus {
   }
 
   /** Deletes all batches and starts an empty log at `offset`. The caller must not append until the promise resolves; the reset is durable then.
-   * @param tombstonesRemovedTo the value of the log from which the records will be copied; see {@link LogStatus.tombstonesRemovedTo} */
+   * @param tombstonesRemovedTo the {@link LogStatus.tombstonesRemovedTo} of the replica from which the records will be copied */
   resetTo(offset: number, tombstonesRemovedTo = 0): Promise<void> {
     return this.#maintenance.resetTo(offset, tombstonesRemovedTo);
   }
@@ -200,8 +200,8 @@ export class Log extends LogStatus {
   /** Replaces damaged batches by copies from another replica.
    * @param bytes whole batches
    * @param from the first offset of the damaged range that they belong to
-   * @param lackingBytes the number of damaged bytes between the start of the range and these batches; see {@link damageAt}. It does not matter if one of
-   * the two logs is compacted there
+   * @param lackingBytes the number of damaged bytes between the start of the range and these batches; see {@link damageAt}. The value is irrelevant where
+   * either log has been compacted
    * @returns false if the batches do not fit there; then nothing is changed
    * @throws ProtocolError CORRUPT_MESSAGE if `bytes` are not valid batches; LogFailedError while the log refuses writes */
   repair(bytes: Uint8Array, from: number, lackingBytes: number): Promise<boolean> {
@@ -256,7 +256,7 @@ export class Log extends LogStatus {
     let saved = true;
     await this.checkpoint().catch((error: unknown) => {
       saved = false;
-      core.shared.logger.warn({ err: error, log: core.name }, "Cannot save the state of the log; the next start recovers it");
+      core.shared.logger.warn({ err: error, log: core.name }, "Cannot save the state of the log; the log will be recovered at the next start");
     });
     await core.settled();
     core.shared.cache.cut(core.cached, 0);

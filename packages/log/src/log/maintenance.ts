@@ -38,9 +38,10 @@ export class LogMaintenance {
     return this.#changeEnd(`reset log ${this.#core.name} to offset ${offset}`, (core) => () => reset(core, offset, tombstonesRemovedTo));
   }
 
-  /** Replaces segments by the compacted one that was made from them.
+  /** Replaces the `former` segments by the compacted segment that was built from them.
+   * @param compaction returns the compaction state to save with the swap
    * @param isValid whether the result of the compaction may still be used
-   * @returns false if it may not */
+   * @returns false if nothing was replaced: the result is no longer valid, or the log has failed or is closed */
   swapSegments(former: readonly Segment[], segment: Segment, compaction: () => CompactionState, isValid: () => boolean): Promise<boolean> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
@@ -51,7 +52,7 @@ export class LogMaintenance {
         await swapSegments(core, former, segment, { compaction: compaction(), damage, durable: null });
         return true;
       } catch (error) {
-        this.#fatal(`Cannot put a compacted segment into log ${core.name} in ${core.path}`, error);
+        this.#fatal(`Cannot swap a compacted segment into log ${core.name} in ${core.path}`, error);
         throw error;
       }
     });
@@ -68,6 +69,7 @@ export class LogMaintenance {
     });
   }
 
+  /** Continues the log after a gap: a range of offsets that no replica has. */
   skipTo(gap: Gap): Promise<void> {
     return this.#changeEnd(`continue log ${this.#core.name} at offset ${gap.until}`, (core) => {
       assert(gap.from === core.endOffset && gap.until > gap.from, `log ${core.name} ends at ${core.endOffset}, not at ${gap.from}`);
@@ -106,6 +108,7 @@ export class LogMaintenance {
     });
   }
 
+  /** Makes a failed log accept appends again, and completes a swap of compacted segments that the failure interrupted. */
   reopen(): Promise<void> {
     return this.#core.exclusive(async () => {
       if (this.#core.failure === null) return;
@@ -117,6 +120,10 @@ export class LogMaintenance {
     });
   }
 
+  /** Replaces damaged batches by copies from another replica.
+   * @param from the first offset of the damaged range
+   * @param lackingBytes the number of damaged bytes between the start of that range and the copies
+   * @returns false if the copies do not fit there */
   repair(bytes: Uint8Array, from: number, lackingBytes: number): Promise<boolean> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
@@ -146,21 +153,22 @@ export class LogMaintenance {
     await replaceDamage(core, segment, replacement);
   }
 
-  /** Sets the status of the damaged ranges for which `changes` returns true, durably.
+  /** Sets the status of the damaged ranges for which `matches` returns true, durably.
    * @param splitAt a range that contains this offset is split there first */
-  setDamageStatus(status: DamageStatus, changes: (range: DamageRange) => boolean, splitAt = 0): Promise<void> {
+  setDamageStatus(status: DamageStatus, matches: (range: DamageRange) => boolean, splitAt = 0): Promise<void> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
       const ranges = splitDamage(core.damage, splitAt);
-      if (!ranges.some(changes)) return;
-      core.damage = ranges.map((range) => (changes(range) ? { ...range, status } : range));
+      if (!ranges.some(matches)) return;
+      core.damage = ranges.map((range) => (matches(range) ? { ...range, status } : range));
       await core.saveState();
       core.notifyProgress();
     });
   }
 
   /** Runs a change of the end of the log while nothing is being written.
-   * @param prepare validates the change and returns a job, or null if there is nothing to do. The job makes the change and returns the new durable mark */
+   * @param prepare validates the change and returns a job, or null if there is nothing to do. The job makes the change and returns the new durable
+   * mark, the position up to which the log is synced */
   #changeEnd(action: string, prepare: (core: LogCore) => (() => Promise<Mark>) | null): Promise<void> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
@@ -209,7 +217,7 @@ export function startAfterRetention(core: LogCore, nowMs: number, upTo: number):
   return start;
 }
 
-/** The time from which a segment ages: its largest timestamp, or its last write if no record has one, as in Kafka. */
+/** The time from which the age of a segment is measured: its largest timestamp, or its last write if no record has one, as in Kafka. */
 export function newestMs(segment: Segment): number {
   return segment.maxTimestamp >= 0 ? segment.maxTimestamp : segment.modifiedMs;
 }

@@ -8,7 +8,8 @@ import { EpochCache } from "./epoch-cache.ts";
 import { recover } from "./recover.ts";
 
 /** Loads the content of a log. After a clean shutdown the saved state is enough and no file is read. Otherwise, or if files may be missing, the log is
- * recovered. */
+ * recovered.
+ * @param clean whether the last shutdown was clean */
 export async function openContent(
   shared: Shared,
   name: string,
@@ -16,16 +17,18 @@ export async function openContent(
   clean: boolean,
 ): Promise<{ content: LogContent; onDisk: boolean }> {
   const state = shared.states.get(name);
-  const trusted =
+  const canUseSavedState =
     clean &&
     !shared.states.damaged &&
     state !== null &&
     !isDamaged(state) &&
     endsAtRecoveryPoint(state) &&
     state.compaction.swap === null &&
-    // A durable mark beyond the recovery point means that the log has batches which the saved state does not know.
+    // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point (`state.point`), the log has batches that
+    // the saved state does not cover.
     (shared.marks.get(name)?.offset ?? 0) <= state.point.offset;
-  if (trusted) return { content: contentFromSavedState(state, settings), onDisk: state.segments.some((segment) => segment.sizeBytes > 0) };
+  if (canUseSavedState)
+    return { content: contentFromSavedState(state, settings), onDisk: state.segments.some((segment) => segment.sizeBytes > 0) };
   return recover({ shared, name, indexIntervalBytes: settings.indexIntervalBytes, statesDamaged: shared.states.damaged });
 }
 

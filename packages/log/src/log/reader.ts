@@ -49,11 +49,12 @@ export class Reader {
     for (let from = options.from; ;) {
       const until = Math.min(options.until, core.endOffset);
       if (from >= until) return { parts: [], bytes: 0, nextOffset: from };
-      const lost = core.damage.find((range) => range.from <= from && from < range.until);
-      if (lost !== undefined) {
-        if (lost.status !== "accepted")
-          throw new LogDamagedError(core.name, `${core.path}/${segmentName(lost.segmentBase)}`, lost.from, lost.until);
-        from = lost.until;
+      const unreadable = core.damage.find((range) => range.from <= from && from < range.until);
+      if (unreadable !== undefined) {
+        // A read skips a damaged range only if an operator has accepted the loss of its records.
+        if (unreadable.status !== "accepted")
+          throw new LogDamagedError(core.name, `${core.path}/${segmentName(unreadable.segmentBase)}`, unreadable.from, unreadable.until);
+        from = unreadable.until;
         continue;
       }
       const cached = core.shared.cache.read(core.cached, from, until, options.maxBytes);
@@ -61,6 +62,7 @@ export class Reader {
       // A batch that is neither cached nor written yet can be read once it is written.
       const written = Math.min(until, core.writtenOffset);
       if (from >= written) return { parts: [], bytes: 0, nextOffset: from };
+      // `version` increases with every change of the log other than an append. If it changes during the read, the read is retried.
       const { version } = core;
       const segment = core.segmentAt(from);
       const stored = await this.#readSegment(segment, from, written, options.maxBytes).catch((error: unknown) => {
@@ -73,7 +75,7 @@ export class Reader {
         continue;
       }
       if (stored !== "damaged") return stored;
-      if (rescanned === segment) throw unverified(core, segment, from);
+      if (rescanned === segment) throw unexplainedDamageError(core, segment, from);
       this.#recentPositions = [];
       await rescanSegment(core, segment);
       rescanned = segment;
@@ -137,6 +139,7 @@ export class Reader {
     for (;;) {
       if (offset >= want.until && start < 0) return { kind: "found", start: at, end: at, nextOffset: want.from };
       const left = bytes.length - at;
+      // The first 12 bytes of a batch are its base offset and its length. `size` is null if that length is impossible.
       const size = left >= BATCH_HEADER_BYTES ? claimedSize(bytes.subarray(at, at + 12)) : BATCH_HEADER_BYTES;
       if (size === null) return start < 0 ? { kind: "damaged" } : { kind: "found", start, end: at, nextOffset: offset };
       const full = start >= 0 && (at - start + size > want.maxBytes || offset >= want.until);
@@ -148,6 +151,7 @@ export class Reader {
       if (!this.#hasExpectedOffsetAndEpoch(header, offset) || (wanted && !batchCrcMatches(bytes, at))) {
         return start < 0 ? { kind: "damaged" } : { kind: "found", start, end: at, nextOffset: offset };
       }
+      // A batch that extends beyond `until` is left out. If it is the first wanted batch, the result is empty.
       if (wanted && nextOffset > want.until)
         return { kind: "found", start: Math.max(start, 0), end: start < 0 ? 0 : at, nextOffset: start < 0 ? want.from : offset };
       if (wanted && start < 0) start = at;
@@ -162,6 +166,7 @@ export class Reader {
     return expectedEpoch === null || expectedEpoch === header.leaderEpoch;
   }
 
+  /** Finds a batch boundary at or before the offset `from`, where the read can begin. */
   async #locate(segment: Segment, from: number): Promise<BatchPosition> {
     const core = this.#core;
     const remembered = this.#recentPositions.find(
@@ -205,9 +210,9 @@ type Walk =
   | { readonly kind: "more"; readonly needed: number }
   | { readonly kind: "damaged" };
 
-function unverified(core: LogCore, segment: Segment, from: number): ProtocolError {
+function unexplainedDamageError(core: LogCore, segment: Segment, from: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot read offset ${from} of log ${core.name}: its bytes in ${core.filePath(segment)} did not verify, and no damage was found when the file was read again; the disk may be failing`,
+    `Cannot read offset ${from} of log ${core.name}: its bytes in ${core.filePath(segment)} failed verification, but no damage was found when the file was read again; the disk may be failing`,
   );
 }

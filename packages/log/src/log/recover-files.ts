@@ -40,8 +40,8 @@ export async function removeSegments(shared: Shared, directory: string, bases: r
   if (bases.length > 0) await disk.syncDirectory(directory);
 }
 
-/** Makes all batches beyond the durable mark durable. They are written again before the sync: after an earlier failed sync the kernel may count them as written
- * although they never reached the disk. */
+/** Syncs all batches beyond `mark`, the position up to which the log is known to be synced. They are written again first: after an earlier failed sync
+ * the kernel may count them as written although they never reached the disk. */
 export async function makeDurable(shared: Shared, directory: string, segments: readonly Segment[], mark: Mark): Promise<void> {
   for (const segment of segments) {
     if (!segment.onDisk || segment.base < mark.segmentBase) continue;

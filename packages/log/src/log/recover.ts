@@ -17,12 +17,13 @@ export interface RecoverOptions {
   readonly shared: Shared;
   readonly name: string;
   readonly indexIntervalBytes: number;
-  /** Whether the state journal was damaged. Then the saved state of this log may be outdated. */
+  /** Whether the journal that stores the states of all logs was damaged. Then the saved state of this log may be outdated. */
   readonly statesDamaged: boolean;
 }
 
-/** Recovers a log after a crash: verifies every batch from the recovery point on. An invalid batch at or beyond the durable mark is a torn tail,
- * which is cut off. Below the mark it is damage: the bytes stay, but their offsets cannot be read. */
+/** Recovers a log after a crash: verifies every batch from the recovery point on. The durable mark is the stored position up to which the log was
+ * synced. An invalid batch at or beyond it is a torn tail (an incomplete write), which is truncated. Below the mark it is damage: the bytes stay,
+ * but their offsets cannot be read. */
 export async function recover(options: RecoverOptions): Promise<{ content: LogContent; onDisk: boolean }> {
   const recovery = new Recovery(options);
   await recovery.run();
@@ -43,6 +44,7 @@ class Recovery {
   /** The end of the part of the log that is recovered so far. */
   #end: Mark = this.#recoveryPoint;
   #lastEpoch = -1;
+  /** Whether the scan found leader epochs that are not in the saved state. */
   #foundEpochs = false;
   readonly #tornTail: TornTail;
   #scannedBatches = 0;
@@ -60,6 +62,7 @@ class Recovery {
 
   async run(): Promise<void> {
     const { shared, name, statesDamaged } = this.#options;
+    // A swap is the replacement of segments by their compacted version. The crash may have interrupted one.
     const swap = this.#state?.compaction.swap ?? null;
     if (statesDamaged) await recoverSwapsWithoutState(shared, this.#path);
     else if (swap !== null) await recoverSwap(shared, this.#path, swap);
@@ -74,7 +77,7 @@ class Recovery {
     this.#startOffset = this.#state?.startOffset ?? first.offset;
     this.#epochs = new EpochCache(statesDamaged ? [] : (this.#state?.epochs ?? []));
     this.#damage = statesDamaged ? [] : [...(this.#state?.damage ?? [])];
-    await this.#takeSegments(await this.#withoutDeleted(bases));
+    await this.#loadSegments(await this.#removeDeletedSegments(bases));
     const scannedEnd = this.#end.offset;
     await this.#setEnd();
     await this.#save(scannedEnd);
@@ -98,8 +101,8 @@ class Recovery {
   }
 
   /** Removes segments that end at or below the start of the log: they are left from an interrupted deletion.
-   * @returns the base offsets of the other ones */
-  async #withoutDeleted(bases: readonly number[]): Promise<readonly number[]> {
+   * @returns the base offsets of the remaining segments */
+  async #removeDeletedSegments(bases: readonly number[]): Promise<readonly number[]> {
     const first = this.#options.statesDamaged ? 0 : (this.#state?.segments[0]?.base ?? 0);
     const kept = bases.filter((base, at) => base >= first && (bases[at + 1] ?? Infinity) > this.#startOffset);
     await removeSegments(this.#options.shared, this.#path, bases.slice(0, bases.length - kept.length));
@@ -108,7 +111,7 @@ class Recovery {
 
   /** Adds the segments in order: those before the recovery point as the saved state describes them, the others after a scan. Everything after a torn tail
    * is removed. */
-  async #takeSegments(bases: readonly number[]): Promise<void> {
+  async #loadSegments(bases: readonly number[]): Promise<void> {
     const known = new Map((this.#state?.segments ?? []).map((summary) => [summary.base, summary]));
     const begin = Math.min(bases[0] ?? this.#startOffset, this.#startOffset);
     this.#end = markAtSegmentStart(begin);
@@ -140,9 +143,9 @@ class Recovery {
       this.#addDamage(base, { from: base, until: segment.endOffset, startPosition: 0, endPosition: segment.sizeBytes });
     }
     const { offset } = this.#end;
-    const known = lost[0]?.base ?? until;
-    // The saved state has no segment for the offsets before `known`, so they become a damaged range without bytes.
-    if (offset < known) this.#addDamage(offset, { from: offset, until: known, startPosition: 0, endPosition: 0 });
+    const firstKnownBase = lost[0]?.base ?? until;
+    // The saved state has no segment for the offsets before `firstKnownBase`, so they become a damaged range without bytes.
+    if (offset < firstKnownBase) this.#addDamage(offset, { from: offset, until: firstKnownBase, startPosition: 0, endPosition: 0 });
   }
 
   /** The last known size of a segment. */
@@ -151,7 +154,8 @@ class Recovery {
     return this.#state?.segments.find(({ base }) => base === segmentBase)?.sizeBytes ?? 0;
   }
 
-  /** Scans one segment. Returns false if it has a torn tail, where the log ends. */
+  /** Scans one segment. Returns false if it has a torn tail, where the log ends.
+   * @param next the base offset of the next segment, if there is one */
   async #scan(base: number, next: number | undefined, maxTimestamp: number, createdMs: number | undefined): Promise<boolean> {
     const { shared, indexIntervalBytes } = this.#options;
     const nowMs = shared.clock.wallMs();
@@ -168,7 +172,7 @@ class Recovery {
         file: open.file,
         sizeBytes,
         from: { offset: from.offset, position: from.position, lastEpoch: this.#lastEpoch },
-        mark: this.#markOf(base, next, sizeBytes),
+        mark: this.#durableMarkIn(base, next, sizeBytes),
         epochs: this.#epochs,
         epochsKnownUntil: this.#options.statesDamaged ? 0 : this.#durableMark.offset,
         indexIntervalBytes,
@@ -194,7 +198,7 @@ class Recovery {
   }
 
   /** The durable mark for one segment. Segments before the one with the mark are durable entirely, because they were synced when they were full. */
-  #markOf(base: number, next: number | undefined, sizeBytes: number): Mark {
+  #durableMarkIn(base: number, next: number | undefined, sizeBytes: number): Mark {
     const mark = this.#durableMark;
     if (base === mark.segmentBase) return mark;
     if (base > mark.segmentBase) return markAtSegmentStart(base);
@@ -263,7 +267,7 @@ class Recovery {
 
   #compaction(): CompactionState {
     const sparseTo = this.#sparseTo;
-    // If the saved state may be outdated, any of the missing records may have been a tombstone.
+    // Without a reliable saved state, any record that compaction removed may have been a tombstone, so tombstones count as removed up to `sparseTo`.
     if (this.#options.statesDamaged)
       return sparseTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo: sparseTo, sparseTo };
     const saved = this.#state?.compaction ?? neverCompacted;

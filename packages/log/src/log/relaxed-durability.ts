@@ -7,14 +7,14 @@ export class RelaxedDurability {
   readonly #log: { save(): Promise<void>; notifyProgress(): void };
   #isRecorded: boolean;
   #isRecording = false;
-  /** The end of the batches that were appended under a relaxed policy. Once it is synced under `commit`, the flag is cleared. */
-  #until: number;
+  /** The end of the batches that were appended under a relaxed policy. Once the log is synced up to here under the policy `commit`, the flag is cleared. */
+  #relaxedEndOffset: number;
 
   /** @param recorded whether the flag was set when the log was opened
    * @param until the end offset of the log at that time */
   constructor(recorded: boolean, until: number, log: { save(): Promise<void>; notifyProgress(): void }) {
     this.#isRecorded = recorded;
-    this.#until = until;
+    this.#relaxedEndOffset = until;
     this.#log = log;
   }
 
@@ -44,13 +44,13 @@ export class RelaxedDurability {
 
   /** Called when the flush policy is set to `commit`; `endOffset` is the end of the log at that time. */
   endAt(endOffset: number): void {
-    this.#until = endOffset;
+    this.#relaxedEndOffset = endOffset;
   }
 
   /** Called when the log was synced up to `offset` under the policy `commit`. Clears the flag if that covers all batches that were appended under a relaxed
    * policy. */
   synced(offset: number): void {
-    if (!this.#isRecorded || offset < this.#until) return;
+    if (!this.#isRecorded || offset < this.#relaxedEndOffset) return;
     this.#isRecorded = this.#isRecording = false;
     void this.#log.save().catch(() => undefined);
   }

@@ -6,7 +6,7 @@ import { LogFailedError } from "../errors.ts";
 import type { LogCore } from "./core.ts";
 
 /** Recovers an open log after a failed append: truncates its file to the completely written batches, verifies those that were not durable, and syncs them.
- * @returns the new durable mark */
+ * @returns the new durable mark: the position up to which the log is synced */
 export async function reopen(core: LogCore): Promise<Mark> {
   const { failure } = core;
   assert(failure !== null, `log ${core.name} has not failed`);
@@ -22,6 +22,7 @@ export async function reopen(core: LogCore): Promise<Mark> {
         await open.file.truncate(segment.writtenBytes);
         const from = segment.base === core.durable.segmentBase ? core.durable : { offset: segment.base, position: 0 };
         let headerCrc = segment.base === core.durable.segmentBase ? core.durable.headerCrc : null;
+        // `mark` equals `from`, so `inspect` reports any invalid batch as `torn` (an incomplete write).
         const found = await inspect({
           file: open.file,
           sizeBytes: segment.writtenBytes,

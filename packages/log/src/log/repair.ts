@@ -3,7 +3,7 @@ import { verifyBatch } from "../segment/verify.ts";
 import type { LogCore } from "./core.ts";
 import type { DamageRange } from "./damage.ts";
 
-/** The place in a damaged range where copied batches belong. */
+/** The place in a damaged range of a log where batches copied from another replica belong. */
 export interface RepairTarget {
   readonly range: DamageRange;
   readonly position: number;
@@ -25,6 +25,7 @@ export function findRepairTarget({ damage, epochs }: LogCore, bytes: Uint8Array,
   let maxTimestamp = -1;
   for (const { header, bytes: batch } of batches(bytes)) {
     if (first < 0) first = next = header.baseOffset;
+    // `verifyBatch` returns a string, the reason, for an invalid batch.
     if (typeof verifyBatch(batch, { offset: next, epochs, epochsKnownUntil: range.until, lastEpoch: -1 }) === "string") return null;
     next = header.lastOffset + 1;
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
@@ -33,9 +34,9 @@ export function findRepairTarget({ damage, epochs }: LogCore, bytes: Uint8Array,
   const position = range.startPosition + lackingBytes;
   const before = { ...range, until: first, endPosition: position };
   const after = { ...range, from: next, startPosition: position + bytes.length };
-  // The parts of the range before and after the batches must each cover both offsets and bytes, or neither.
-  const fits = [before, after].every((left) => Math.sign(left.until - left.from) === Math.sign(left.endPosition - left.startPosition));
-  return fits ? { range, position, maxTimestamp, rest: [before, after].filter((left) => left.until > left.from) } : null;
+  // The parts of the range before and after the batches must each be consistent: a part with offsets has bytes, and one without has none.
+  const fits = [before, after].every((part) => Math.sign(part.until - part.from) === Math.sign(part.endPosition - part.startPosition));
+  return fits ? { range, position, maxTimestamp, rest: [before, after].filter((part) => part.until > part.from) } : null;
 }
 
 /** Writes copied batches to their place, durably. A power failure during the write does no harm, because the place was damaged before. */

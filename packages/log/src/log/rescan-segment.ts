@@ -11,8 +11,10 @@ import { type DamageRange, logDamage, mergeDamage } from "./damage.ts";
  * @returns whether new damage was found */
 export async function rescanSegment(core: LogCore, segment: Segment): Promise<boolean> {
   const sealed = segment !== core.active;
+  // The end of the written batches. `inspect` counts invalid bytes before it as damage.
   const mark = { offset: sealed ? segment.endOffset : core.writtenOffset, position: segment.writtenBytes, headerCrc: null };
   const index = new SegmentIndex(0, core.settings.indexIntervalBytes);
+  // `version` increases with every change of the log other than an append. If it changes during the scan, the result is discarded.
   const { version } = core;
   let timestampBefore = -1;
   const open = await core.shared.files.acquire(core.filePath(segment), "write").catch((error: unknown) => {
@@ -60,7 +62,7 @@ function recordDamage(core: LogCore, segment: Segment, damage: readonly DamagedB
   return true;
 }
 
-/** The index for a segment that has grown during the scan. Lookups of the new batches scan on from the last entry. */
+/** The index for a segment that has grown during the scan. Lookups of the new batches scan forward from the last entry. */
 function indexForGrownSegment(core: LogCore, segment: Segment, index: SegmentIndex, endPosition: number): SegmentIndex {
   if (segment.sizeBytes === endPosition) return index;
   const later = new SegmentIndex(segment.sizeBytes, core.settings.indexIntervalBytes);

@@ -7,20 +7,20 @@ import { EpochCache } from "./epoch-cache.ts";
 
 /** Deletes every batch and starts an empty log at `offset`, durably. A power failure before the new state is saved leaves the old log or its first part;
  * after that the next open removes the remaining files. No write may be pending, and nothing may be appended meanwhile.
- * @param tombstonesRemovedTo the value of the log from which the records will be copied
- * @returns the new durable mark */
+ * @param tombstonesRemovedTo the offset below which compaction has removed tombstones in the replica from which the records will be copied
+ * @returns the new durable mark: the position up to which the log is synced */
 export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: number): Promise<Mark> {
   const { marks, cache } = core.shared;
   const end = markAtSegmentStart(offset);
   const removed = core.segments;
   const first = removed[0]?.base ?? offset;
-  // The durable mark is lowered to the start of the old log, because a power failure leaves that log until the new state is saved.
+  // The durable mark is lowered to the start of the old log, because until the new state is saved, recovery would still find the old log.
   if (offset < core.durable.offset) await marks.lower(core.name, markAtSegmentStart(first));
   const segment = Segment.empty(offset, core.settings.indexIntervalBytes);
 
   core.version++;
   core.segments = [segment];
-  // The cache is cleared before the end offset is lowered, because it compares batches with the written offset.
+  // The cache is cleared before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
   cache.cut(core.cached, 0);
   core.startOffset = core.writtenOffset = core.cached.writtenOffset = offset;
   core.epochs = new EpochCache([]);

@@ -17,7 +17,8 @@ export interface ScanOptions extends Omit<InspectOptions, "onBatch"> {
 export interface ScannedSegment {
   readonly segment: Segment;
   readonly inspection: Inspection;
-  /** The checksum ({@link headerCrcOf}) of the last batch's header, which the durable mark stores; null if no batch was scanned. */
+  /** The checksum ({@link headerCrcOf}) of the last batch's header, stored with the position up to which the log is synced; null if no batch
+   * was scanned. */
   readonly headerCrc: number | null;
   /** How many batches were scanned. */
   readonly batches: number;
@@ -43,6 +44,7 @@ export async function scanSegment(options: ScanOptions): Promise<ScannedSegment>
   const inspection = await inspect({
     ...options,
     onBatch: ({ baseOffset, lastOffset, maxTimestamp, leaderEpoch, recordCount }, batch, position) => {
+      // A batch with fewer records than offsets has been compacted.
       if (recordCount <= lastOffset - baseOffset) sparseTo = lastOffset + 1;
       index.add(baseOffset - base, position, segment.maxTimestamp);
       segment.maxTimestamp = Math.max(segment.maxTimestamp, maxTimestamp);

@@ -17,6 +17,7 @@ export async function openSegment(core: LogCore, segment: Segment): Promise<Open
   if (!segment.onDisk) {
     segment.onDisk = true;
     core.namesUnsynced = true;
+    // A log that had no directory at open cannot have leftover files, so the size needs no check.
     segment.sizeChecked = core.isNew;
   }
   return open;

@@ -6,11 +6,11 @@ import type { Gap } from "./log-status.ts";
 
 /** Continues the log after a gap of offsets that no replica has: records the range as lost and starts a new segment after it, durably. Everything before the gap
  * must be durable. After a power failure at any point the log ends either before the gap or after it.
- * @returns the new durable mark */
+ * @returns the new durable mark: the position up to which the log is synced */
 export async function skip(core: LogCore, { from, until, epochs, accepted }: Gap): Promise<Mark> {
   assert(
     core.durable.offset === from,
-    `log ${core.name} continues at ${until} after a gap and is durable up to ${core.durable.offset}, not ${from}`,
+    `cannot skip to offset ${until} in log ${core.name}: it is durable up to ${core.durable.offset}, but the gap begins at ${from}`,
   );
   const end = markAtSegmentStart(until);
   const segment = Segment.empty(until, core.settings.indexIntervalBytes);

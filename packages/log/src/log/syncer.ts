@@ -7,7 +7,7 @@ import { openSegment } from "./segment-files.ts";
 import { OffsetWaiters } from "./waiters.ts";
 
 /** Syncs the log with group commit: one fdatasync runs at a time, and all appends that arrive meanwhile share the next one. After each sync the durable
- * mark is written, and then the promises of the waiting callers resolve. */
+ * mark (the position up to which the log is synced) is written to disk, and then the promises of the waiting callers resolve. */
 export class Syncer {
   readonly #core: LogCore;
   readonly #onSynced: () => void;
@@ -17,7 +17,7 @@ export class Syncer {
   #syncing: ReadonlySet<Segment> = new Set();
   #writtenEnd: Mark;
   /** The offset up to which a sync was requested. */
-  #wantedOffset: number;
+  #requestedOffset: number;
   /** The offset up to which syncs have begun. */
   #begunOffset: number;
   #running: Promise<void> | null = null;
@@ -29,7 +29,7 @@ export class Syncer {
     this.#core = core;
     this.#onSynced = onSynced;
     this.#writtenEnd = core.durable;
-    this.#wantedOffset = this.#begunOffset = core.durable.offset;
+    this.#requestedOffset = this.#begunOffset = core.durable.offset;
   }
 
   isSyncing(segment: Segment): boolean {
@@ -45,8 +45,8 @@ export class Syncer {
     this.#unsynced.add(segment);
     this.#writtenEnd = end;
     const { flush } = this.#core.settings;
-    // Under the other flush policies a write is synced at once only if a requested sync has not begun yet.
-    if (flush.kind === "commit" || this.#wantedOffset > this.#begunOffset) this.sync(end.offset);
+    // The flush policy `commit` syncs every write at once. The other policies do so only if a requested sync has not begun yet.
+    if (flush.kind === "commit" || this.#requestedOffset > this.#begunOffset) this.sync(end.offset);
     else if (flush.kind === "interval") {
       this.#interval ??= this.#core.shared.clock.after(flush.ms, () => {
         this.#interval = null;
@@ -58,14 +58,14 @@ export class Syncer {
   /** Requests a sync up to `offset`. It starts once the log is written up to there and the running sync has finished. */
   sync(offset: number): void {
     if (this.#core.failure !== null) return;
-    this.#wantedOffset = Math.max(this.#wantedOffset, offset);
+    this.#requestedOffset = Math.max(this.#requestedOffset, offset);
     if (this.#running !== null || this.#unsynced.size === 0) return;
     this.#interval?.cancel();
     this.#interval = null;
     this.#running = this.#run().finally(() => {
       this.#running = null;
       this.#onSynced();
-      if (this.#wantedOffset > this.#begunOffset) this.sync(this.#wantedOffset);
+      if (this.#requestedOffset > this.#begunOffset) this.sync(this.#requestedOffset);
     });
   }
 
@@ -82,7 +82,7 @@ export class Syncer {
   fail(failure: LogFailedError): void {
     this.#interval?.cancel();
     this.#interval = null;
-    this.#wantedOffset = this.#begunOffset;
+    this.#requestedOffset = this.#begunOffset;
     this.#durableWaiters.fail(failure);
   }
 
@@ -91,7 +91,7 @@ export class Syncer {
     this.#core.durable = end;
     this.#writtenEnd = end;
     this.#unsynced.clear();
-    this.#wantedOffset = this.#begunOffset = end.offset;
+    this.#requestedOffset = this.#begunOffset = end.offset;
   }
 
   async #run(): Promise<void> {
@@ -110,10 +110,10 @@ export class Syncer {
         core.shared.syncNames(),
       );
     }
-    // The first batch of an epoch counts as durable only once the epoch is saved. If saving fails, `saveState` has already made the log fail.
+    // The first batch of an epoch counts as durable only once the state with that epoch is saved. If saving fails, `saveState` has already made the log fail.
     const [outcomes] = await Promise.all([Promise.allSettled(syncs), core.stateSaving?.catch(() => {})]);
     const failures = outcomes.filter((outcome) => outcome.status === "rejected").map(({ reason }): unknown => reason);
-    // A lack of file descriptors can pass and every other error is fatal, so another error takes precedence.
+    // Running out of file descriptors is temporary. Every other error is fatal, and so takes precedence.
     if (failures.length > 0) return this.#failed(failures.find((error) => !isOutOfFiles(error)) ?? failures[0]);
     if (core.failure === null) this.#writeMark(end);
   }

@@ -4,12 +4,13 @@ import type { LogCore } from "./core.ts";
 import { indexOf } from "./indexing.ts";
 import type { Reader } from "./reader.ts";
 
+/** The result of a lookup by timestamp, as for ListOffsets. */
 export interface FoundBatch {
   readonly batch: Uint8Array;
   readonly header: BatchHeader;
 }
 
-const STEP_BYTES = 256 << 10;
+const BYTES_PER_READ = 256 << 10;
 
 /** The first batch below `until` whose largest timestamp is at or after `timestamp`. */
 export async function firstAtOrAfter(core: LogCore, reader: Reader, timestamp: number, until: number): Promise<FoundBatch | null> {
@@ -18,14 +19,14 @@ export async function firstAtOrAfter(core: LogCore, reader: Reader, timestamp: n
     if (segment.endOffset <= core.startOffset || segment.maxTimestamp < timestamp) continue;
     const index = await indexOf(core, segment);
     const from = segment.base + (index.floorByTimestamp(timestamp)?.relativeOffset ?? 0);
-    for await (const found of walk(core, reader, segment, from, until)) {
+    for await (const found of readBatches(core, reader, segment, from, until)) {
       if (found.header.maxTimestamp >= timestamp && found.header.recordCount > 0) return found;
     }
   }
   return null;
 }
 
-/** The first batch below `until` that holds the largest timestamp of all below `until`. */
+/** Among the batches below the offset `until`, the first one that contains the largest timestamp. */
 export async function withMaxTimestamp(core: LogCore, reader: Reader, until: number): Promise<FoundBatch | null> {
   let largest = -1;
   for (const segment of [...core.segments]) {
@@ -41,16 +42,16 @@ export async function withMaxTimestamp(core: LogCore, reader: Reader, until: num
 async function maxWithin(core: LogCore, reader: Reader, segment: Segment, until: number): Promise<number> {
   const entry = segment.base >= core.startOffset ? (await indexOf(core, segment)).floor(until - segment.base) : null;
   let largest = entry?.timestampBefore ?? -1;
-  for await (const { header } of walk(core, reader, segment, segment.base + (entry?.relativeOffset ?? 0), until)) {
+  for await (const { header } of readBatches(core, reader, segment, segment.base + (entry?.relativeOffset ?? 0), until)) {
     largest = Math.max(largest, header.maxTimestamp);
   }
   return largest;
 }
 
-async function* walk(core: LogCore, reader: Reader, segment: Segment, from: number, until: number): AsyncGenerator<FoundBatch> {
+async function* readBatches(core: LogCore, reader: Reader, segment: Segment, from: number, until: number): AsyncGenerator<FoundBatch> {
   const end = Math.min(until, segment.endOffset);
   for (let offset = Math.max(from, core.startOffset); offset < end;) {
-    const { parts, nextOffset } = await reader.read({ from: offset, until: end, maxBytes: STEP_BYTES });
+    const { parts, nextOffset } = await reader.read({ from: offset, until: end, maxBytes: BYTES_PER_READ });
     if (nextOffset === offset) return;
     for (const part of parts) for (const { header, bytes } of batches(part)) yield { batch: bytes, header };
     offset = nextOffset;

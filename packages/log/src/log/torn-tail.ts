@@ -4,7 +4,7 @@ import { removeIndexFiles } from "../segment/index-files.ts";
 import type { Inspection } from "../segment/inspect.ts";
 import { measureSegment, removeSegments } from "./recover-files.ts";
 
-/** Removes the torn tail of a log after a power failure: invalid bytes beyond the durable mark, which were never acknowledged. */
+/** Removes the torn tail of a log after a power failure: invalid bytes beyond the last synced position, which were never acknowledged. */
 export class TornTail {
   readonly #shared: Shared;
   readonly #name: string;
@@ -28,7 +28,7 @@ export class TornTail {
     this.#bytes += bytes;
     this.#shared.logger.warn(
       { log: this.#name, file: file.path, fromOffset, fromByte, bytes, reason: torn?.reason },
-      "The end of the log was written incompletely and never acknowledged; it is cut off",
+      "The end of the log was written incompletely and never acknowledged; it is truncated",
     );
     await file.truncate(fromByte);
     await file.sync();

@@ -15,11 +15,12 @@ import { indexOf } from "./indexing.ts";
 interface Cut {
   readonly segment: Segment;
   readonly end: Mark;
+  /** The largest timestamp of the batches that remain in the segment; -1 if there are none. */
   readonly maxTimestamp: number;
 }
 
-/** Truncates the log durably. The durable mark is lowered and synced first; otherwise the removed batches would look like damage after a power failure. No
- * write may be pending, and nothing may be appended meanwhile.
+/** Truncates the log durably. The durable mark, the stored position up to which the log is synced, is lowered first; otherwise the removed batches
+ * would look like damage after a power failure. No write may be pending, and nothing may be appended meanwhile.
  * @returns the new durable mark */
 export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   const { disk, files, marks, cache } = core.shared;
@@ -35,7 +36,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   segment.sizeBytes = segment.writtenBytes = end.position;
   segment.maxTimestamp = segment.writtenMaxTimestamp = maxTimestamp;
   segment.modifiedMs = core.shared.clock.wallMs();
-  // The cache is cut before the end offset is lowered, because it compares batches with the written offset.
+  // The cache is cut before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
   cache.cut(core.cached, end.offset);
   segment.endOffset = core.writtenOffset = core.cached.writtenOffset = end.offset;
   segment.indexCovers = -1;
@@ -55,7 +56,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
     const open = await files.acquire(core.filePath(segment), "write");
     try {
       await open.file.truncate(end.position);
-      open.unsynced = false; // also if the sync fails, which must not be repeated
+      open.unsynced = false; // Cleared first, because a failed sync must not be retried.
       await open.file.sync();
       segment.sizeChecked = true;
     } finally {
@@ -75,7 +76,7 @@ async function syncBefore(core: LogCore, last: Segment): Promise<void> {
     if (segment === last || !segment.onDisk || segment.base < core.durable.segmentBase) continue;
     const open = await files.acquire(core.filePath(segment), "write");
     try {
-      open.unsynced = false; // also if the sync fails, which must not be repeated
+      open.unsynced = false; // Cleared first, because a failed sync must not be retried.
       await open.file.sync();
     } finally {
       files.release(open);
@@ -93,14 +94,15 @@ function emptyCut(core: LogCore): Cut {
   return { segment, end: markAtSegmentStart(core.startOffset), maxTimestamp: -1 };
 }
 
+/** Rescans the segment to record its damaged ranges, and then searches again, skipping them. */
 async function findCutPastDamage(core: LogCore, offset: number): Promise<Cut> {
   await rescanSegment(core, core.segmentAt(offset));
   const cut = await findCut(core, offset);
-  assert(cut !== null, `cannot cut log ${core.name} at offset ${offset}: the batches before it do not follow one another`);
+  assert(cut !== null, `cannot cut log ${core.name} at offset ${offset}: the batches before it are not contiguous`);
   return cut;
 }
 
-/** Finds the place to truncate. Returns null if a batch on the way does not follow the previous one. */
+/** Finds the place to truncate. Returns null if the scan meets an invalid batch outside the known damaged ranges. */
 async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
   // The batch boundaries within a damaged range are unknown, so a cut inside one moves to its beginning.
   const lost = core.damage.find((range) => range.from < offset && offset < range.until);
@@ -131,6 +133,7 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
         headerCrc = null;
         continue;
       }
+      // `batchAt` and `verifyBatch` return a string, the reason, for an invalid batch.
       const batch = await batchAt(window, position);
       const header =
         typeof batch === "string"

@@ -30,7 +30,8 @@ export class Writer {
   #groups: Group[] = [];
   #pendingBytes = 0;
   #writing: Promise<void> | null = null;
-  readonly #turn = (): void => this.#start();
+  /** Scheduled to run after the current turn of the event loop, so that all appends of that turn are written together. */
+  readonly #startAfterTurn = (): void => this.#start();
 
   /** @param onSealed called when the last batch of a segment that is no longer the active one has been written */
   constructor(core: LogCore, onSealed: (segment: Segment) => void) {
@@ -57,7 +58,7 @@ export class Writer {
       this.#groups.push({ segment, batches: [batch], bytes: batch.length, endOffset, maxTimestamp });
     }
     this.#pendingBytes += batch.length;
-    if (this.#writing === null) this.#core.shared.turn.add(this.#turn);
+    if (this.#writing === null) this.#core.shared.turn.add(this.#startAfterTurn);
   }
 
   whenWritten(offset: number): Promise<void> {
@@ -76,7 +77,7 @@ export class Writer {
 
   #start(): void {
     if (this.#writing !== null || this.#groups.length === 0) return;
-    if (this.#mustWait()) return;
+    if (this.#mustWaitForSync()) return;
     this.#writing = this.#writeGroups().finally(() => {
       this.#writing = null;
       this.#start();
@@ -93,12 +94,12 @@ export class Writer {
       }
       // The log has failed during the write, and waiting callers got the error. Reopening truncates these bytes; recovery may keep them.
       if (this.#core.failure !== null) return;
-      this.#done(group);
-      if (this.#mustWait()) return;
+      this.#completeWrite(group);
+      if (this.#mustWaitForSync()) return;
     }
   }
 
-  #mustWait(): boolean {
+  #mustWaitForSync(): boolean {
     const next = this.#groups[0];
     return next !== undefined && this.#pendingBytes < WAIT_FOR_SYNC_BYTES && this.syncer.isSyncing(next.segment);
   }
@@ -119,15 +120,16 @@ export class Writer {
     const { shared } = this.#core;
     const write = (): Promise<void> => open.file.write(group.batches, segment.writtenBytes);
     try {
+      // The reserve is disk space set aside in advance, which is released when the disk is full.
       await (shared.appendsMayUseReserve ? shared.space.withReserve(write) : write());
     } catch (error) {
-      // The failed write is truncated first. Otherwise a later, smaller write could succeed after it and reorder the log.
+      // The bytes of the failed write are truncated first. Otherwise a later, smaller write could succeed after them and reorder the log.
       await open.file
         .truncate(segment.writtenBytes)
         .catch((cause: unknown) =>
           shared.logger.warn(
             { err: cause, path: open.path, bytes: segment.writtenBytes },
-            "Cannot truncate the file after a failed write; the next recovery does it",
+            "Cannot truncate the file after a failed write; the next recovery will truncate it",
           ),
         );
       // Until the file is synced, a power failure may bring back a part of what was written.
@@ -136,11 +138,11 @@ export class Writer {
     }
   }
 
-  #done(group: Group): void {
+  #completeWrite(group: Group): void {
     const core = this.#core;
     const { segment } = group;
     const last = group.batches.at(-1);
-    assert(last !== undefined, `a group of log ${core.name} without batches`);
+    assert(last !== undefined, `a write of log ${core.name} has no batches`);
     segment.writtenBytes += group.bytes;
     segment.writtenMaxTimestamp = Math.max(segment.writtenMaxTimestamp, group.maxTimestamp);
     this.#pendingBytes -= group.bytes;
@@ -164,7 +166,7 @@ export class Writer {
     const code = error instanceof DiskError ? error.code : "EIO";
     await shared.space.poll();
     const free = isDiskFull(error) ? `; ${shared.space.space.freeBytes} bytes are free. Free more space; appends then resume` : "";
-    const text = `Cannot append ${group.bytes} bytes to ${path}: ${code}${free}. The log refuses appends until then; its records can be read`;
+    const text = `Cannot append ${group.bytes} bytes to ${path}: ${code}${free}. The log refuses appends until the cause is fixed; its records can be read`;
     this.#fail(new LogFailedError(text, code, error));
   }
 

@@ -5,15 +5,17 @@ import { resync } from "./resync.ts";
 import { claimedSize, type ExpectedBatch, headerCrcOf, verifyBatch } from "./verify.ts";
 import { Window } from "./window.ts";
 
-/** The durable mark within a segment. Invalid bytes below it are damage; at or beyond it they are a torn tail. */
+/** The durable mark within a segment: the position up to which it was synced. Invalid bytes below it are damage; at or beyond it they are a torn tail,
+ * an incomplete write. */
 export interface SegmentMark {
   readonly offset: number;
-  /** The position in the file, which may have become shorter since. */
+  /** The byte position in the file. The file may have become shorter than this since. */
   readonly position: number;
   /** The checksum ({@link headerCrcOf}) of the header of the batch that ends at `offset`; null if it is not known. */
   readonly headerCrc: number | null;
 }
 
+/** A damaged part of a segment: the offsets `from` to `until`, stored in the bytes `startPosition` to `endPosition`. */
 export interface DamagedBytes {
   readonly from: number;
   /** Exclusive. */
@@ -48,7 +50,7 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
   const window = new Window(options.file, sizeBytes);
   const damage: DamagedBytes[] = [];
   let { offset, position, lastEpoch } = options.from;
-  const damaged = (until: number, endPosition: number): void => {
+  const skipDamageTo = (until: number, endPosition: number): void => {
     damage.push({ from: offset, until, startPosition: position, endPosition });
     offset = until;
     position = endPosition;
@@ -56,7 +58,7 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
   while (position < sizeBytes) {
     const expected: ExpectedBatch = { offset, epochs: options.epochs, epochsKnownUntil: options.epochsKnownUntil, lastEpoch };
     const batch = await batchAt(window, position);
-    const header = typeof batch === "string" ? batch : verifyBelow(batch, expected, mark, position);
+    const header = typeof batch === "string" ? batch : verifyAgainstMark(batch, expected, mark, position);
     if (typeof batch !== "string" && typeof header !== "string") {
       options.onBatch(header, batch, position);
       position += header.sizeBytes;
@@ -66,13 +68,14 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
       const reason = typeof header === "string" ? header : "";
       return { endOffset: offset, endPosition: position, damage, torn: { bytes: sizeBytes - position, reason } };
     } else {
+      // Searches for the next valid batch.
       const next = await resync(window, { position, limit: Math.min(sizeBytes, mark.position), expected, untilOffset: mark.offset });
-      if (next !== null) damaged(next.offset, next.position);
-      else damaged(mark.offset, mark.position);
+      if (next !== null) skipDamageTo(next.offset, next.position);
+      else skipDamageTo(mark.offset, mark.position);
     }
   }
   // The file ends before the durable mark, so the batches up to the mark are missing.
-  if (offset < mark.offset) damaged(mark.offset, Math.max(position, mark.position));
+  if (offset < mark.offset) skipDamageTo(mark.offset, Math.max(position, mark.position));
   return { endOffset: offset, endPosition: position, damage, torn: null };
 }
 
@@ -87,15 +90,15 @@ export async function batchAt(window: Window, position: number): Promise<Uint8Ar
 }
 
 /** Verifies a batch and, below the durable mark, also that it agrees with the mark. Returns its header, or a string with the reason if it is invalid. */
-function verifyBelow(batch: Uint8Array, expected: ExpectedBatch, mark: SegmentMark, position: number): BatchHeader | string {
+function verifyAgainstMark(batch: Uint8Array, expected: ExpectedBatch, mark: SegmentMark, position: number): BatchHeader | string {
   const header = verifyBatch(batch, expected);
   if (typeof header === "string" || expected.offset >= mark.offset) return header;
   const next = header.lastOffset + 1;
-  if (next > mark.offset) return `it ends at offset ${next} and the mark is at offset ${mark.offset}`;
+  if (next > mark.offset) return `it ends at offset ${next} and the durable mark is at offset ${mark.offset}`;
   if (mark.headerCrc === null) return header;
   const end = position + header.sizeBytes;
   if ((next === mark.offset) !== (end === mark.position))
-    return `it ends at offset ${next}, byte ${end}, and the mark is at offset ${mark.offset}, byte ${mark.position}`;
-  if (next === mark.offset && headerCrcOf(batch) !== mark.headerCrc) return "its header is not the one that the mark was made for";
+    return `it ends at offset ${next}, byte ${end}, and the durable mark is at offset ${mark.offset}, byte ${mark.position}`;
+  if (next === mark.offset && headerCrcOf(batch) !== mark.headerCrc) return "its header does not match the checksum in the durable mark";
   return header;
 }

@@ -2,6 +2,7 @@ import { BATCH_HEADER_BYTES, batchCrcMatches } from "@ottla/protocol";
 import { claimedSize, type ExpectedBatch, verifyBatch } from "./verify.ts";
 import type { Window } from "./window.ts";
 
+/** The position of the magic byte in a record batch. */
 const MAGIC_AT = 16;
 const STEP_BYTES = 1 << 16;
 
@@ -22,26 +23,27 @@ export async function resync(window: Window, options: ResyncOptions): Promise<{ 
   const head = await window.at(options.position, 12);
   const claimed = head === null ? null : claimedSize(head);
   if (claimed !== null) {
-    const next = await candidate(window, options.position + claimed, options);
+    const next = await acceptableBatchAt(window, options.position + claimed, options);
     if (next !== null) return next;
   }
   for (let start = options.position + 1; start + BATCH_HEADER_BYTES <= options.limit; start += STEP_BYTES) {
     const length = Math.min(STEP_BYTES + BATCH_HEADER_BYTES, options.limit - start);
     const view = await window.at(start, length);
     if (view === null) return null;
-    // The window's buffer is reused by the candidate's own reads.
+    // Copied, because the reads of `acceptableBatchAt` overwrite the window's buffer.
     const bytes = view.slice();
     for (let at = 0; at < Math.min(STEP_BYTES, length - BATCH_HEADER_BYTES + 1); at++) {
       // A quick filter: the magic byte of a batch is 2, and its first byte is 0, because that is the high byte of an offset below 2^53.
       if (bytes[at + MAGIC_AT] !== 2 || bytes[at] !== 0) continue;
-      const next = await candidate(window, start + at, options);
+      const next = await acceptableBatchAt(window, start + at, options);
       if (next !== null) return next;
     }
   }
   return null;
 }
 
-async function candidate(window: Window, position: number, options: ResyncOptions): Promise<{ offset: number; position: number } | null> {
+/** The base offset and position of the batch at `position`; null if no acceptable batch starts there. */
+async function acceptableBatchAt(window: Window, position: number, options: ResyncOptions): Promise<{ offset: number; position: number } | null> {
   if (position + BATCH_HEADER_BYTES > options.limit) return null;
   const head = await window.at(position, 12);
   const size = head === null ? null : claimedSize(head);

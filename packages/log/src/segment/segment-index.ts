@@ -7,6 +7,7 @@ export class SegmentIndex {
   #positions = new Uint32Array(8);
   #timestamps = new Float64Array(8);
   #count = 0;
+  /** The next entry is added for the first batch at or after this position. */
   #nextPosition: number;
 
   constructor(fromPosition: number, intervalBytes: number) {
@@ -23,6 +24,7 @@ export class SegmentIndex {
     return this.#count;
   }
 
+  /** The memory that the index uses. */
   get bytes(): number {
     // An entry takes 4 bytes for the offset, 4 for the position and 8 for the timestamp.
     return this.#offsets.length * 16;

@@ -8,7 +8,7 @@ export interface LogPosition {
   readonly position: number;
 }
 
-/** The facts about a segment that are saved with the state of its log. */
+/** The properties of a segment that are saved with the state of its log. */
 export interface SegmentSummary {
   readonly base: number;
   readonly endOffset: number;
@@ -26,7 +26,7 @@ export class Segment {
   maxTimestamp = -1;
   /** The wall-clock time of the first append. */
   createdMs = 0;
-  /** The wall-clock time of the last write, as far as known. Records without timestamps age from then. */
+  /** The wall-clock time of the last write, as far as known. Retention uses it if no record has a timestamp. */
   modifiedMs = 0;
   /** The number of bytes that are written to the operating system. */
   writtenBytes = 0;
@@ -38,7 +38,7 @@ export class Segment {
   /** Whether the size of the file was compared with `writtenBytes`. */
   sizeChecked = false;
   index: SegmentIndex | null = null;
-  /** The number of bytes that the index files cover; -1 if it is not known. */
+  /** The number of bytes of the segment that its index files cover; -1 if it is not known. */
   indexCovers = -1;
   indexLoading: Promise<SegmentIndex> | null = null;
 

@@ -13,7 +13,8 @@ export function claimedSize(head: Uint8Array): number | null {
   return size >= BATCH_HEADER_BYTES && size <= MAX_BATCH_BYTES ? size : null;
 }
 
-/** A checksum of the header of the batch before a durable mark. It also covers the header fields that the CRC of the batch leaves out. */
+/** A checksum of a batch's whole header, including the fields that the batch's own CRC leaves out. It is stored with the position up to which the log is
+ * synced, so that recovery can recognize the last synced batch. */
 export function headerCrcOf(batch: Uint8Array): number {
   return crc32c(batch.subarray(0, BATCH_HEADER_BYTES));
 }
@@ -41,12 +42,12 @@ export function verifyBatch(batch: Uint8Array, expected: ExpectedBatch): BatchHe
   if (header.baseOffset !== expected.offset) return `its base offset is ${header.baseOffset}, not ${expected.offset}`;
   if (header.lastOffsetDelta < 0) return `its last offset delta is ${header.lastOffsetDelta}`;
   const cachedEpoch = expected.epochs.at(expected.offset);
-  const wrong =
+  const hasWrongEpoch =
     cachedEpoch !== null &&
     (expected.offset < expected.epochsKnownUntil ? header.leaderEpoch !== cachedEpoch : header.leaderEpoch < cachedEpoch);
-  if (wrong) return `its leader epoch is ${header.leaderEpoch}, not ${cachedEpoch}`;
+  if (hasWrongEpoch) return `its leader epoch is ${header.leaderEpoch}, not ${cachedEpoch}`;
   if (header.leaderEpoch < expected.lastEpoch)
-    return `its leader epoch ${header.leaderEpoch} is below ${expected.lastEpoch}, that of the batch before`;
+    return `its leader epoch ${header.leaderEpoch} is below ${expected.lastEpoch}, the epoch of the previous batch`;
   if (!batchCrcMatches(batch)) return "its CRC does not match its bytes";
   return header;
 }

@@ -3,10 +3,10 @@ import { contains, parseAddress, parseNetwork, type Network } from "./hosts.ts";
 import { exactAcl, matchesFilter } from "./filter.ts";
 import { Patterns } from "./patterns.ts";
 
-/** An authorization request: a principal, an operation and a resource. The operation and the type of the resource are numbers, as in {@link pb.Acl}. */
+/** A principal that wants to perform an operation on a resource. The operation and the type of the resource are numbers, as in {@link pb.Acl}. */
 export interface AccessQuestion {
   readonly principal: string;
-  /** A second name of the client. ACLs for either name apply to the client. */
+  /** A second principal name of the same client. ACLs for either name apply to it. */
   readonly alias?: string | undefined;
   /** The client's address. */
   readonly host: string;
@@ -100,11 +100,11 @@ export class Acls {
 
   /** The rule that decides: a matching deny rule if there is one, else a matching allow rule.
    * @returns undefined if no rule for this client and operation exists; null if there is no rule about the resource at all */
-  find(question: AccessQuestion): pb.Acl | undefined | null {
-    const { host, operation, resourceType, resource } = question;
+  find(request: AccessQuestion): pb.Acl | undefined | null {
+    const { host, operation, resourceType, resource } = request;
     const matching = this.#index.get(resourceType)?.matching(resource) ?? [];
     if (matching.length === 0) return null;
-    const principals = principalsOf(question);
+    const principals = principalsOf(request);
     // The client's address is parsed only when a rule names a host. undefined: not parsed yet. null: not a valid address.
     let address: ReturnType<typeof parseAddress> | undefined;
     let allowing: pb.Acl | undefined;
@@ -123,7 +123,7 @@ export class Acls {
   }
 }
 
-/** The principals whose rules concern the client. */
+/** The principals whose rules apply to the client: its own names and the wildcard principal. */
 export function principalsOf({ principal, alias }: Pick<AccessQuestion, "principal" | "alias">): readonly string[] {
   if (principal === EVERYBODY) return [EVERYBODY];
   return alias === undefined ? [principal, EVERYBODY] : [principal, alias, EVERYBODY];

@@ -22,6 +22,7 @@ export function hasAdministrator(acls: Acls, { superUsers, allowWithoutAcl }: Ac
   const [denying, allowing] = [true, false].map((deny) =>
     rules.filter((acl) => acl.deny === deny && coversOperation(acl, accessOperations.alter)),
   );
+  // There is an administrator if some allow rule is not entirely overridden by a deny rule.
   return (allowing ?? []).some((allow) => !(denying ?? []).some((deny) => covers(deny, allow)));
 }
 

@@ -1,7 +1,7 @@
 import type { NodeConfig, pb } from "@ottla/protocol";
 import { principalsOf, coversOperation, type AccessQuestion, type Acls } from "./acls.ts";
 
-/** What a node's own settings say about access. */
+/** The authorization settings from a node's own configuration. */
 export interface AccessPolicy {
   /** The principals that may do everything (super.users). */
   readonly superUsers: ReadonlySet<string>;
@@ -21,9 +21,9 @@ export interface Verdict {
 }
 
 /** Authorizes an operation on a resource, by the same rules as Kafka's StandardAuthorizer. */
-export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, question: AccessQuestion): Verdict {
-  if (isSuperUser(superUsers, question)) return { allowed: true, by: "superUsers", acl: null };
-  const acl = acls.find(question);
+export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, request: AccessQuestion): Verdict {
+  if (isSuperUser(superUsers, request)) return { allowed: true, by: "superUsers", acl: null };
+  const acl = acls.find(request);
   // null: the resource has no ACL at all. undefined: it has ACLs, but none matches this client and operation.
   if (acl === null) return { allowed: allowWithoutAcl, by: "noAclForResource", acl };
   if (acl === undefined) return { allowed: false, by: "noAclForClient", acl: null };
@@ -38,10 +38,10 @@ export function isSuperUser(
 }
 
 /** Whether the client may perform the operation on at least one resource of the type, whether or not it exists. */
-export function decideAny(acls: Acls, policy: AccessPolicy, question: Omit<AccessQuestion, "resource">): boolean {
-  const { operation, resourceType } = question;
-  const principals = principalsOf(question);
-  const allows = (resource: string): boolean => decide(acls, policy, { ...question, resource }).allowed;
+export function decideAny(acls: Acls, policy: AccessPolicy, request: Omit<AccessQuestion, "resource">): boolean {
+  const { operation, resourceType } = request;
+  const principals = principalsOf(request);
+  const allows = (resource: string): boolean => decide(acls, policy, { ...request, resource }).allowed;
   // Only wildcard rules match the empty name, so this tests them.
   if (allows("")) return true;
   for (const acl of acls.all()) {

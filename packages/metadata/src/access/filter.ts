@@ -3,11 +3,11 @@ import { patternTypes, WILDCARD, type pb } from "@ottla/protocol";
 /** Whether an ACL matches a filter. As in Kafka, the pattern type `match` selects every ACL that applies to the named resource. */
 export function matchesFilter(filter: pb.AclFilter, acl: pb.Acl): boolean {
   return (
-    isSame(filter.resourceType, acl.resourceType) &&
-    isSame(filter.principal, acl.principal) &&
-    isSame(filter.host, acl.host) &&
-    isSame(filter.operation, acl.operation) &&
-    isSame(filter.deny, acl.deny) &&
+    matchesField(filter.resourceType, acl.resourceType) &&
+    matchesField(filter.principal, acl.principal) &&
+    matchesField(filter.host, acl.host) &&
+    matchesField(filter.operation, acl.operation) &&
+    matchesField(filter.deny, acl.deny) &&
     matchesPattern(filter, acl)
   );
 }
@@ -28,6 +28,7 @@ function matchesPattern({ resource: name, patternType }: pb.AclFilter, { resourc
   return prefixed ? name.startsWith(resource) : name === resource || resource === WILDCARD;
 }
 
-function isSame<T>(wanted: T | undefined, value: T): boolean {
+/** A field that the filter leaves undefined matches every value. */
+function matchesField<T>(wanted: T | undefined, value: T): boolean {
   return wanted === undefined || wanted === value;
 }

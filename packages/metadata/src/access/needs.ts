@@ -2,17 +2,18 @@ import type { AccessOperation, pb, QuotaKind, ResourceType } from "@ottla/protoc
 
 type Call = NonNullable<pb.CallRequest["call"]["case"]>;
 
-/** The rights and the quota that an operation needs. The rights apply to each topic, group or other resource that the request names. */
+/** The permissions (ACL operations by resource type) and the quota that an operation needs. The permissions are checked for each topic, group or other
+ * resource that the request names. */
 export interface Needs extends Readonly<Partial<Record<ResourceType, AccessOperation>>> {
   /** The quota that the operation counts against, besides request_percentage, which applies to every request. */
   readonly quota?: QuotaKind;
-  /** A right on the cluster that is sufficient by itself, in place of the other rights. */
+  /** A permission on the cluster resource that is sufficient by itself, instead of the other permissions. */
   readonly instead?: AccessOperation;
   /** The Kafka APIs that correspond to the operation. */
   readonly apis?: readonly string[];
 }
 
-/** The rights that a client needs for each call of the gRPC contract and each API of Kafka. For Kafka's APIs they follow Kafka's code (KafkaApis and
+/** The permissions that a client needs for each gRPC call and each Kafka API. For Kafka's APIs they follow Kafka's code (KafkaApis and
  * ControllerApis of 4.3), which differs from its documentation for ElectLeaders and DescribeCluster. */
 export const needs = {
   produce: { topic: "write", transactionalId: "write", quota: "producer_byte_rate", apis: ["Produce"] },

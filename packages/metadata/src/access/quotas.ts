@@ -7,9 +7,10 @@ export interface QuotaLimit {
   readonly sharedBy: string;
 }
 
+/** Entity names by entity type: "user", "client-id" or "ip". */
 type Names = Readonly<Record<string, string>>;
 
-/** The limits of users, client ids and addresses. */
+/** The client quotas of the cluster: rate limits for users, client ids and IP addresses. */
 export class Quotas {
   readonly #quotas = new Map<string, pb.QuotaRecord>();
   #changes = 0;

@@ -4,12 +4,13 @@ import { quotaKey } from "../access/quotas.ts";
 import type { ClusterTables } from "../cluster-tables.ts";
 import type { FactKey, FactRows } from "./facts.ts";
 
-// The first character of a key sorts these facts among those of other kinds (see FactKey).
+// A fact is the latest metadata record stored under a key. The first character of the key sets the order of the kinds of facts (see FactKey).
 const aclFactKey = ({ acl }: pb.AclRecord): FactKey => `h/acl/${aclKey(ruleOf({ acl }))}`;
 const credentialKey = ({ user, mechanism }: pb.RemoveCredentialRecord): FactKey => `i/credential/${mechanism}/${user}`;
 const quotaFactKey = ({ entity }: pb.RemoveQuotaRecord): FactKey => `j/quota/${quotaKey(entity)}`;
 
-/** How the records of ACLs, credentials and quotas are keyed and applied to the tables. */
+/** How the records of ACLs, credentials and quotas are keyed and applied to the tables. `after` is null when a fact is removed. The `remove…`
+ * entries return the keys to delete. */
 export const accessFacts: FactRows<ClusterTables, "acl" | "removeAcl" | "credential" | "removeCredential" | "quota" | "removeQuota"> = {
   acl: {
     key: aclFactKey,
@@ -29,6 +30,6 @@ export const accessFacts: FactRows<ClusterTables, "acl" | "removeAcl" | "credent
 };
 
 function ruleOf({ acl }: pb.AclRecord): pb.Acl {
-  assert(acl !== undefined, "an ACL record without a rule");
+  assert(acl !== undefined, "an ACL record has no rule");
   return acl;
 }

@@ -29,6 +29,7 @@ export function isActive(broker: pb.BrokerRecord): boolean {
 
 const brokerKey = (nodeId: number): FactKey => `2/broker/${nodeId}`;
 
+/** How broker records are keyed and applied to the metadata tables. `removeBroker` yields the keys to delete: the broker's settings, then the broker. */
 export const brokerFacts: FactRows<ClusterTables, "broker" | "removeBroker"> = {
   broker: {
     key: ({ nodeId }) => brokerKey(nodeId),

@@ -4,7 +4,7 @@ import type { FactKey, FactRows } from "./facts.ts";
 
 const noConfigs: ReadonlyMap<string, string> = new Map();
 
-/** Settings by the name of their resource. */
+/** The dynamic settings of resources of one type (brokers or groups), by resource name. */
 export class ResourceConfigs {
   readonly #byResource = new Map<string, Map<string, string>>();
 
@@ -35,17 +35,18 @@ export function configKey(resourceType: number, resource: string, name: string):
   return `5/config/${resourceType}/${resource}/${name}`;
 }
 
+/** How config records are keyed and applied to the metadata tables. A record without a value removes the setting. */
 export const configFacts: FactRows<ClusterTables, "config"> = {
   config: {
     key: ({ resourceType, resource, name }) => configKey(resourceType, resource, name),
     next: (_, record) => (record.value === undefined ? null : record),
     updateTables({ value: record, after }, { topics, brokerConfigs, groupConfigs }) {
       const { resourceType, resource, name } = record;
-      const ofGroup = groupSettingOf(record);
+      const groupSetting = groupSettingOf(record);
       if (resourceType === pb.ResourceType.RESOURCE_TOPIC) topics.setConfig(resource as Uuid, name, after?.value);
-      else if (ofGroup) groupConfigs.set(ofGroup.group, ofGroup.name, after?.value);
+      else if (groupSetting) groupConfigs.set(groupSetting.group, groupSetting.name, after?.value);
       else {
-        assert(resourceType === pb.ResourceType.RESOURCE_BROKER, `a setting of resource ${resourceType} "${resource}"`);
+        assert(resourceType === pb.ResourceType.RESOURCE_BROKER, `a setting has the unexpected resource type ${resourceType} (resource "${resource}")`);
         brokerConfigs.set(resource, name, after?.value);
       }
     },
@@ -54,7 +55,7 @@ export const configFacts: FactRows<ClusterTables, "config"> = {
 
 const GROUP_PREFIX = "group ";
 
-/** Makes the record that sets or removes a setting of a group. It is encoded as a default for all brokers, under a name ("group <id> <setting>") that no
+/** Creates the record that sets or removes a setting of a group. It is encoded as a default for all brokers, under a name ("group <id> <setting>") that no
  * real setting has. Older versions store that default and ignore it, so settings of groups need no newer metadata.version. */
 export function groupConfigRecord(group: string, name: string, value: string | undefined): pb.ConfigRecord {
   return { resourceType: pb.ResourceType.RESOURCE_BROKER, resource: "", name: `${GROUP_PREFIX}${group} ${name}`, value };

@@ -31,7 +31,7 @@ export interface FactChange<Value> {
   readonly after: Value | null;
 }
 
-/** How one kind of fact is keyed, merged and indexed. */
+/** The handler for one kind of fact, a row of {@link FactRows}: how the fact is keyed, merged and indexed. */
 export interface FactRow<Value, Tables> {
   key(value: Value): FactKey;
   /** Computes the new value from the previous one, for records that do not simply replace it. Returns null to remove the fact. */
@@ -48,7 +48,7 @@ export type FactRows<Tables, K extends Kind = Kind> = {
   readonly [k in K]: k extends Removal ? RemovalRow<ValueOf<k>, Tables> : FactRow<ValueOf<k>, Tables>;
 };
 
-/** All facts by key, and tables that index them, such as topics by name. Controllers keep all facts, brokers those about the cluster. */
+/** All facts by key, and tables that index them, such as topics by name. Controllers keep all facts; brokers keep only the cluster's metadata. */
 export class Facts<Tables extends { readonly topics: Topics }> {
   readonly #byKey = new Map<FactKey, Fact>();
   readonly #rows: Partial<FactRows<Tables>>;
@@ -72,6 +72,7 @@ export class Facts<Tables extends { readonly topics: Topics }> {
       throw new Error(
         `Cannot replay a metadata record of type ${record.case ?? "unknown to this version"}: run the version of Ottla that wrote it, or a newer one`,
       );
+    // A row that is a function belongs to a removal record, and returns the keys to remove.
     if (typeof row === "function") {
       const keys = (row as RemovalRow<typeof record.value, Tables>)(record.value, this.#tables);
       return Array.from(keys, (key) => ({ key, before: this.#byKey.get(key) ?? null, after: null })).filter(({ before }) => before);
@@ -80,7 +81,7 @@ export class Facts<Tables extends { readonly topics: Topics }> {
     const key = keyOf(record.value);
     const before = this.#byKey.get(key) ?? null;
     const value = next ? next(before?.value ?? null, record.value) : record.value;
-    const after = value && ({ case: record.case, value: ownCopy(value, this.#tables.topics) } as Fact);
+    const after = value && ({ case: record.case, value: detachedCopy(value, this.#tables.topics) } as Fact);
     return before || after ? [{ key, before, after }] : [];
   }
 
@@ -101,14 +102,14 @@ export function put<Key, Value>(table: Map<Key, Value>, key: Key, value: Value |
 }
 
 /** Copies the byte arrays of a decoded record, which are views that would keep the whole message in memory. Facts about a topic share one copy of its id. */
-function ownCopy<Value extends object>(value: Value, topics: Topics): Value {
+function detachedCopy<Value extends object>(value: Value, topics: Topics): Value {
   const copy = { ...value } as Record<string, unknown>;
   for (const name in copy) {
     const field = copy[name];
     if (typeof field !== "object" || field === null) continue;
     if (field instanceof Uint8Array) copy[name] = (name === "topicId" && topics.sharedId(field)) || field.slice();
-    else if (!Array.isArray(field)) copy[name] = ownCopy(field, topics);
-    else if (typeof field[0] === "object") copy[name] = field.map((each: object) => ownCopy(each, topics));
+    else if (!Array.isArray(field)) copy[name] = detachedCopy(field, topics);
+    else if (typeof field[0] === "object") copy[name] = field.map((each: object) => detachedCopy(each, topics));
   }
   return copy as Value;
 }

@@ -1,10 +1,10 @@
 import type { ClusterTables } from "../cluster-tables.ts";
 import { type FactKey, type FactRows, put } from "./facts.ts";
 
-// The first character of the key sorts these facts among those of other kinds (see FactKey).
+// A fact is the latest metadata record stored under a key. The first character of the key sets the order of the kinds of facts (see FactKey).
 const markersKey = (producerId: number): FactKey => `g/markers/${producerId}`;
 
-/** The records of ended transactions whose markers are not yet written to all their partitions. */
+/** How the metadata tables track ended transactions whose commit or abort markers are not yet written to all their partitions. */
 export const markerFacts: FactRows<ClusterTables, "markers" | "removeMarkers"> = {
   markers: {
     key: ({ producerId }) => markersKey(producerId),

@@ -5,7 +5,7 @@ import { type FactChange, type FactKey, type FactRows, put, sortable } from "./f
 
 export interface Topic {
   readonly id: Uuid;
-  /** The topic's id. All facts about the topic share this one copy. */
+  /** The topic's id. All metadata records (facts) about the topic share this one copy. */
   readonly idBytes: Uint8Array;
   readonly name: string;
   /** Indexed by partition number, without gaps. The records are immutable: a change replaces them. */
@@ -39,6 +39,7 @@ export class Topics {
     return this.#byName.get(name);
   }
 
+  /** The topic whose name equals `name` if '.' and '_' are treated as the same character. */
   byMetricName(name: string): Topic | undefined {
     return this.#byMetricName.get(metricName(name));
   }
@@ -148,6 +149,7 @@ const topicKey = (id: Uuid): FactKey => `3/topic/${id}`;
 const partitionKey = (id: Uuid, partition: number): FactKey => `4/partition/${id}/${sortable(partition)}`;
 const deletedTopicKey = (topicId: Uint8Array): FactKey => `6/deleted-topic/${uuidFromBytes(topicId)}`;
 
+/** How the records of topics and partitions are keyed and applied to the tables. `removeTopic` and `forgetDeletedTopic` return the keys to delete. */
 export const topicFacts: FactRows<ClusterTables, "topic" | "partition" | "removeTopic" | "deletedTopic" | "forgetDeletedTopic"> = {
   topic: {
     key: ({ topicId }) => topicKey(uuidFromBytes(topicId)),

@@ -15,7 +15,7 @@ import { PROTOCOL_RANGE } from "./handshake.ts";
 import { certificateProblem } from "./node-certificate.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
-/** The services of brokers for other nodes: replication, and the requests of clients that another broker relays. All other services are those of controllers. */
+/** The services that brokers offer to other nodes: replication, and client requests relayed by another broker. Controllers offer all other services. */
 const brokerServices: ReadonlySet<string> = new Set([
   services.replication,
   services.relayedProduce,
@@ -32,7 +32,7 @@ export interface Dialler {
   readonly tls: NodeTls | null;
 }
 
-/** Opens a session with another node, at its node.listeners. Records use a connection of their own, so that they do not delay heartbeats and votes.
+/** Opens a session with another node, at its node.listeners. Record data uses a separate connection (lane), so that it cannot delay heartbeats and votes.
  * @param expected id of the node that should answer; null when only the address is known
  * @throws NetworkError that names the node and the address */
 export async function dialNode(
@@ -58,7 +58,7 @@ export async function dialNode(
     };
     return await (tls === null ? network.dial(address, service, options) : dialWithTls(network, address, service, options, tls));
   } catch (error) {
-    throw explained(error, address, expected);
+    throw explainWrongListener(error, address, expected);
   } finally {
     limit.cancel();
   }
@@ -78,7 +78,7 @@ async function dialWithTls(network: Network, address: Address, service: string, 
   // The last argument: a peer that offers a service of controllers needs a controller's certificate.
   const why = certificateProblem(session.certificate, Number(session.attributes["ottla-node-id"]), !brokerServices.has(service));
   if (why === null) return session;
-  const text = `The peer at ${formatAddress(address)} is not the node that it says it is: ${why}`;
+  const text = `The peer at ${formatAddress(address)} is not the node that it claims to be: ${why}`;
   if (!tls.required) {
     warnOfRefusal(tls, address, text);
     return session;
@@ -89,18 +89,18 @@ async function dialWithTls(network: Network, address: Address, service: string, 
 
 function warnOfRefusal({ warn, required }: NodeTls, address: Address, why: string): void {
   const peer = formatAddress(address);
-  const then = required
-    ? "this node cannot reach it before that is mended"
-    : "with node.security.protocol=SSL the nodes could not reach each other";
-  warn("tls between nodes", { peer }, `${why}; ${then}`);
+  const consequence = required
+    ? "this node cannot reach it until that is fixed"
+    : "with node.security.protocol=SSL the nodes would be unable to reach each other";
+  warn("tls between nodes", { peer }, `${why}; ${consequence}`);
 }
 
 /** Replaces the error from a server that does not speak gRPC, or has none of Ottla's services, by one that says which address to configure. */
-function explained(error: unknown, address: Address, expected: number | null): unknown {
+function explainWrongListener(error: unknown, address: Address, expected: number | null): unknown {
   if (!(error instanceof NetworkError)) return error;
   const { code, message } = error.reason;
   if (code !== "UNIMPLEMENTED" && !message.includes("Protocol error")) return error;
   const whose = expected === null ? "a node" : `node ${expected}`;
-  const text = `${formatAddress(address)} is no listener for nodes; name the address of node.listeners of ${whose}, port 9095 by default`;
+  const text = `${formatAddress(address)} is not a listener for nodes; use the node.listeners address of ${whose}, port 9095 by default`;
   return new NetworkError({ kind: "rejected", code: "UNSUPPORTED_ENDPOINT_TYPE", message: text });
 }

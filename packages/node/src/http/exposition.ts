@@ -1,6 +1,6 @@
 import type { Labels, Metric } from "@ottla/host";
 
-/** The Prometheus text format, version 0.0.4. Metrics of one name from several parts of the node share one header. */
+/** Renders metrics in the Prometheus text format, version 0.0.4. Metrics of one name from several parts of the node share one header. */
 export function exposition(metrics: Iterable<Metric>): string {
   const byName = new Map<string, { header: string; lines: string[] }>();
   for (const metric of metrics) {

@@ -6,8 +6,8 @@ import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient, Refusal } from "./http-listener.ts";
 import { readTokenKeys } from "./read-token-keys.ts";
 
-/** Authenticates and authorizes requests for /metrics: the user needs the right to describe the cluster. A node without a broker takes the credentials and
- * ACLs from its controller. */
+/** Authenticates and authorizes requests for /metrics: the user needs the DESCRIBE permission on the cluster. A node without a broker gets the
+ * credentials and ACLs from its controller. */
 export class HttpAdmission {
   readonly #broker: () => Broker | null;
   readonly #controllerAuthentication: Authentication;
@@ -59,13 +59,13 @@ export class HttpAdmission {
       const { principal = null, alias } = identity ?? {};
       const refusal = clusterRefusalOf({ access: this.#access }, { principal, alias, peer }, needs.readMetrics);
       if (refusal === null) return null;
-      return principal === null ? unknown : { status: 403, text: refusal.message };
+      return principal === null ? unauthenticated : { status: 403, text: refusal.message };
     } catch (error) {
       if (!(error instanceof AuthenticationFailed)) throw error;
-      return unknown;
+      return unauthenticated;
     }
   }
 }
 
 const noCertificate: Refusal = { status: 401, text: "This listener requires a client certificate (ssl.client.auth)" };
-const unknown: Refusal = { status: 401, text: "This requires a user of the cluster, with a password, a token or a certificate" };
+const unauthenticated: Refusal = { status: 401, text: "Authentication is required: send the password, token or certificate of a cluster user" };

@@ -18,13 +18,14 @@ export class HttpApi {
   /** Loaded with the first request: most nodes never get one. */
   #gateway: Promise<Gateway> | null = null;
 
+  /** @param failed called with an unexpected error of one request */
   constructor(environment: NodeEnvironment, broker: () => Broker | null, failed: (error: unknown) => void) {
     this.#environment = environment;
     this.#users = new HttpUsers(environment, broker);
     this.#failed = failed;
   }
 
-  /** The gRPC service `ottla.v1.Records`, for programs without a library that builds record batches. */
+  /** The gRPC service `ottla.v1.Records`, which writes and reads plain records for clients that cannot build record batches. The gateway serves it too. */
   get services(): Service[] {
     return [services.write, services.read].map((name) => ({ name, accept: (session) => this.#accept(session) }));
   }
@@ -34,20 +35,20 @@ export class HttpApi {
     const { loaded } = this.#environment;
     const scope = httpApiScope(loaded);
     if (scope === "true") return null;
-    const fix = "set http.api.enable=true to open it to whoever reaches this port";
+    const fix = "set http.api.enable=true to open it to everyone who can reach this port";
     if (loaded.config.httpApiEnable === "false") return `The HTTP API is off (http.api.enable=false); ${fix}`;
     if (scope === "false")
-      return `The HTTP API is off where http.listeners is set; ${fix}, or http.api.enable=local for programs on this machine`;
+      return `The HTTP API is off by default when http.listeners is set; ${fix}, or http.api.enable=local for programs on this machine`;
     // From here on the scope is "local". A proxy on this machine would make remote requests look local, so forwarded requests are refused.
     const proxy = FORWARDED.find((name) => headers[name] !== undefined);
-    if (proxy !== undefined) return `The HTTP API takes no requests that a proxy has forwarded (header ${proxy}); ${fix}`;
+    if (proxy !== undefined) return `The HTTP API does not accept requests that a proxy has forwarded (header ${proxy}); ${fix}`;
     // By default nginx adds no such header, but it forwards requests as HTTP/1.0.
-    if (httpVersion === "1.0") return `The HTTP API takes no requests of HTTP/1.0, which proxies such as nginx send; ${fix}`;
-    return isLoopback(client.host) ? null : `The HTTP API answers programs on this machine alone; ${fix}`;
+    if (httpVersion === "1.0") return `The HTTP API does not accept HTTP/1.0 requests, which proxies such as nginx send; ${fix}`;
+    return isLoopback(client.host) ? null : `The HTTP API accepts requests only from this machine; ${fix}`;
   }
 
   async handle(request: IncomingMessage, response: ServerResponse, url: URL, client: HttpClient): Promise<void> {
-    const gateway = await this.#loaded();
+    const gateway = await this.#getGateway();
     const { isEncrypted } = client;
     const users = this.#users;
     const sender: RequestSender = { ...client, peer: formatAddress(client), listener: "HTTP", cookie: request.headers.cookie };
@@ -72,14 +73,14 @@ export class HttpApi {
     const { attributes, certificate, peer } = session;
     try {
       const caller = await this.#users.callerOf({ authorization: attributes["authorization"], certificate, peer, listener: "GRPC" });
-      return (await this.#loaded()).accept(session, caller);
+      return (await this.#getGateway()).accept(session, caller);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       throw new NetworkError({ kind: "rejected", code: error.error, message: error.message });
     }
   }
 
-  #loaded(): Promise<Gateway> {
+  #getGateway(): Promise<Gateway> {
     return (this.#gateway ??= this.#load());
   }
 

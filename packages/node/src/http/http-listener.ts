@@ -42,7 +42,7 @@ export interface HttpClient {
 }
 
 export interface Refusal {
-  /** 401: the client has not authenticated; 403: it has, and lacks the right. */
+  /** 401: the client has not authenticated; 403: it has, but lacks the permission. */
   readonly status: 401 | 403;
   readonly text: string;
 }
@@ -51,7 +51,7 @@ export interface Refusal {
 export interface Observed {
   /** The host names under which the node is known, in lower case. */
   readonly names: readonly string[];
-  /** The web pages that may use the API, from `http.api.origins`. */
+  /** The origins of the web pages that may use the API, from `http.api.origins`. */
   readonly origins: readonly string[];
   /** Why the client may not read metrics; null if it may. */
   refusal(client: HttpClient): Promise<Refusal | null>;
@@ -67,18 +67,20 @@ export interface Observed {
 const CONNECTIONS_MAX = 400;
 /** TCP keep-alive detects peers that vanish without closing. Otherwise their connections, and the consumers that follow topics for them, would stay
  * forever. */
-const SOCKETS = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
+const SOCKET_OPTIONS = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
 /** The id of a server-sent event has up to 120 KB for 10,000 partitions, and a browser may send two: in the URL and as Last-Event-ID. */
 const MAX_HEADER_BYTES = 256 << 10;
+/** The bodies of the response 421 (Misdirected Request), sent when the Host header does not name this node. */
 const MISDIRECTED_API =
-  "The HTTP API takes requests for the names of this node alone, because web pages can give other names its address: use its address, localhost, a name in one of its settings for listeners, or that of a proxy in http.api.origins\n";
+  "The HTTP API accepts only this node's own names in the Host header, to prevent DNS rebinding: use its IP address, localhost, a host name from its listener settings, or the name of a proxy listed in http.api.origins\n";
 const MISDIRECTED =
-  "http.listeners binds this listener to this machine alone, so it takes no requests for public host names: ask for localhost, let a proxy before it send Host: localhost, or open http.listeners to the network\n";
+  "http.listeners binds this listener to a loopback address, so it does not accept requests for public host names: use localhost, make the proxy in front of it send Host: localhost, or open http.listeners to the network\n";
 
 /** The listener for health probes, metrics and the HTTP API: `/healthz`, `/readyz`, `/metrics`, `/api`. */
 export class HttpListener {
   readonly address: Address;
   readonly #server: Server;
+  /** Performs the TLS handshakes; null without TLS. */
   readonly #handshakes: { close(): void } | null;
   readonly #listening: Listening;
 
@@ -93,7 +95,7 @@ export class HttpListener {
   static async open(at: Address, node: Observed, tls: ListenTls | undefined): Promise<HttpListener> {
     // No request timeout: an upload to the API may take hours. The gateway closes the connection if the body stalls.
     const server = createServer(
-      { ...SOCKETS, requestTimeout: 0, headersTimeout: 10_000, maxHeaderSize: MAX_HEADER_BYTES },
+      { ...SOCKET_OPTIONS, requestTimeout: 0, headersTimeout: 10_000, maxHeaderSize: MAX_HEADER_BYTES },
       (request, response) => {
         const url = urlOf(request.url ?? "/");
         // The gateway answers /api and everything below it, and the files of the console: / and /console.*.
@@ -117,7 +119,7 @@ export class HttpListener {
         answered.catch((error: unknown) => {
           node.failed(error);
           if (response.headersSent) response.destroy();
-          else reply(response, 500, "The request failed unexpectedly; the log of this node says more\n");
+          else reply(response, 500, "The request failed unexpectedly; see the log of this node for details\n");
         });
       },
     );
@@ -125,7 +127,7 @@ export class HttpListener {
     server.maxConnections = CONNECTIONS_MAX;
     const handshakes = tls === undefined ? null : secureServer(server, tls, "http/1.1");
     try {
-      return new HttpListener(server, handshakes, await listenAt(server, at, SOCKETS), at.host);
+      return new HttpListener(server, handshakes, await listenAt(server, at, SOCKET_OPTIONS), at.host);
     } catch (error) {
       throw listenError(at, error as NodeJS.ErrnoException);
     }
@@ -173,7 +175,7 @@ async function answer(method: string, url: URL | null, response: ServerResponse,
     case "/healthz":
       return reply(response, health.live ? 200 : 503, health.live ? "ok\n" : `${health.reasons.join("\n")}\n`);
     case "/readyz": {
-      // The health check of a container must not wait for replicas: some engines end a container that is unhealthy for long.
+      // The health check of a container must not wait for replicas: some engines kill a container that stays unhealthy for long.
       const ready = url.searchParams.get("exclude") === "replicas" ? health.serving : health.ready;
       return reply(response, ready ? 200 : 503, `${[...(ready ? ["ok"] : []), ...health.reasons].join("\n")}\n`);
     }
@@ -184,7 +186,7 @@ async function answer(method: string, url: URL | null, response: ServerResponse,
       return reply(response, 200, exposition([...node.samples(), ...(await processMetrics())]));
     }
     default:
-      return reply(response, 404, `No ${url?.pathname ?? "such path"} here; there are /healthz, /readyz, /metrics and /api\n`);
+      return reply(response, 404, `No ${url?.pathname ?? "such path"} here; the available paths are /healthz, /readyz, /metrics and /api\n`);
   }
 }
 
@@ -198,8 +200,8 @@ function listenError(at: Address, cause: NodeJS.ErrnoException): NetworkError {
 }
 
 /** Whether the Host header names this machine, which protects against DNS rebinding: once loaded, a web page can point its own host name at 127.0.0.1, and
- * its scripts could then read what only this machine may. Their requests still carry the page's name as Host. IP addresses and names without a dot are
- * accepted, because such a page cannot have them.
+ * its scripts could then read data that is meant only for this machine. Their requests still carry the page's name as Host. IP addresses
+ * and names without a dot are accepted, because such a page cannot have them.
  * @param host the Host header; undefined for HTTP/1.0 clients, which are never browsers
  * @param names the host names of the node */
 function isAddressedHere(host: string | undefined, names: readonly string[]): boolean {
@@ -209,8 +211,8 @@ function isAddressedHere(host: string | undefined, names: readonly string[]): bo
   return isIP(name.replace(/^\[|\]$/g, "")) !== 0 || !name.includes(".") || PRIVATE_DOMAINS.test(name) || names.includes(name);
 }
 
-/** Whether a request came through a proxy whose address is in `http.api.origins`. Whoever controls that name may use the API anyway. Pages under the same name with another
- * port or scheme may not, so the port has to match, and a page that names its origin has to be a permitted one. */
+/** Whether a request came through a proxy whose address is in `http.api.origins`. Pages at that origin may use the API anyway, so accepting its Host
+ * is safe. Pages with the same host name but another port or scheme may not, so the port must match, and an Origin header, if sent, must be listed. */
 function isForPermittedOrigin({ host, origin }: IncomingHttpHeaders, origins: readonly string[]): boolean {
   if (origin !== undefined && !origins.includes(origin)) return false;
   return origins.some((each) => URL.canParse(each) && new URL(each).host === host?.toLowerCase());

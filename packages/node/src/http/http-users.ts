@@ -28,7 +28,8 @@ export class HttpUsers {
     this.#sessions = new Sessions(host.clock, host.random, configOfListener(loaded.config, "http").connectionsMaxReauthMs);
   }
 
-  /** @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE */
+  /** Authenticates the sender, and returns the caller on whose behalf the gateway runs the request.
+   * @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE */
   async callerOf(sender: RequestSender): Promise<Caller> {
     const { authorization, peer, listener } = sender;
     const broker = this.#readyBroker();
@@ -100,14 +101,14 @@ export class HttpUsers {
     const { nodeId, processRoles } = this.#environment.loaded.config;
     throw new ProtocolError(
       "BROKER_NOT_AVAILABLE",
-      processRoles.includes("broker") ? `Node ${nodeId} is not ready; try again` : `Node ${nodeId} is no broker; ask one that is`,
+      processRoles.includes("broker") ? `Node ${nodeId} is not ready; try again` : `Node ${nodeId} is not a broker; send the request to a broker`,
     );
   }
 
   #identify(authentication: Authentication, { authorization, certificate, peer, listener }: RequestSender): Promise<Identity | null> {
     return withClientErrors(async () => {
       const identity = await authentication.identify(authorization, certificate, { peer, host: hostOf(peer), listener });
-      // http.listeners may ask for no credentials because of probes and metrics. The API still asks for them if grpc.listeners does.
+      // http.listeners may allow anonymous clients, for health probes and metrics. The API still requires credentials if grpc.listeners does.
       if (identity === null && listener === "HTTP" && httpApiAsksClients(this.#environment.loaded.config))
         throw new AuthenticationFailed("missing", "it sends no credentials");
       return identity;
@@ -129,6 +130,6 @@ async function withClientErrors<T>(authenticate: () => Promise<T>): Promise<T> {
 function notAuthenticated(): ProtocolError {
   return new ProtocolError(
     "SASL_AUTHENTICATION_FAILED",
-    "This takes a user of the cluster with the right password, a token or a certificate",
+    "Authentication is required: send a valid password, token or certificate of a cluster user",
   );
 }

@@ -24,10 +24,10 @@ export async function processMetrics(): Promise<Metric[]> {
     gauge("process_start_time_seconds", "Start of the process since the Unix epoch, in seconds.", performance.timeOrigin / 1000),
     counter("nodejs_eventloop_active_seconds_total", "Time the event loop was busy, in seconds.", loop.active / 1000),
     // Kafka has network threads and request handler threads. Here one thread does the work of both.
-    gauge("kafka_network_socketserver_networkprocessoravgidle_percent", "Idle part of the event loop since the last scrape, 0 to 1.", idle),
+    gauge("kafka_network_socketserver_networkprocessoravgidle_percent", "Idle fraction of the event loop since the last scrape, 0 to 1.", idle),
     gauge(
       "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-      "Idle part of the event loop since the last scrape, 0 to 1.",
+      "Idle fraction of the event loop since the last scrape, 0 to 1.",
       idle,
     ),
     ...(await linuxMetrics()),
@@ -41,7 +41,7 @@ async function linuxMetrics(): Promise<Metric[]> {
   const [files, io] = await Promise.all([readdir("/proc/self/fd"), readFile("/proc/self/io", "utf8").catch(() => "")]);
   const bytes = (name: string): Metric[] => {
     const found = new RegExp(`^${name}_bytes: (\\d+)$`, "m").exec(io)?.[1];
-    const help = `Bytes that the process has had the disk ${name}.`;
+    const help = `Bytes of disk ${name}s caused by the process.`;
     return found === undefined ? [] : [gauge(`kafka_server_kafkaserver_linux_disk_${name}_bytes`, help, Number(found))];
   };
   return [gauge("process_open_fds", "Number of open file descriptors.", files.length), ...bytes("read"), ...bytes("write")];

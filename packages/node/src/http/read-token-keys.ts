@@ -6,7 +6,7 @@ const BYTES_MAX = 1024 * 1024;
 const REDIRECTS_MAX = 5;
 
 /** Reads the public keys (JWKS) that verify OAuth tokens, from a file or over HTTP.
- * @param url https, http or file
+ * @param url an https:, http: or file: URL
  * @throws Error when they cannot be read, or are larger than 1 MiB */
 export async function readTokenKeys(url: string, signal: AbortSignal): Promise<string> {
   if (url.startsWith("file:")) {
@@ -18,7 +18,7 @@ export async function readTokenKeys(url: string, signal: AbortSignal): Promise<s
   const response = await request(url, signal);
   if (!response.ok) {
     await response.body?.cancel();
-    throw new Error(`${url} answers ${response.status} ${response.statusText}`);
+    throw new Error(`${url} responded with ${response.status} ${response.statusText}`);
   }
   const chunks: Uint8Array[] = [];
   let bytes = 0;
@@ -44,7 +44,7 @@ async function request(url: string, signal: AbortSignal): Promise<Response> {
     const next = new URL(location, at);
     if (next.protocol !== "https:" && next.protocol !== at.protocol)
       throw new Error(
-        `${url} redirects from ${at.protocol}// to ${next.protocol}//, where the keys could be forged; name their https address itself`,
+        `${url} redirects from ${at.protocol}// to ${next.protocol}//, where the keys could be forged; configure their https URL directly`,
       );
     at = next;
   }
@@ -57,11 +57,11 @@ function unreachable({ origin }: URL, error: unknown): Error {
   const { code = "" } = cause as NodeJS.ErrnoException;
   // These are parts of OpenSSL's codes for a certificate that no trusted authority has signed.
   const advice = /SELF_SIGNED|LEAF_SIGNATURE|ISSUER_CERT/.test(code)
-    ? "; if an authority of your own has signed its certificate, name the file with that one's in the environment variable NODE_EXTRA_CA_CERTS of this node"
+    ? "; if a private CA has signed its certificate, name the file with that CA's certificate in the environment variable NODE_EXTRA_CA_CERTS of this node"
     : "";
   return new Error(`${origin} cannot be reached: ${messageOf(cause)}${advice}`, { cause: error });
 }
 
 function tooLarge(url: string): Error {
-  return new Error(`${url} has more than ${BYTES_MAX} bytes, which is no set of keys`);
+  return new Error(`${url} has more than ${BYTES_MAX} bytes, which is too large for a key set`);
 }

@@ -16,8 +16,9 @@ export interface HttpSession {
   readonly signal: AbortSignal;
 }
 
+/** A stored session. `Proof` gives the user's identity, and `hasEnded`, which tells whether the credentials of the login are no longer valid. */
 interface Entry extends Proof {
-  readonly endsMs: number;
+  readonly expiresMs: number;
   readonly ended: AbortController;
 }
 
@@ -39,7 +40,8 @@ export class Sessions {
     this.#durationMs = maxMs === 0 ? DURATION_MAX_MS : Math.min(maxMs, DURATION_MAX_MS);
   }
 
-  /** @returns the session token, for the cookie */
+  /** Starts a session.
+   * @returns the session token, for the cookie */
   begin(proof: Proof): string {
     const { principal } = proof.identity;
     const ofUser = this.#keysByUser.get(principal) ?? new Set<string>();
@@ -48,17 +50,17 @@ export class Sessions {
     if (oldest !== undefined) this.#end(oldest);
     const token = Buffer.from(this.#random.bytes(TOKEN_BYTES)).toString("base64url");
     const key = keyOf(token);
-    const endsMs = this.#clock.monotonicMs() + this.#durationMs;
-    this.#entries.set(key, { ...proof, endsMs, ended: new AbortController() });
+    const expiresMs = this.#clock.monotonicMs() + this.#durationMs;
+    this.#entries.set(key, { ...proof, expiresMs, ended: new AbortController() });
     this.#keysByUser.set(principal, (this.#keysByUser.get(principal) ?? new Set()).add(key));
     this.#checkLater();
     return token;
   }
 
-  /** @returns null if there is no such session, or none any more */
+  /** @returns null if the session does not exist or has ended */
   find(token: string): HttpSession | null {
     const key = keyOf(token);
-    this.#endIfOver(key);
+    this.#endIfExpired(key);
     const entry = this.#entries.get(key);
     return entry === undefined ? null : { identity: entry.identity, signal: entry.ended.signal };
   }
@@ -85,15 +87,15 @@ export class Sessions {
     entry.ended.abort(new ProtocolError("SASL_AUTHENTICATION_FAILED", "The session has ended; log in again"));
   }
 
-  #endIfOver(key: string): void {
+  #endIfExpired(key: string): void {
     const entry = this.#entries.get(key);
-    if (entry !== undefined && (this.#clock.monotonicMs() >= entry.endsMs || entry.hasEnded())) this.#end(key);
+    if (entry !== undefined && (this.#clock.monotonicMs() >= entry.expiresMs || entry.hasEnded())) this.#end(key);
   }
 
   #checkLater(): void {
     this.#check ??= coalescedTimer(this.#clock, CHECK_MS, () => {
       this.#check = null;
-      for (const key of this.#entries.keys()) this.#endIfOver(key);
+      for (const key of this.#entries.keys()) this.#endIfExpired(key);
       if (this.#entries.size > 0) this.#checkLater();
     });
   }

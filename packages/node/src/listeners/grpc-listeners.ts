@@ -7,9 +7,10 @@ import { LateServices, rejectMisdirected } from "./late-services.ts";
 import { openListeners } from "./open-listeners.ts";
 import { ReflectionService } from "./reflection-service.ts";
 
+/** The streaming gRPC methods that the broker serves to clients. */
 const STREAMS = [services.produce, services.fetch, services.call];
 
-type Reports = Required<Pick<ListenOptions, "onForeignProtocol" | "onFailed">>;
+type ErrorCallbacks = Required<Pick<ListenOptions, "onForeignProtocol" | "onFailed">>;
 
 /** The gRPC listeners for clients (grpc.listeners). They open before the broker exists, so that its registration can name their ports. Until the
  * broker serves, clients are refused and try again. */
@@ -20,13 +21,13 @@ export class GrpcListeners {
   readonly #reflection: ReflectionService | null;
   readonly #network: Network;
   readonly #nodeAddress: () => string;
-  readonly #reports: Reports;
+  readonly #reports: ErrorCallbacks;
   #listeners: Listener[] = [];
 
   /** @param nodeAddress the address for other nodes, for the error message to nodes that dial this listener by mistake
    * @param reports called for clients that do not speak gRPC, and with unexpected errors
    * @param isReady whether `/readyz` answers 200 */
-  constructor(config: NodeConfig, { network, clock }: Host, nodeAddress: () => string, reports: Reports, isReady: () => boolean) {
+  constructor(config: NodeConfig, { network, clock }: Host, nodeAddress: () => string, reports: ErrorCallbacks, isReady: () => boolean) {
     this.#config = config;
     this.#network = network;
     this.#health = new HealthService(clock, STREAMS, isReady);
@@ -58,6 +59,7 @@ export class GrpcListeners {
     );
   }
 
+  /** Provides the real services. Sessions are accepted from then on. */
   serve(real: readonly Service[]): void {
     this.#services.serve(real);
   }

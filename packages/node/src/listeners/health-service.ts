@@ -5,7 +5,7 @@ const NAME = "grpc.health.v1.Health";
 /** How often watchers are checked: no event announces that the health has changed. */
 const WATCH_INTERVAL_MS = 250;
 /** A client that opens a call must send its request within this time. */
-const REQUEST_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 
 interface Watcher {
   readonly service: string;
@@ -49,13 +49,13 @@ export class HealthService {
       this.#sessions.delete(session);
       this.#watchers.delete(session);
     });
-    void this.#request(session).then(answer, (error: unknown) => session.close({ code: "INVALID_ARGUMENT", message: messageOf(error) }));
+    void this.#readServiceName(session).then(answer, (error: unknown) => session.close({ code: "INVALID_ARGUMENT", message: messageOf(error) }));
     return {};
   }
 
-  async #request(session: Session): Promise<string> {
-    const timeout = this.#clock.after(REQUEST_MS, () =>
-      session.close({ code: "DEADLINE_EXCEEDED", message: `No HealthCheckRequest came within ${REQUEST_MS} ms` }),
+  async #readServiceName(session: Session): Promise<string> {
+    const timeout = this.#clock.after(REQUEST_TIMEOUT_MS, () =>
+      session.close({ code: "DEADLINE_EXCEEDED", message: `No HealthCheckRequest arrived within ${REQUEST_TIMEOUT_MS} ms` }),
     );
     try {
       const { done, value } = await session.frames[Symbol.asyncIterator]().next();
@@ -70,7 +70,7 @@ export class HealthService {
     const status = this.#statusOf(service);
     if (status === "SERVICE_UNKNOWN") {
       const known = [...this.#knownServices].filter((name) => name !== "").join(", ");
-      return session.close({ code: "NOT_FOUND", message: `There is no service "${service}" here; there are ${known}, and "" for all` });
+      return session.close({ code: "NOT_FOUND", message: `There is no service "${service}" here; the services are ${known}, and "" for the whole server` });
     }
     session.send([encodeServingStatus(status)]).catch(() => {});
     session.close();

@@ -1,6 +1,6 @@
 import { NetworkError, type Service, type Session } from "@ottla/host";
 
-/** Services for a listener that opens before the broker or controller behind it exists. They refuse with BROKER_NOT_AVAILABLE until `serve` provides
+/** Services for a listener that opens before the broker or controller that implements them exists. They refuse with BROKER_NOT_AVAILABLE until `serve` provides
  * the real ones. */
 export class LateServices {
   readonly services: readonly Service[];

@@ -65,11 +65,11 @@ export class NodeListeners {
     }));
     const misdirected = rejectMisdirected([services.produce, services.fetch, services.call], () => {
       const listeners = clientAddresses();
-      const there =
+      const hint =
         listeners.length === 0
-          ? "it has none for clients, because it is no broker"
+          ? "it has no listener for clients, because it is not a broker"
           : `its listener for clients (grpc.listeners) is ${listeners.join(", ")}`;
-      return `This is the listener of node ${config.nodeId} for other nodes (node.listeners); ${there}`;
+      return `This is the listener of node ${config.nodeId} for other nodes (node.listeners); ${hint}`;
     });
     this.#listeners = await openListeners(network, "node.listeners", config.nodeListeners, [...guarded, ...misdirected], {
       maxFrameBytes: NODE_FRAME_BYTES,
@@ -79,11 +79,12 @@ export class NodeListeners {
     });
   }
 
+  /** Provides the real services. Until then, sessions for them are refused. */
   serve(real: readonly Service[]): void {
     this.#services.serve(real);
   }
 
-  /** The address under which other nodes reach this one: the advertised address, else that in the list of voters, else the one it listens on. */
+  /** The address under which other nodes reach this one: the advertised address, else its entry in controller.quorum.voters, else its listener. */
   get address(): Address {
     const { config, network } = this.#options;
     const { nodeId, nodeAdvertisedListeners, controllerQuorumVoters, nodeListeners } = config;

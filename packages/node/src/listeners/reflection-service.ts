@@ -4,7 +4,7 @@ import { answerReflection, ProtocolError } from "@ottla/protocol";
 /** Size limit of a request, because the response echoes it. Valid requests hold only a name, which is shorter. */
 const REQUEST_BYTES_MAX = 4096;
 
-/** gRPC's server reflection: tools such as grpcurl learn the contract for clients from the node itself. Many know only the older v1alpha.
+/** gRPC's server reflection: tools such as grpcurl fetch the protobuf definitions of the client API from the node. Many support only v1alpha.
  * @see https://github.com/grpc/grpc/blob/master/doc/server-reflection.md */
 export class ReflectionService {
   readonly services: readonly Service[] = ["v1", "v1alpha"].map((version) => ({
@@ -38,15 +38,15 @@ export class ReflectionService {
 
   /** Answers requests one at a time, until the client ends the stream. */
   async #answer(session: Session): Promise<void> {
-    let idle = this.#closeLater(session);
+    let idle = this.#startIdleTimer(session);
     try {
       for await (const request of session.frames) {
         idle.cancel();
-        idle = this.#closeLater(session);
+        idle = this.#startIdleTimer(session);
         if (request.length > REQUEST_BYTES_MAX)
           throw new ProtocolError(
             "INVALID_REQUEST",
-            `A ServerReflectionRequest may have ${REQUEST_BYTES_MAX} bytes; this one has ${request.length}`,
+            `A ServerReflectionRequest may have at most ${REQUEST_BYTES_MAX} bytes; this one has ${request.length}`,
           );
         await session.send([await answerReflection(request)]);
       }
@@ -55,7 +55,7 @@ export class ReflectionService {
     }
   }
 
-  #closeLater(session: Session): Timer {
+  #startIdleTimer(session: Session): Timer {
     const message = `The connection was idle for ${this.#maxIdleMs} ms (connections.max.idle.ms)`;
     return this.#clock.after(this.#maxIdleMs, () => session.close({ code: "IDLE", message }));
   }

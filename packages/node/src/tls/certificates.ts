@@ -15,7 +15,7 @@ const CRL_WARN_FRACTION = 1 / 4;
 export class Certificates {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** The keystores, by the names that listeners have in settings. */
+  /** The keystores by listener name. */
   readonly #keystores: ReadonlyMap<string, Keystore>;
   /** When the log last warned that a certificate or list is about to expire. */
   readonly #warnedMs = new WeakMap<Keystore | RevocationList, number>();
@@ -54,11 +54,11 @@ export class Certificates {
         if (keystore !== null) keystores.set(name, keystore);
         else if (needed)
           throw new Error(
-            `The listener ${name} speaks TLS and has no certificate; set ssl.keystore.location (ottla cert makes certificates)`,
+            `The listener ${name} requires TLS but has no certificate; set ssl.keystore.location (ottla cert creates certificates)`,
           );
       } catch (error) {
         if (needed) throw error;
-        logger.warn({ listener: name }, `The listener ${name} takes only connections without TLS: ${messageOf(error)}`);
+        logger.warn({ listener: name }, `The listener ${name} accepts only connections without TLS: ${messageOf(error)}`);
       }
     }
     return new Certificates(clock, logger, keystores);
@@ -69,7 +69,7 @@ export class Certificates {
     return this.#keystores.get(listener) ?? null;
   }
 
-  /** Warns of certificates that clients and other nodes will refuse, now and whenever one has been renewed.
+  /** Warns of certificates that clients and other nodes will refuse, now and after each renewal.
    * @param advertised the hosts of the listeners that require TLS */
   announce(advertised: readonly AdvertisedHost[]): void {
     this.#advertised = advertised;
@@ -86,12 +86,12 @@ export class Certificates {
     return [
       ...this.#expiryGauge(
         "ottla_certificate_end_timestamp_seconds",
-        "When the certificate of a listener ends, since the Unix epoch, in seconds.",
+        "When the certificate of a listener expires, since the Unix epoch, in seconds.",
         ({ certificate }) => certificate.endsMs,
       ),
       ...this.#expiryGauge(
         "ottla_revocation_list_end_timestamp_seconds",
-        "When the first list of revoked certificates (ssl.crl.location) of a listener ends, since the Unix epoch, in seconds.",
+        "When the first list of revoked certificates (ssl.crl.location) of a listener expires, since the Unix epoch, in seconds.",
         ({ revocations }) => Math.min(...(revocations?.lists ?? []).map((list) => list.endsMs)),
       ),
     ];
@@ -125,18 +125,18 @@ export class Certificates {
         const change = await keystore.refresh();
         const { subject, endsOn } = keystore.certificate;
         if (change?.hasNewKeys) {
-          this.#logger.info({ subject }, `Took over a renewed certificate, which ends on ${endsOn}`);
+          this.#logger.info({ subject }, `Loaded a renewed certificate, which expires on ${endsOn}`);
           this.#warnOfRefusals(keystore);
         }
         if (change !== null && change.closedConnections !== null)
           this.#logger.info(
             {},
-            `Took over changed lists of revoked certificates; open connections that were closed for it: ${change.closedConnections}`,
+            `Loaded changed certificate revocation lists; connections closed as a result: ${change.closedConnections}`,
           );
         this.#problems.delete(keystore);
       } catch (error) {
         const problem = messageOf(error);
-        if (this.#problems.get(keystore) !== problem) this.#logger.warn({}, `${problem}; the certificate read before stays in use`);
+        if (this.#problems.get(keystore) !== problem) this.#logger.warn({}, `${problem}; the previous certificate stays in use`);
         this.#problems.set(keystore, problem);
       }
     }
@@ -154,16 +154,16 @@ export class Certificates {
     for (const [listener, keystore] of this.#keystores) {
       const { subject, endsMs, endsOn } = keystore.certificate;
       if (this.#mayWarn(keystore, endsMs - WARN_BEFORE_EXPIRY_MS)) {
-        const ends = endsMs <= nowMs ? `has ended on ${endsOn}, so clients refuse it` : `ends on ${endsOn}`;
-        this.#logger.warn({ listener, subject }, `The certificate of the listener ${listener} ${ends}; renew its file, without a restart`);
+        const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so clients refuse it` : `expires on ${endsOn}`;
+        this.#logger.warn({ listener, subject }, `The certificate of the listener ${listener} ${expiry}; renew its file (no restart is needed)`);
       }
       for (const list of keystore.revocations?.lists ?? []) {
         const { authority, beganMs, endsMs, endsOn } = list;
         if (!this.#mayWarn(list, endsMs - Math.min(WARN_BEFORE_EXPIRY_MS, (endsMs - beganMs) * CRL_WARN_FRACTION))) continue;
-        const ends = endsMs <= nowMs ? `has ended on ${endsOn}, so every certificate of this authority is refused` : `ends on ${endsOn}`;
+        const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so every certificate of this authority is refused` : `expires on ${endsOn}`;
         this.#logger.warn(
           { listener, authority },
-          `The list of revoked certificates of ${authority} ${ends}; renew the file of ssl.crl.location, without a restart`,
+          `The list of revoked certificates of ${authority} ${expiry}; renew the file of ssl.crl.location (no restart is needed)`,
         );
       }
     }

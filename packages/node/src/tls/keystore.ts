@@ -28,7 +28,7 @@ export class Keystore {
     this.revocations = revocations;
   }
 
-  /** @param config with the settings of these listeners
+  /** @param config the effective settings of these listeners
    * @returns null if no certificate is configured
    * @throws Error naming the setting and what is wrong with it */
   static async open(disk: Disk, config: NodeConfig): Promise<Keystore | null> {
@@ -66,7 +66,7 @@ export class Keystore {
   }
 }
 
-/** @returns null for keys that hold only trusted authorities, and no certificate of this node */
+/** @returns null for keys that contain only trusted authorities, and no certificate of this node */
 function inspect(keys: TlsKeys, { sslKeystoreLocation: location }: NodeConfig): OwnCertificate | null {
   try {
     // The revocation lists are left out: `Revocations` checks them, and its errors name their setting.

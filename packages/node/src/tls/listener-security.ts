@@ -9,8 +9,8 @@ export type WarnOfPeer = (kind: string, fields: object, text: string) => void;
 /** How nodes speak TLS with each other. */
 export interface NodeTls {
   readonly dial: DialTls;
-  /** Whether a peer without TLS, or without a certificate of its own, is refused. With `node.security.protocol=PLAINTEXT` both kinds are accepted, so that a cluster can
-   * change to TLS node by node. */
+  /** Whether a peer without TLS, or without a valid node certificate, is refused. With `node.security.protocol=PLAINTEXT` such peers are accepted, so that
+   * a cluster can change to TLS node by node. */
   readonly required: boolean;
   readonly warn: WarnOfPeer;
 }
@@ -24,7 +24,7 @@ export function securedListeners(config: NodeConfig): Map<string, boolean> {
   return new Map([...Object.entries(ownProtocols(config)).map(([name, protocol]) => [name, speaksTls(protocol)] as const), ...kafka]);
 }
 
-/** The protocols of Ottla's own listeners, by their names in settings. */
+/** The security protocols of Ottla's own listeners (all but those for Kafka's clients), by their names in settings. */
 function ownProtocols({ grpcSecurityProtocol, httpSecurityProtocol, nodeSecurityProtocol }: NodeConfig) {
   return { grpc: grpcSecurityProtocol, http: httpSecurityProtocol, node: nodeSecurityProtocol };
 }
@@ -41,7 +41,7 @@ export class ListenerSecurity {
     this.#warn = warn;
   }
 
-  /** @param name as in `listeners`
+  /** @param name the listener's name in the setting `listeners`
    * @returns undefined for a listener without TLS */
   ofKafka(name: string): ListenTls | undefined {
     const protocol = this.#config.listenerSecurityProtocolMap.get(name);
@@ -79,6 +79,7 @@ export class ListenerSecurity {
       clientCertificate: keystore.keys.ca === undefined ? "none" : this.#clientCertificate(name, plainToo),
       plainToo,
       onFailed: (peer, why) =>
+        // The start of the reason is part of the kind, so that each reason is rate-limited separately.
         this.#warn(
           `tls ${name} ${why.slice(0, 30)}`,
           { peer, listener: name },

@@ -20,11 +20,12 @@ export function whyNoCertificate(store: "keystore" | "truststore", bytes: Uint8A
   // Whether the file begins with these bytes; null matches any byte.
   const begins = (...wanted: readonly (number | null)[]): boolean => wanted.every((byte, at) => byte === null || bytes[at] === byte);
   const { jksToPkcs12, pkcs12ToPem, derToPem } = conversions;
+  // The magic number of a Java keystore.
   if (begins(0xfe, 0xed, 0xfe, 0xed))
-    return `it is a JKS file; convert it with ${jksToPkcs12}${store === "keystore" ? ", and set ssl.keystore.type=PKCS12" : `, and that with ${pkcs12ToPem}`}`;
-  // A sequence of ASN.1 whose length takes two more bytes. A PKCS#12 file begins with its version, 3.
+    return `it is a JKS file; convert it with ${jksToPkcs12}${store === "keystore" ? ", and set ssl.keystore.type=PKCS12" : `, then convert the result with ${pkcs12ToPem}`}`;
+  // 0x30 0x82 begins an ASN.1 SEQUENCE with a two-byte length. In a PKCS#12 file the version follows: the integer 3.
   if (begins(0x30, 0x82, null, null, 0x02, 0x01, 0x03))
-    return `it is a PKCS12 file; ${store === "keystore" ? "set ssl.keystore.type=PKCS12" : `write its certificates into one in PEM with ${pkcs12ToPem}`}`;
-  if (begins(0x30, 0x82)) return `it is in DER; convert it with ${derToPem}`;
-  return holdsKey(pemOf(bytes)) ? "it holds a private key and no certificate" : "it holds no certificate in PEM";
+    return `it is a PKCS12 file; ${store === "keystore" ? "set ssl.keystore.type=PKCS12" : `export its certificates to a PEM file with ${pkcs12ToPem}`}`;
+  if (begins(0x30, 0x82)) return `it is in DER format; convert it with ${derToPem}`;
+  return holdsKey(pemOf(bytes)) ? "it contains a private key but no certificate" : "it contains no PEM certificate";
 }

@@ -4,8 +4,8 @@ import { ConfigError, type ConfigProblem, type LoadedConfig, type PrincipalRule 
 
 const SETTING = "ssl.principal.mapping.rules";
 
-/** Checks the patterns of `ssl.principal.mapping.rules`. Earlier builds accepted some that RE2 cannot compile. A node that has already served with such a
- * pattern still starts, because its other clients need it. It logs an error, and refuses the clients whose certificates reach that rule.
+/** Checks the patterns of `ssl.principal.mapping.rules`. Earlier builds accepted some patterns that RE2 cannot compile. A node that has already run with
+ * such a pattern still starts, so that its other clients are served. It logs an error, and refuses the clients whose certificates reach that rule.
  * @param isNew whether the node has not joined a cluster yet
  * @throws ConfigError listing the patterns that cannot be compiled */
 export function checkPrincipalRules({ config, entries }: LoadedConfig, isNew: boolean, logger: Logger): void {
@@ -20,7 +20,7 @@ export function checkPrincipalRules({ config, entries }: LoadedConfig, isNew: bo
       const { value = "", where = "" } = entries.get(name) ?? {};
       const text = `has the pattern ${rule.pattern}, which ${pattern.problem}`;
       if (isNew || !wasAcceptedBefore(rule)) problems.push({ name, value, source: where, text });
-      else logger.error({}, `${name}=${value} (${where}) ${text}. Clients are refused whose certificates no rule before it fits`);
+      else logger.error({}, `${name}=${value} (${where}) ${text}. Clients are refused unless an earlier rule matches their certificate`);
     }
   }
   if (problems.length > 0) throw new ConfigError(problems);

@@ -33,17 +33,17 @@ async function readKeystore(disk: Disk, config: NodeConfig): Promise<Pick<TlsKey
   return { cert, key, ...(config.sslKeyPassword.isEmpty ? {} : { passphrase: config.sslKeyPassword.reveal() }) };
 }
 
-/** @param cert what `ssl.keystore.location` holds: the private key may be in the same file */
+/** @param cert the content of `ssl.keystore.location`: the private key may be in the same file */
 async function readKey(disk: Disk, config: NodeConfig, cert: string): Promise<string> {
   const { sslKeystoreLocation: location, sslKeyLocation: ownFile, sslKeystoreKey: inline } = config;
   if (holdsKey(cert)) return cert;
   const key = ownFile === "" ? withPemLines(inline.reveal()) : pemOf(await read(disk, "ssl.key.location", ownFile));
   if (holdsKey(key)) return key;
-  if (ownFile !== "") throw new Error(`ssl.key.location=${ownFile} holds no private key in PEM`);
+  if (ownFile !== "") throw new Error(`ssl.key.location=${ownFile} contains no PEM private key`);
   throw new Error(
     location === ""
       ? "ssl.keystore.key must hold the private key of ssl.keystore.certificate.chain, in PEM"
-      : `ssl.keystore.location=${location} cannot be used: it holds a certificate without its private key; name the file of the key in ssl.key.location`,
+      : `ssl.keystore.location=${location} cannot be used: it contains a certificate without its private key; set ssl.key.location to the key file`,
   );
 }
 
@@ -51,6 +51,7 @@ async function readPem(disk: Disk, store: "keystore" | "truststore", location: s
   if (location === "") {
     if (inline === "") return null;
     if (holdsCertificate(inline)) return withPemLines(inline);
+    // The setting is ssl.keystore.certificate.chain or ssl.truststore.certificates.
     throw new Error(
       `ssl.${store}.certificate${store === "keystore" ? ".chain" : "s"} must hold certificates in PEM, not the name of a file`,
     );
@@ -67,7 +68,7 @@ async function readCrls(disk: Disk, { sslCrlLocation: location }: NodeConfig): P
   const lists = splitRevocationLists(pemOf(await read(disk, "ssl.crl.location", location)));
   if (lists !== null) return lists;
   throw new Error(
-    `ssl.crl.location=${location} holds no list of revoked certificates in PEM; one in DER becomes PEM with openssl crl -inform DER -in FILE -out FILE.pem`,
+    `ssl.crl.location=${location} contains no certificate revocation list in PEM format; convert a DER file with openssl crl -inform DER -in FILE -out FILE.pem`,
   );
 }
 

@@ -9,28 +9,28 @@ export interface AdvertisedHost {
 
 /** Says why clients and other nodes will refuse a certificate, and how to fix that.
  * @param advertised the hosts of the listeners that use it
- * @param nowMs by the clock of this machine */
+ * @param nowMs the current time by the clock of this machine */
 export function whyRefused(certificate: OwnCertificate, advertised: readonly AdvertisedHost[], nowMs: number): string[] {
   const { subject, beginsMs, missingAuthority, isFor } = certificate;
   const names = (some: readonly AdvertisedHost[]): string => [...new Set(some.map(({ listener }) => listener))].join(", ");
-  const authority =
+  const untrustedIssuer =
     missingAuthority === null || advertised.length === 0
       ? []
       : [
-          `The certificate ${subject} (${names(advertised)}) is signed by ${missingAuthority}, which is not trusted here (ssl.truststore.location): others that do not trust it either refuse the connection. If a trusted authority has signed for it, append its own certificate to the file`,
+          `The certificate ${subject} (${names(advertised)}) is signed by ${missingAuthority}, which is not trusted here (ssl.truststore.location): peers that also do not trust it will refuse the connection. If it is an intermediate CA under a trusted CA, append its certificate to this node's certificate file`,
         ];
   const minutes = Math.ceil((beginsMs - nowMs) / 60_000);
-  const early =
+  const notYetValid =
     minutes > 0
-      ? [`The certificate ${subject} is not valid before ${minutes} minutes from now: correct the clock of this machine, or wait`]
+      ? [`The certificate ${subject} becomes valid only in ${minutes} minutes: correct the clock of this machine, or wait`]
       : [];
   const hosts = [...new Set(advertised.map(({ host }) => host))].filter((host) => !isFor(host));
   return [
-    ...early,
-    ...authority,
+    ...notYetValid,
+    ...untrustedIssuer,
     ...hosts.map(
       (host) =>
-        `The certificate ${subject} is not for ${host}, where others are told to reach this node (${names(advertised.filter((each) => each.host === host))}): they refuse the connection. Renew it with this name, or advertise one that it has`,
+        `The certificate ${subject} is not valid for ${host}, the advertised host of this node (${names(advertised.filter((each) => each.host === host))}): peers will refuse the connection. Renew the certificate with this name, or advertise a name that it contains`,
     ),
   ];
 }
