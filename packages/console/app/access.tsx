@@ -21,17 +21,17 @@ export function AccessView(): JSX.Element {
   const { value, error } = usePolled(load, 5000, "access");
   return (
     <>
-      <h1>Who may what</h1>
+      <h1>Access control</h1>
       <Problem text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
         <>
           {value.rules.enabled ? (
-            <Question />
+            <AccessCheckForm />
           ) : (
             <p class="empty">
-              Everybody who reaches this cluster may do everything: no authorizer is set. <code>npx ottla start --secure</code> begins with
-              a user, encryption and rights.
+              Everybody who reaches this cluster may do everything: no authorizer is set. <code>npx ottla start --secure</code> starts a
+              cluster with a user, encryption and ACLs.
             </p>
           )}
           <Rules rules={value.rules} />
@@ -52,7 +52,7 @@ function Rules({ rules: { acls, superUsers, enabled } }: { rules: PageData["rule
       {acls.length === 0 && !enabled ? <p class="quiet">None</p> : null}
       {acls.length === 0 && enabled ? <CommandLine text="npx ottla acl allow User:ann read topic:orders" /> : null}
       {acls.length === 0 ? null : (
-        <Table label="Rules" columns={[{ title: "Who" }, { title: "May" }, { title: "On" }, { title: "From" }]}>
+        <Table label="Rules" columns={[{ title: "Principal" }, { title: "Operation" }, { title: "Resource" }, { title: "Host" }]}>
           {acls.map((acl) => (
             <tr key={JSON.stringify(acl)}>
               <th scope="row">{acl.principal === "User:*" ? "everybody" : acl.principal}</th>
@@ -77,7 +77,7 @@ const operations = ["read", "write", "describe", "create", "delete", "alter"] as
 const resources = { topic: "topic", group: "group", transactionalId: "transactional id" } as const;
 
 /** A form that asks the node whether a user may perform an operation on a resource, and which rule decides that. */
-function Question(): JSX.Element {
+function AccessCheckForm(): JSX.Element {
   const [answer, setAnswer] = useState<Answer<"explainAccess"> | string | null>(null);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -145,7 +145,7 @@ function Quotas({ quotas }: { quotas: PageData["quotas"] }): JSX.Element {
     <>
       <h2>Quotas</h2>
       {quotas.length === 0 ? (
-        <p class="quiet">Nobody is limited</p>
+        <p class="quiet">No quotas are set</p>
       ) : (
         <ul>
           {quotas.map(({ limits, ...target }) => {

@@ -7,7 +7,7 @@ type AdminMethod = {
 /** The result of a method of `Admin`. */
 export type Answer<M extends AdminMethod> = Awaited<ReturnType<Admin[M]>>;
 
-/** Calls a method of `Admin` on the node.
+/** Calls a method of `Admin` through the HTTP API of the node that serves the console.
  * @throws Error with the message of the node */
 export async function ask<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<Answer<M>> {
   const response = await post(`/api/admin/${method}`, JSON.stringify(args));
@@ -22,7 +22,7 @@ export async function post(path: string, body: string): Promise<Response> {
 /** Sends an HTTP request to the node. Returns the response if its status is 2xx.
  * @throws Error with the message of the node */
 export async function request(path: string, options: RequestInit): Promise<Response> {
-  const response = await fetch(path, options).catch(unreachable);
+  const response = await fetch(path, options).catch(throwUnreachable);
   if (response.ok) return response;
   const text = await response.text();
   let message = text;
@@ -35,7 +35,7 @@ export async function request(path: string, options: RequestInit): Promise<Respo
 }
 
 /** On a network error `fetch` rejects with a TypeError, which each browser words differently. This replaces it with one message. */
-function unreachable(cause: unknown): never {
+function throwUnreachable(cause: unknown): never {
   throw cause instanceof TypeError ? new Error("This node does not answer. Is it running?", { cause }) : cause;
 }
 

@@ -88,7 +88,7 @@ function addressOf({ broker, endpoints }: PageData["cluster"]["nodes"][number]):
 function Nodes({ data: { cluster, topics, disks } }: { data: PageData }): JSX.Element {
   const rates = useRates(disks);
   const partitions = topics.flatMap(({ name, partitions: topicPartitions }) =>
-    topicPartitions.map((each) => ({ ...each, place: placeOf(name, each.partition) })),
+    topicPartitions.map((each) => ({ ...each, rateKey: placeOf(name, each.partition) })),
   );
   const columns = [
     { title: "Node" },
@@ -96,7 +96,7 @@ function Nodes({ data: { cluster, topics, disks } }: { data: PageData }): JSX.El
     { title: "Address" },
     { title: "Leads", isNumber: true },
     { title: "Replicas", isNumber: true },
-    { title: "Records a second", isNumber: true },
+    { title: "Records per second", isNumber: true },
     { title: "Size", isNumber: true },
     { title: "Disk free", isNumber: true },
     { title: "Version" },
@@ -110,12 +110,12 @@ function Nodes({ data: { cluster, topics, disks } }: { data: PageData }): JSX.El
           const size = disk?.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
           const state = !node.broker ? "controller" : node.fenced ? "fenced" : node.draining ? "draining" : "live";
           const led = partitions.filter(({ leader }) => leader === node.nodeId);
-          const perSecond = led.reduce((sum, { place }) => sum + (rates?.get(place) ?? 0), 0);
+          const perSecond = led.reduce((sum, { rateKey }) => sum + (rates?.get(rateKey) ?? 0), 0);
           return (
             <tr key={node.nodeId}>
               <th scope="row">
                 {node.nodeId}
-                {node.nodeId === cluster.controllerId ? <span class="badge">leads the controllers</span> : null}
+                {node.nodeId === cluster.controllerId ? <span class="badge">active controller</span> : null}
               </th>
               <td>
                 <span class={`state ${state}`}>{state}</span>

@@ -29,7 +29,7 @@ export interface DeadLetter {
 
 /** Parses the dead-letter headers of a record. Returns null if it has none. */
 export function deadLetterOf({ key, value, valueKind, headers = [] }: Shown): DeadLetter | null {
-  // A dead letter that has failed again has both kinds of headers. The later ones name the topic that it came from last.
+  // A dead letter that has failed again can have both kinds of headers. The later ones name the topic that it came from last.
   const last = headers.findLast(([name]) => name === `${PREFIX}topic` || name === `${KAFKA_PREFIX}topic`);
   const prefix = last?.[0] === `${KAFKA_PREFIX}topic` ? KAFKA_PREFIX : PREFIX;
   const deadLetterHeaders = headers.filter(([name]) => name.startsWith(prefix));
@@ -40,6 +40,7 @@ export function deadLetterOf({ key, value, valueKind, headers = [] }: Shown): De
     ]),
   );
   if (!origin["topic"]) return null;
+  // A dead letter that a broker wrote may have only the headers, without the original key and value.
   if (prefix === KAFKA_PREFIX && key === null && valueKind === "none") return { draft: null, origin };
   const content = valueKind === "bytes" ? { base64: value ?? "" } : value;
   const originalHeaders = headers.filter((header) => !deadLetterHeaders.includes(header));
@@ -50,14 +51,14 @@ export function deadLetterOf({ key, value, valueKind, headers = [] }: Shown): De
 function lineOf({ key, value, headers }: Draft): string {
   const members = [
     ...(key === null ? [] : [`"key":${JSON.stringify(key)}`]),
-    `"value":${isObject(value) ? value : JSON.stringify(value)}`,
+    `"value":${isEmbeddableObject(value) ? value : JSON.stringify(value)}`,
     ...(headers.length === 0 ? [] : [`"headers":${JSON.stringify(headers)}`]),
   ];
   return `{${members.join()}}`;
 }
 
-/** Whether the value is a JSON object that can be embedded unquoted, which is easier to read. An object with `base64` cannot: it would be taken for bytes. */
-function isObject(value: Content): value is string {
+/** Whether the value is a JSON object that can be embedded unquoted, which is easier to read. An object with `base64` cannot: it would be read as bytes. */
+function isEmbeddableObject(value: Content): value is string {
   if (typeof value !== "string" || !/^{.*}$/.test(value)) return false;
   try {
     return !("base64" in (JSON.parse(value) as object));

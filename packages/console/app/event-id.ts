@@ -1,7 +1,7 @@
 const ALL = "all:";
 
-/** Parses the id of a server-sent event into the next offset of each partition. The id is either `0:15,1:22`, or for many partitions `all:f.m`: the offsets in
- * partition order, in base 36, with an empty string for 0. */
+/** Parses the id of a server-sent event into the next offset of each partition. The id has one of two forms: `0:15,1:22` lists partition:offset
+ * pairs; `all:f.m`, for many partitions, lists only the offsets, in partition order and in base 36, with an empty string for 0. */
 export function positionsOf(id: string): Map<number, number> {
   if (!id.startsWith(ALL)) return new Map(id.split(",").map((pair) => pair.split(":").map(Number) as [number, number]));
   const offsets = id.slice(ALL.length).split(".");

@@ -7,7 +7,7 @@ import { type Addresses, addressesOf, reading, writing } from "./snippets.ts";
 /** Sample code for an empty page: how to write or read a first record, with the addresses of this cluster. */
 export function FirstSteps({ task, topic = "orders" }: { task: "write" | "read"; topic?: string }): JSX.Element {
   const [addresses, setAddresses] = useState<Addresses>({ ottla: "localhost:9093", kafka: "localhost:9092" });
-  const [chosen, setChosen] = useState("Shell");
+  const [chosenLanguage, setChosenLanguage] = useState("Shell");
   useEffect(
     () =>
       void ask("describeCluster").then(
@@ -22,13 +22,13 @@ export function FirstSteps({ task, topic = "orders" }: { task: "write" | "read";
     <>
       <div class="buttons left">
         {Object.keys(snippets).map((language) => (
-          <button key={language} type="button" class="small" aria-pressed={language === chosen} onClick={() => setChosen(language)}>
+          <button key={language} type="button" class="small" aria-pressed={language === chosenLanguage} onClick={() => setChosenLanguage(language)}>
             {language}
           </button>
         ))}
       </div>
-      <CommandLine text={snippets[chosen] ?? ""} />
-      {isSecured && chosen !== "Shell" ? (
+      <CommandLine text={snippets[chosenLanguage] ?? ""} />
+      {isSecured && chosenLanguage !== "Shell" ? (
         <p class="quiet">This cluster is secured: add your client's options for encryption and login.</p>
       ) : null}
     </>

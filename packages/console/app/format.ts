@@ -1,3 +1,5 @@
+// Formats numbers, sizes and times for the pages of the console.
+
 export function count(value: number): string {
   return value.toLocaleString("en");
 }
@@ -14,6 +16,7 @@ export function bytes(value: number): string {
   return `${amount >= 100 || unit === 0 ? Math.round(amount) : amount.toFixed(1)} ${units[unit]}`;
 }
 
+/** Formats a duration. Minutes, hours and days are used from two of that unit upwards. */
 export function duration(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
   if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
@@ -30,6 +33,7 @@ export function inWords({ name, value }: { name: string; value: string | null })
   return name.endsWith(".ms") ? duration(number) : bytes(number);
 }
 
+/** The local time of day, preceded by the date unless that is today. */
 export function time(ms: number): string {
   const date = new Date(ms);
   const clock = date.toLocaleTimeString("en-GB");
@@ -41,8 +45,8 @@ function dayOf(date: Date): string {
   return [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
 }
 
-/** Converts a typed offset or time to the `from` parameter of the HTTP API. A time without a zone is converted here, because the page shows all times in the
- * browser's zone and the node may run in another. */
+/** Converts an offset or time that the user entered to the `from` parameter of the HTTP API. A time without a zone is converted here, because the page shows
+ * all times in the browser's zone and the node may run in another. */
 export function positionOf(text: string): string {
   // The record list shows no date for today's records, so a time without a date means today.
   const withDate = /^\d{2}:\d{2}/.test(text) ? `${dayOf(new Date())}T${text}` : text;

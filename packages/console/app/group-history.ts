@@ -20,17 +20,17 @@ export function sentence({
     case "left":
       return `${who} left${why}`;
     case "timed-out":
-      return `${who} was silent for too long${why}`;
+      return `${who} sent no heartbeat in time${why}`;
     case "too-slow":
       return `${who} did not give up its partitions in time${why}`;
     case "replaced":
       return `${who} was replaced by another process${why}`;
     case "subscribed":
-      return `${who} subscribes to other topics${why}`;
+      return `${who} changed its subscription${why}`;
     case "topics-changed":
-      return `The topics have other partitions${why}`;
+      return `The partitions of the subscribed topics changed${why}`;
     case "rebalanced":
-      return `${members === 1 ? "1 member has" : `${plural(members, "member")} share`} the partitions; ${moved === 0 ? "none moved" : `${count(moved)} moved, unread for ${duration(idleMs)} at most`}`;
+      return `${members === 1 ? "1 member has" : `${plural(members, "member")} share`} the partitions; ${moved === 0 ? "none moved" : `${count(moved)} moved, and were not consumed for up to ${duration(idleMs)}`}`;
     case "administered":
       return `An administrator changed the group${why}`;
     default:

@@ -12,7 +12,7 @@ const targets = [
   ["end", "the end"],
   ["time", "a time"],
   ["offset", "an offset"],
-  ["shift", "where it is, moved by some records"],
+  ["shift", "the current offset, shifted"],
 ] as const;
 type Target = (typeof targets)[number][0];
 type ResetPosition = Parameters<typeof ask<"planGroupReset">>[3];
@@ -21,7 +21,7 @@ type ResetPosition = Parameters<typeof ask<"planGroupReset">>[3];
 export function Reset({
   group,
   isShared,
-  places,
+  partitions,
   close,
   done,
 }: {
@@ -29,7 +29,7 @@ export function Reset({
   /** Whether the group is a share group. After a reset its members get all records from the new offset again, including acknowledged ones. */
   isShared: boolean;
   /** The partitions that the group reads. */
-  places: readonly { readonly topic: string; readonly partition: number }[];
+  partitions: readonly { readonly topic: string; readonly partition: number }[];
   close(): void;
   done(): void;
 }): JSX.Element {
@@ -38,12 +38,12 @@ export function Reset({
   const [shift, setShift] = useState("1");
   const [offset, setOffset] = useState("");
   // "" for all topics, a topic name, or "topic/partition".
-  const [place, setPlace] = useState("");
+  const [selection, setSelection] = useState("");
   const [plan, setPlan] = useState<Answer<"planGroupReset"> | null>(null);
   const [error, setError] = useState<string | null>(null);
-  const topics = [...new Set(places.map(({ topic }) => topic))];
-  const [topic = "", partition] = place.split("/");
-  const chosen = place === "" ? topics : partition === undefined ? [topic] : [{ topic, partition: Number(partition) }];
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const [topic = "", partition] = selection.split("/");
+  const chosen = selection === "" ? topics : partition === undefined ? [topic] : [{ topic, partition: Number(partition) }];
   const { to, flag } = {
     beginning: { to: "beginning" as const, flag: "--to-earliest" },
     end: { to: "end" as const, flag: "--to-latest" },
@@ -51,13 +51,14 @@ export function Reset({
     offset: { to: /^\d+$/.test(offset) ? Number(offset) : null, flag: `--to-offset ${offset || "OFFSET"}` },
     shift: { to: /^-?\d+$/.test(shift) ? { shift: Number(shift) } : null, flag: `--shift-by ${shift || "COUNT"}` },
   }[target] satisfies { to: ResetPosition | null; flag: string };
+  /** Applies a change to the form, and clears the preview, which is then outdated. */
   const choose = (change: () => void): void => {
     change();
     setPlan(null);
     setError(null);
   };
   const run = async (): Promise<void> => {
-    if (to === null) throw new Error("Say where to read on");
+    if (to === null) throw new Error("Choose the position to reset to");
     if (isShared) await ask("resetShareGroup", group, await ask("planGroupReset", group, chosen, to));
     else await ask("resetGroupOffsets", group, chosen, to);
     done();
@@ -65,11 +66,11 @@ export function Reset({
   const preview = async (): Promise<void> => {
     if (to !== null) setPlan(await ask("planGroupReset", group, chosen, to));
   };
-  const scope = place === "" ? "--all-topics" : `--topic ${shellWord(place.replace("/", ":"))}`;
-  const options = [["", "all"], ...topics.map((each) => [each, each]), ...places.map((each) => nameOf(each)).map((each) => [each, each])];
+  const scope = selection === "" ? "--all-topics" : `--topic ${shellWord(selection.replace("/", ":"))}`;
+  const options = [["", "all"], ...topics.map((each) => [each, each]), ...partitions.map((each) => nameOf(each)).map((each) => [each, each])];
   return (
     <Dialog
-      title={`Where ${group} reads on`}
+      title={`Reset the offsets of ${group}`}
       action="Reset offsets"
       command={`npx ottla group reset-offsets ${shellWord(group)} ${scope} ${flag} --execute`}
       run={run}
@@ -79,10 +80,10 @@ export function Reset({
       <Choice
         title="Topics and partitions"
         of={options.map(([value = "", title = ""]) => [value, title] as const)}
-        value={place}
-        choose={(value) => choose(() => setPlace(value))}
+        value={selection}
+        choose={(value) => choose(() => setSelection(value))}
       />
-      <Choice title="Read on from" of={targets} value={target} choose={(value) => choose(() => setTarget(value as Target))} />
+      <Choice title="Reset to" of={targets} value={target} choose={(value) => choose(() => setTarget(value as Target))} />
       {target === "time" ? (
         <label>
           Time
@@ -102,7 +103,7 @@ export function Reset({
       ) : null}
       {target === "shift" ? (
         <label>
-          Records; 1 skips the next one, -100 reads the last hundred again
+          Shift by; 1 skips the next record, -100 reads the last hundred again
           <input type="number" required value={shift} onInput={(event) => choose(() => setShift(event.currentTarget.value))} />
         </label>
       ) : null}

@@ -35,7 +35,8 @@ export function GroupView({ group }: { group: string }): JSX.Element {
     await ask("deleteGroups", [group]);
     location.hash = "#/groups";
   };
-  const curves = useCurves(value);
+  const curves = useLagHistory(value);
+  // `curves.get("")` below is the history of the total lag.
   const lag = value === undefined ? 0 : totalLag(value);
   return (
     <>
@@ -102,7 +103,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
         <Reset
           group={group}
           isShared={value.progress !== null}
-          places={value.progress ?? value.lags}
+          partitions={value.progress ?? value.lags}
           close={() => setResetting(false)}
           done={reload}
         />
@@ -112,7 +113,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
 }
 
 /** The lag of the group at each of the last polls, by "topic/partition". The key "" holds the total. */
-function useCurves(data: PageData | undefined): ReadonlyMap<string, readonly number[]> {
+function useLagHistory(data: PageData | undefined): ReadonlyMap<string, readonly number[]> {
   const curves = useRef<ReadonlyMap<string, readonly number[]>>(new Map());
   const last = useRef(data);
   if (data !== undefined && data !== last.current) {
@@ -122,7 +123,7 @@ function useCurves(data: PageData | undefined): ReadonlyMap<string, readonly num
       ["", totalLag(data)] as const,
       ...data.lags.map(({ topic, partition, lag }) => [`${topic}/${partition}`, lag ?? 0] as const),
     ];
-    curves.current = new Map(points.map(([place, lag]) => [place, [...(before.get(place) ?? []), lag].slice(-CURVE_POINTS)]));
+    curves.current = new Map(points.map(([key, lag]) => [key, [...(before.get(key) ?? []), lag].slice(-CURVE_POINTS)]));
   }
   return curves.current;
 }
@@ -141,7 +142,7 @@ function Lags({ lags, curves }: { lags: PageData["lags"]; curves: ReadonlyMap<st
     { title: "Read by" },
   ];
   const more = lags.length - SHOWN_MAX;
-  const furthest = new Set(lags.toSorted((one, other) => (other.lag ?? 0) - (one.lag ?? 0)).slice(0, SHOWN_MAX));
+  const furthestBehind = new Set(lags.toSorted((one, other) => (other.lag ?? 0) - (one.lag ?? 0)).slice(0, SHOWN_MAX));
   return (
     <>
       {more > 0 ? (
@@ -151,19 +152,19 @@ function Lags({ lags, curves }: { lags: PageData["lags"]; curves: ReadonlyMap<st
       ) : null}
       <Table label="Partitions" columns={columns}>
         {lags
-          .filter((each) => furthest.has(each))
+          .filter((each) => furthestBehind.has(each))
           .map(({ topic, partition, lag, lagMs, committed, owner }) => {
-            const place = `${topic}/${partition}`;
+            const name = `${topic}/${partition}`;
             return (
-              <tr key={place}>
-                <th scope="row">{place}</th>
+              <tr key={name}>
+                <th scope="row">{name}</th>
                 <td class="number">{lag === null ? "unknown" : count(lag)}</td>
                 <td class="trend">
-                  <Curve values={curves.get(place) ?? []} label={`How far ${place} was behind`} />
+                  <Curve values={curves.get(name) ?? []} label={`How far ${name} was behind`} />
                 </td>
                 <td class="number">{lagMs === null ? "" : lagMs === 0 ? "–" : duration(lagMs)}</td>
                 <td class="number">{committed === null ? "nothing" : count(committed)}</td>
-                <td>{owner === null ? <span class="quiet">nobody</span> : nameOf(owner)}</td>
+                <td>{owner === null ? <span class="quiet">nobody</span> : memberLabel(owner)}</td>
               </tr>
             );
           })}
@@ -172,7 +173,7 @@ function Lags({ lags, curves }: { lags: PageData["lags"]; curves: ReadonlyMap<st
   );
 }
 
-function nameOf({ instanceId, clientId, clientHost }: { instanceId: string | null; clientId: string; clientHost: string }): string {
+function memberLabel({ instanceId, clientId, clientHost }: { instanceId: string | null; clientId: string; clientHost: string }): string {
   return `${instanceId ?? clientId} at ${clientHost}`;
 }
 
@@ -182,7 +183,7 @@ function Members({ members }: { members: NonNullable<PageData["described"]>["mem
     <Table label="Members" columns={[{ title: "Member" }, { title: "Reads" }, { title: "Partitions", isNumber: true }]}>
       {members.map((member) => (
         <tr key={member.memberId}>
-          <th scope="row">{nameOf(member)}</th>
+          <th scope="row">{memberLabel(member)}</th>
           <td>{[...member.topics, ...(member.pattern === "" ? [] : [`all that match ${member.pattern}`])].join(", ")}</td>
           <td class="number">{member.assigned.length === 0 ? "none" : count(member.assigned.length)}</td>
         </tr>

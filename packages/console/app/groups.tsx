@@ -40,7 +40,7 @@ export function GroupsView(): JSX.Element {
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
         <div class="empty">
-          <p>No group reads here yet. Members of a group share out the partitions, and resume where it has committed:</p>
+          <p>There is no group yet. The members of a group divide the partitions among themselves, and resume at its committed offsets:</p>
           <FirstSteps task="read" />
         </div>
       ) : null}

@@ -2,14 +2,14 @@ import type { Draft } from "./draft.ts";
 
 type Header = Draft["headers"][number];
 
-function lineOf([name, content]: Header): string {
+function formatLine([name, content]: Header): string {
   if (content === null) return name;
   return `${name}=${typeof content !== "string" ? "(bytes)" : /[\r\n]/.test(content) ? "(several lines)" : content}`;
 }
 
 /** Formats headers for a text area: one `name=value` on each line. */
 export function linesOf(headers: readonly Header[]): string {
-  return headers.map(lineOf).join("\n");
+  return headers.map(formatLine).join("\n");
 }
 
 /** Parses the edited lines. An unchanged line keeps its original header, including bytes and line breaks. A line without `=` is a header with a null value. */
@@ -19,7 +19,7 @@ export function headersOf(lines: string, original: readonly Header[]): readonly 
     .split("\n")
     .filter((line) => line.trim() !== "")
     .map((line) => {
-      const at = unmatched.findIndex((header) => lineOf(header) === line);
+      const at = unmatched.findIndex((header) => formatLine(header) === line);
       const [unchanged] = at < 0 ? [] : unmatched.splice(at, 1);
       const equals = line.indexOf("=");
       return unchanged ?? (equals < 0 ? [line.trim(), null] : [line.slice(0, equals).trim(), line.slice(equals + 1).trim()]);

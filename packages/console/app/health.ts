@@ -15,7 +15,7 @@ export function troublesOf(
   );
   const fenced = nodes.filter((node) => node.broker && node.fenced).map(({ nodeId }) => nodeId);
   return [
-    ...(controllerId < 0 ? ["No controller leads: a majority of the controllers has to run"] : []),
+    ...(controllerId < 0 ? ["No active controller: a majority of the controllers must be running"] : []),
     ...(fenced.length > 0 ? [`Node ${fenced.join(", ")} does not answer: start it again, or look at its log`] : []),
     ...(offline.length > 0 ? [`${plural(offline.length, "partition")} without a leader: start the nodes that have replicas`] : []),
     ...(underMinInSync.length > 0

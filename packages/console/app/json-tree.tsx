@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 
 /** JSON as a tree whose branches open and close. */
 export function JsonTree({ text }: { text: string }): JSX.Element {
-  return <Branch name={null} json={jsonOf(text)} isOpen />;
+  return <Branch name={null} json={parseKeepingNumbers(text)} isOpen />;
 }
 
 /** The source text of a JSON number, kept because JavaScript might round the number. */
@@ -15,7 +15,7 @@ class RawNumber {
 
 type Reviver = (key: string, value: unknown, context: { source?: string } | undefined) => unknown;
 
-function jsonOf(text: string): unknown {
+function parseKeepingNumbers(text: string): unknown {
   // Newer browsers pass the source text to the reviver; older ones show the parsed number, which may be rounded.
   const exact: Reviver = (_key, value, context) =>
     typeof value === "number" && context?.source !== undefined ? new RawNumber(context.source) : value;
@@ -41,8 +41,8 @@ function Branch({ name, json, isOpen }: { name: string | null; json: unknown; is
         {label}
         {begin} {members.length} {end}
       </summary>
-      {members.map(([member, inside]) => (
-        <Branch key={member} name={member} json={inside} isOpen={members.length <= 20} />
+      {members.map(([member, child]) => (
+        <Branch key={member} name={member} json={child} isOpen={members.length <= 20} />
       ))}
     </details>
   );

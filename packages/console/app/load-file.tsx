@@ -12,7 +12,7 @@ const kinds = {
 } as const;
 type Kind = keyof typeof kinds;
 
-/** The encodings to choose from. Older Windows programs save files that are neither UTF-8 nor UTF-16 with a byte-order mark. */
+/** The encodings to choose from. UTF-8, and UTF-16 with a byte-order mark, are detected. Older Windows programs use the other encodings. */
 const encodings = [
   ["", "UTF-8 or UTF-16"],
   ["windows-1252", "Windows, Western Europe"],
@@ -24,7 +24,7 @@ const encodings = [
   ["euc-kr", "Korean (EUC-KR)"],
 ] as const;
 const delimiters = [
-  ["", "found automatically"],
+  ["", "detect automatically"],
   [",", "comma"],
   [";", "semicolon"],
   ["\\t", "tab"],
@@ -36,7 +36,7 @@ function kindOf(name: string): Kind {
 }
 
 /** The dialog that uploads a JSON, CSV or text file and produces its records to a topic. */
-export function LoadFile({ topic, close, written }: { topic: string; close(): void; written(what: string): void }): JSX.Element {
+export function LoadFile({ topic, close, written }: { topic: string; close(): void; written(message: string): void }): JSX.Element {
   const [file, setFile] = useState<File | null>(null);
   const [kind, setKind] = useState<Kind>("json");
   const [keyColumn, setKeyColumn] = useState("");
@@ -73,7 +73,7 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
         <input type="file" required onChange={(event) => choose(event.currentTarget.files?.[0])} />
       </label>
       <label>
-        Its records
+        Format
         <select value={kind} onChange={(event) => setKind(event.currentTarget.value as Kind)}>
           {Object.entries(kinds).map(([name, { title }]) => (
             <option key={name} value={name}>
@@ -88,7 +88,7 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
           <input value={keyColumn} onInput={(event) => setKeyColumn(event.currentTarget.value.trim())} autocomplete="off" />
         </label>
       ) : null}
-      {isCsv ? <Choice title="Between the columns" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
+      {isCsv ? <Choice title="Delimiter" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
       {isCsv ? (
         <label class="check">
           <input type="checkbox" checked={hasNumbers} onChange={(event) => setNumbers(event.currentTarget.checked)} /> Store columns of

@@ -15,7 +15,8 @@ export interface Visitor {
   readonly readOnly: boolean;
 }
 
-/** @throws Error when the node does not answer */
+/** Fetches the authentication state from the node.
+ * @throws Error when the node does not answer */
 export async function whoAmI(): Promise<Visitor> {
   // With this header the node does not make the browser open its own dialog for the password.
   const answer = await fetch("/api/", { headers: { "x-requested-with": "fetch" } }).catch(() => null);
@@ -46,6 +47,7 @@ export function VisitorStatus({ visitor: { mustLogIn, user, hasRights } }: { vis
   ) : null;
 }
 
+/** The login form, for a user name and password or for a token. */
 export function LogIn(): JSX.Element {
   const [hasToken, setHasToken] = useState(false);
   const [user, setUser] = useState("");
@@ -70,7 +72,7 @@ export function LogIn(): JSX.Element {
   return (
     <form class="log-in" onSubmit={(event) => void submit(event)}>
       <h1>Log in</h1>
-      <p class="quiet">This cluster shows each user what they may see.</p>
+      <p class="quiet">What you can see depends on your permissions.</p>
       {hasToken ? null : (
         <label>
           User

@@ -90,7 +90,7 @@ function viewOf(section: string, name: string | undefined, view: string): JSX.El
   if (section === "login") return <LogIn />;
   return (
     <p>
-      There is nothing here. <a href="#/">The cluster</a> is a good place to begin.
+      Page not found. Go to the <a href="#/">cluster overview</a>.
     </p>
   );
 }

@@ -1,3 +1,4 @@
+// The components that the pages of the console share.
 import { type ComponentChildren, createContext, type JSX } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "./api.ts";
@@ -147,7 +148,7 @@ export function Dialog({ title, action, command, confirm, children, run, close }
         {children}
         {confirm === undefined ? null : (
           <label>
-            Type <b>{confirm}</b> to go on
+            Type <b>{confirm}</b> to confirm
             <input value={typed} onInput={(event) => setTyped(event.currentTarget.value)} autocomplete="off" />
           </label>
         )}
@@ -170,15 +171,15 @@ export function Dialog({ title, action, command, confirm, children, run, close }
   );
 }
 
-/** How many values a curve shows. */
+/** How many values a sparkline shows. */
 export const CURVE_POINTS = 60;
 
-/** The latest values of a number as a curve, which grows from the right. */
+/** A small line chart of the latest values, with the newest at the right edge. */
 export function Curve({ values, label }: { values: readonly number[]; label: string }): JSX.Element {
   const highest = Math.max(1, ...values);
-  const left = CURVE_POINTS - values.length;
+  const emptySlots = CURVE_POINTS - values.length;
   // The view box is 240 by 50. A value of 0 is drawn at y = 48, and the highest value at y = 4.
-  const x = (at: number): string => (((left + at) / (CURVE_POINTS - 1)) * 240).toFixed(1);
+  const x = (at: number): string => (((emptySlots + at) / (CURVE_POINTS - 1)) * 240).toFixed(1);
   const points = values.map((value, at) => `${x(at)},${(48 - (value / highest) * 44).toFixed(1)}`).join(" ");
   return (
     <svg class="curve" viewBox="0 0 240 50" role="img" aria-label={label} preserveAspectRatio="none">

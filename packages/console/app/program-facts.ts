@@ -1,10 +1,13 @@
+// Builds the data for the page of an `@ottla/streams` program from notes: JSON records that its processes write about themselves to internal topics.
 import type { GroupMember } from "@ottla/client";
 import type { Step } from "./program-graph.ts";
 import type { Note } from "./program-notes.ts";
 
-/** The description of its program that each process of `@ottla/streams` writes at its start (docs/formats/streams.md). Earlier versions leave out `steps`. */
+/** The description of the program, which each process writes when it starts (docs/formats/streams.md). Earlier versions leave out `steps`. */
 export interface ProcessNote {
+  /** The input topics. */
   readonly reads: readonly string[];
+  /** The output topics. */
   readonly writes: readonly string[];
   /** The names of the state stores. */
   readonly remembers: readonly string[];
@@ -15,13 +18,14 @@ export interface ProcessNote {
 export interface WorkNote {
   /** In the order of {@link ProcessNote.steps}. */
   readonly steps: readonly { readonly records: number; readonly dropped?: Dropped }[];
-  /** The bytes that this process holds of each store, by store name. */
+  /** The size in bytes of each state store in this process, by store name. */
   readonly stores: Readonly<Record<string, number>>;
 }
 
 /** The number of dropped records, by reason. */
 export type Dropped = Readonly<Record<string, number>>;
 
+/** A step with its statistics, summed over all processes. */
 export interface StepFacts extends Step {
   /** The records per second that the step passed on or wrote; null if unknown. */
   readonly perSecond: number | null;
@@ -56,13 +60,14 @@ export function factsOf(members: readonly GroupMember[], programs: Notes<Process
     return note?.value.steps.length === steps.length ? [note] : [];
   });
   return {
-    steps: steps.map((step, at) => ({ ...step, ...workOf(step, at, workNotes, running.length > 0) })),
+    steps: steps.map((step, at) => ({ ...step, ...statisticsOf(step, at, workNotes, running.length > 0) })),
     members,
     others: running.length > 0 ? running.length - sameVersion.length : 0,
   };
 }
 
-function workOf({ stores = [] }: Step, at: number, notes: readonly Note<WorkNote>[], isRunning: boolean): Omit<StepFacts, keyof Step> {
+/** Sums the statistics of the step with the index `at` over all processes. */
+function statisticsOf({ stores = [] }: Step, at: number, notes: readonly Note<WorkNote>[], isRunning: boolean): Omit<StepFacts, keyof Step> {
   const dropped: Record<string, number> = {};
   for (const { value } of notes)
     for (const [why, count] of Object.entries(value.steps[at]?.dropped ?? {})) dropped[why] = (dropped[why] ?? 0) + count;

@@ -3,13 +3,17 @@ import type { Arrow } from "./program-layers.ts";
 /** A step of an `@ottla/streams` program, as its processes describe it (docs/formats/streams.md). */
 export interface Step {
   readonly kind: string;
+  /** Steps with no topic between them have the same stage. */
   readonly stage: number;
   /** The indexes of the steps from which this step gets its records. */
   readonly from?: readonly number[];
+  /** The topic that the step reads. */
   readonly reads?: string;
-  /** The topic of a global table. */
+  /** The topic of the global table in which the step looks up values. */
   readonly looksIn?: string;
+  /** The topic that the step writes. */
   readonly writes?: string;
+  /** The names of its state stores. */
   readonly stores?: readonly string[];
 }
 
@@ -43,6 +47,7 @@ export function graphOf(steps: readonly Step[]): Graph {
     const [source] = sources;
     const before = source === undefined ? undefined : boxes[source];
     const continuesChain = sources.size === 1 && from.every((each) => successorCounts[each] === 1);
+    // The only successor of a box of steps is appended to that box.
     if (topic === undefined && continuesChain && source !== undefined && before !== undefined && "steps" in before) {
       before.steps.push(at);
       boxOf.push(source);

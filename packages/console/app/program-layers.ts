@@ -1,4 +1,4 @@
-/** An arrow between two boxes, given by their indexes. */
+/** An arrow between two boxes of a stream program's diagram, given by their indexes. */
 export type Arrow = readonly [from: number, to: number];
 
 /** A box in its layer, or a dummy node where a long arrow crosses a layer. */
@@ -6,6 +6,7 @@ export interface Node {
   /** The index of the box; null for a dummy node. */
   readonly box: number | null;
   readonly layer: number;
+  /** The nodes that are connected to this one in the layer above, and in the layer below. */
   readonly above: Node[];
   readonly below: Node[];
 }
@@ -24,7 +25,7 @@ const ROUNDS = 8;
 
 /** Assigns boxes to layers so that arrows point down, and sorts each layer so that few arrows cross (Sugiyama's method). */
 export function layersOf(boxCount: number, arrows: readonly Arrow[]): Layers {
-  const { order, pointsUp } = walk(boxCount, arrows);
+  const { order, pointsUp } = topologicalOrder(boxCount, arrows);
   const down = arrows.map(([from, to], at): Arrow => (pointsUp[at] === true ? [to, from] : [from, to]));
   const depths = depthsOf(order, down);
   const layers: Node[][] = Array.from({ length: Math.max(0, ...depths.map((depth) => depth + 1)) }, () => []);
@@ -34,22 +35,22 @@ export function layersOf(boxCount: number, arrows: readonly Arrow[]): Layers {
     return node;
   };
   const boxes = new Map(order.map((box) => [box, add(box, depths[box] ?? 0)]));
-  const ways = down.map(([from, to]) => {
+  const arrowPaths = down.map(([from, to]) => {
     const [first, last] = [boxes.get(from), boxes.get(to)];
     if (first === undefined || last === undefined) return [];
     const dummies = Array.from({ length: last.layer - first.layer - 1 }, (_, at) => add(null, first.layer + 1 + at));
-    const way = [first, ...dummies, last];
-    for (const [at, node] of way.slice(1).entries()) {
-      way[at]?.below.push(node);
-      node.above.push(way[at] ?? first);
+    const path = [first, ...dummies, last];
+    for (const [at, node] of path.slice(1).entries()) {
+      path[at]?.below.push(node);
+      node.above.push(path[at] ?? first);
     }
-    return way;
+    return path;
   });
-  return { layers: sorted(layers), ways, pointsUp };
+  return { layers: minimizeCrossings(layers), ways: arrowPaths, pointsUp };
 }
 
 /** Sorts the boxes topologically with a depth-first search. Arrows that close a loop are ignored, and marked in `pointsUp`. */
-function walk(boxCount: number, arrows: readonly Arrow[]): { order: readonly number[]; pointsUp: readonly boolean[] } {
+function topologicalOrder(boxCount: number, arrows: readonly Arrow[]): { order: readonly number[]; pointsUp: readonly boolean[] } {
   const pointsUp = arrows.map(() => false);
   const leaving = Array.from({ length: boxCount }, (_, box) => [...arrows.keys()].filter((at) => arrows[at]?.[0] === box));
   const states = new Map<number, "open" | "done">();
@@ -66,10 +67,10 @@ function walk(boxCount: number, arrows: readonly Arrow[]): { order: readonly num
     states.set(box, "done");
     order.unshift(box);
   };
-  const entered = new Set(arrows.map(([, to]) => to));
+  const withIncoming = new Set(arrows.map(([, to]) => to));
   const all = Array.from({ length: boxCount }, (_, box) => box);
   // The search starts at the boxes without incoming arrows, then at all others, to reach loops that nothing leads into.
-  for (const box of [...all.filter((each) => !entered.has(each)).toReversed(), ...all]) visit(box);
+  for (const box of [...all.filter((each) => !withIncoming.has(each)).toReversed(), ...all]) visit(box);
   return { order, pointsUp };
 }
 
@@ -87,7 +88,7 @@ function depthsOf(order: readonly number[], arrows: readonly Arrow[]): readonly 
 }
 
 /** Repeatedly sorts each layer by the mean position of each node's neighbors (the barycenter), and keeps the order with the fewest crossings. */
-function sorted(layers: readonly Node[][]): readonly Node[][] {
+function minimizeCrossings(layers: readonly Node[][]): readonly Node[][] {
   let [best, fewest] = [layers, crossings(layers)];
   let current = layers;
   for (let round = 0; round < ROUNDS && fewest > 0; round++) {

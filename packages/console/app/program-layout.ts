@@ -27,9 +27,9 @@ export interface Gaps {
 /** The number of alignment rounds. Each aligns the boxes with their neighbors below, and then with their neighbors above. */
 const ROUNDS = 8;
 
-/** Computes the coordinates of boxes and arrows, in layers, so that arrows point down. */
+/** Computes the coordinates of the boxes and arrows of a stream program's diagram, in layers, so that arrows point down. */
 export function layOut(sizes: readonly Size[], arrows: readonly Arrow[], gaps: Gaps): Layout {
-  const { layers, ways, pointsUp } = layersOf(sizes.length, arrows);
+  const { layers, ways: arrowPaths, pointsUp } = layersOf(sizes.length, arrows);
   const sizeOf = ({ box }: Node): Size => (box === null ? undefined : sizes[box]) ?? { width: 0, height: 0 };
   const heights = layers.map((layer) => Math.max(...layer.map((node) => sizeOf(node).height)));
   const tops = heights.map((_, at) => heights.slice(0, at).reduce((sum, height) => sum + height + gaps.below, 0));
@@ -43,13 +43,13 @@ export function layOut(sizes: readonly Size[], arrows: readonly Arrow[], gaps: G
     width: Math.max(0, ...layers.flat().map((node) => centerOf(node) + sizeOf(node).width / 2)),
     height: (tops.at(-1) ?? 0) + (heights.at(-1) ?? 0),
     boxes,
-    arrows: ways.map((way, at) => {
-      // A way is the nodes that an arrow passes, including a dummy node (`box` is null) in each layer that it crosses. The arrow enters each node at the
+    arrows: arrowPaths.map((path, at) => {
+      // A path is the nodes that an arrow passes, including a dummy node (`box` is null) in each layer that it crosses. The arrow enters each node at the
       // top and leaves it at the bottom.
-      const points = way.flatMap((node, place) => {
+      const points = path.flatMap((node, index) => {
         const [x, top] = [centerOf(node), tops[node.layer] ?? 0];
         const bottom = top + (node.box === null ? (heights[node.layer] ?? 0) : sizeOf(node).height);
-        return [...(place > 0 ? [{ x, y: top }] : []), ...(place < way.length - 1 ? [{ x, y: bottom }] : [])];
+        return [...(index > 0 ? [{ x, y: top }] : []), ...(index < path.length - 1 ? [{ x, y: bottom }] : [])];
       });
       return pointsUp[at] === true ? points.toReversed() : points;
     }),
@@ -60,12 +60,13 @@ export function layOut(sizes: readonly Size[], arrows: readonly Arrow[], gaps: G
  * line. */
 function centersOf(layers: readonly (readonly Node[])[], widthOf: (node: Node) => number, gap: number): ReadonlyMap<Node, number> {
   const centers = new Map<Node, number>();
+  /** Puts the centers of a layer's nodes as close to `targets` as possible without overlaps. */
   const place = (layer: readonly Node[], targets: readonly number[]): void => {
     // The distance of each center from the first one when the layer is packed tightly.
     let offset = 0;
     const offsets = layer.map((node, at) => (offset += at === 0 ? 0 : (widthOf(layer[at - 1] ?? node) + widthOf(node)) / 2 + gap));
-    // Nodes keep their order and their gaps exactly if their centers minus these offsets do not decrease.
-    const starts = ascending(targets.map((target, at) => target - (offsets[at] ?? 0)));
+    // The nodes keep their order and minimum gaps if and only if the values of center minus offset do not decrease.
+    const starts = closestNonDecreasing(targets.map((target, at) => target - (offsets[at] ?? 0)));
     for (const [at, node] of layer.entries()) centers.set(node, (starts[at] ?? 0) + (offsets[at] ?? 0));
   };
   for (const layer of layers)
@@ -89,7 +90,7 @@ function centersOf(layers: readonly (readonly Node[])[], widthOf: (node: Node) =
 }
 
 /** The non-decreasing sequence closest to `values` (isotonic regression): each descending run is replaced by its mean. */
-function ascending(values: readonly number[]): readonly number[] {
+function closestNonDecreasing(values: readonly number[]): readonly number[] {
   const runs: { sum: number; count: number }[] = [];
   for (const value of values) {
     let run = { sum: value, count: 1 };

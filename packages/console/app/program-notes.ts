@@ -21,7 +21,8 @@ export class Notes<T> {
     this.#prefix = prefix;
   }
 
-  /** @throws Error when the node refuses */
+  /** Fetches the new records of the topic and updates `latest`.
+   * @throws Error when the node refuses the request */
   async read(): Promise<void> {
     const response = await request(`${this.#path}?from=${this.#nextOffset}&contains=${encodeURIComponent(this.#prefix)}`, {});
     for (const line of (await response.text()).split("\n")) if (line !== "") this.#apply(JSON.parse(line) as NoteRecord<T>);

@@ -11,11 +11,13 @@ import { behind, droppedText, nameOf, notesOn, rate } from "./program-words.ts";
 const LINE = 1.4;
 const PADDING = 0.4;
 const GAPS = { beside: 1, below: 2.2 };
+/** The width of a box, on a wide and on a narrow screen. */
 const [WIDE, NARROW] = [14, 9.2];
 /** A lag longer than this is highlighted. */
 const LAG_WARNING_MS = 10_000;
 
 interface PictureProps {
+  /** The id of the `@ottla/streams` program. */
   readonly id: string;
   readonly steps: readonly StepFacts[];
   readonly lags: readonly PartitionLag[];
@@ -26,7 +28,7 @@ export function ProgramPicture(props: PictureProps): JSX.Element {
   // Each poll brings new step objects. With this key the graph is rebuilt only when its structure changes.
   const shape = JSON.stringify(props.steps.map(({ from, reads, looksIn, writes, stores }) => [from, reads, looksIn, writes, stores]));
   const parts = useMemo(() => partsOf(graphOf(props.steps)), [shape]);
-  const width = useNarrow() ? NARROW : WIDE;
+  const width = useIsNarrowScreen() ? NARROW : WIDE;
   return (
     <div class="scrolls program" tabIndex={0} role="region" aria-label={`The steps of ${props.id} as a picture`}>
       {parts.map((part, at) => (
@@ -36,20 +38,21 @@ export function ProgramPicture(props: PictureProps): JSX.Element {
   );
 }
 
+/** Draws one connected component of the graph. */
 function Part({ graph, boxWidth, ...program }: PictureProps & { graph: Graph; boxWidth: number }): JSX.Element {
   const { steps } = program;
-  const headId = useId();
+  const arrowheadId = useId();
   const sizes = graph.boxes.map((box) => sizeOf(box, steps, boxWidth));
   const shape = JSON.stringify(sizes);
   const { boxes, arrows, width, height } = useMemo(() => layOut(sizes, graph.arrows, GAPS), [graph, shape]);
   return (
     <div class="picture" style={{ width: `${width}rem`, height: `${height}rem` }}>
       <svg viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
-        <marker id={headId} viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" markerHeight="8" orient="auto">
+        <marker id={arrowheadId} viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" markerHeight="8" orient="auto">
           <path d="M0 0 8 4 0 8z" />
         </marker>
         {arrows.map((points, at) => (
-          <path key={at} class="arrow" d={curve(points)} marker-end={`url(#${headId})`} />
+          <path key={at} class="arrow" d={curve(points)} marker-end={`url(#${arrowheadId})`} />
         ))}
       </svg>
       {inReadingOrder(boxes).map(([at, { x, y }]) => {
@@ -75,6 +78,7 @@ function TopicBox({ id, topic, steps, lags }: PictureProps & { topic: string }):
   // The program's internal topics are shown without the program id that begins their names.
   // A step of the kind "from" reads an internal topic.
   const isInternal = readers.some(({ kind }) => kind === "from");
+  // The topic's rate is that of its first reader, or without a reader the sum of all its writers.
   const rates = (readers.length > 0 ? readers.slice(0, 1) : steps.filter(({ writes }) => writes === topic)).flatMap(
     ({ perSecond }) => perSecond ?? [],
   );
@@ -103,7 +107,7 @@ function StepsBox({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
             <b>{nameOf(step)}</b>
             {step.perSecond === null ? null : <span>{rate(step.perSecond)}</span>}
           </p>
-          {hasNotes(step) ? (
+          {hasDetailLine(step) ? (
             <p>
               {notesOn(step).map((text) => (
                 <span key={text} class={text === droppedText(step.dropped) ? "late" : ""}>
@@ -119,17 +123,17 @@ function StepsBox({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
 }
 
 /** Whether a step needs a second line. A step with a state store always gets one, so that the layout does not jump when its size arrives. */
-function hasNotes(step: StepFacts): boolean {
+function hasDetailLine(step: StepFacts): boolean {
   return step.stores !== undefined || notesOn(step).length > 0;
 }
 
 function sizeOf(box: Box, steps: readonly StepFacts[], width: number): Size {
-  const lines = "topic" in box ? 2 : sum(box.steps.map((at) => (steps[at] !== undefined && hasNotes(steps[at]) ? 2 : 1)));
+  const lines = "topic" in box ? 2 : sum(box.steps.map((at) => (steps[at] !== undefined && hasDetailLine(steps[at]) ? 2 : 1)));
   return { width, height: lines * LINE + 2 * PADDING };
 }
 
 /** Sorts the boxes from the top down and from left to right, which is then their order for the keyboard and for screen readers. */
-function inReadingOrder(boxes: readonly Point[]): (readonly [at: number, place: Point])[] {
+function inReadingOrder(boxes: readonly Point[]): (readonly [at: number, corner: Point])[] {
   return [...boxes.entries()].sort(([, one], [, other]) => one.y - other.y || one.x - other.x);
 }
 
@@ -145,7 +149,7 @@ function curve(points: readonly Point[]): string {
     .join(" ");
 }
 
-function useNarrow(): boolean {
+function useIsNarrowScreen(): boolean {
   const [query] = useState(() => window.matchMedia("(width < 640px)"));
   const [isNarrow, setNarrow] = useState(query.matches);
   useEffect(() => {

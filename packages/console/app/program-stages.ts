@@ -2,7 +2,7 @@ import type { GroupMember, PartitionLag } from "@ottla/client";
 import { sum } from "./program-facts.ts";
 import type { Step } from "./program-graph.ts";
 
-/** A stage of a program: a group of steps with no topic between them. Each partition of its input is a separate task. */
+/** A stage of an `@ottla/streams` program: a group of steps with no topic between them. Each partition of its input is a separate task. */
 export interface StageFacts {
   /** The input topics of the stage. */
   readonly topics: readonly string[];
@@ -14,6 +14,7 @@ export interface StageFacts {
   readonly processes: readonly { readonly member: GroupMember; readonly partitions: readonly number[] }[];
 }
 
+/** Groups a program's steps into stages, each with its lag and the members of the program's consumer group that run it. */
 export function stagesOf(steps: readonly Step[], members: readonly GroupMember[], lags: readonly PartitionLag[]): StageFacts[] {
   const stages = new Map<number, Set<string>>();
   for (const { stage, reads } of steps) if (reads !== undefined) stages.set(stage, (stages.get(stage) ?? new Set()).add(reads));

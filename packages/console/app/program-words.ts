@@ -2,7 +2,7 @@ import { bytes, count, duration } from "./format.ts";
 import type { Dropped, StepFacts } from "./program-facts.ts";
 import type { Step } from "./program-graph.ts";
 
-/** The label of a step in the diagram of a program: its kind, and the name of its state store if it has one. */
+/** The label of a step in the diagram of an `@ottla/streams` program: its kind, and the name of its state store if it has one. */
 export function nameOf({ kind, reads, writes, stores = [] }: Step): string {
   // The store with the shortest name labels the step, because auxiliary stores add a suffix. A stream join has NAME-left and NAME-right.
   const [store] = (reads ?? writes) === undefined ? stores.toSorted((one, other) => one.length - other.length) : [];
@@ -19,6 +19,7 @@ export function behind({ lag, lagMs }: { readonly lag: number | null; readonly l
   return lag === 0 ? "up to date" : `${count(lag)} behind${lagMs === null ? "" : `, ${duration(lagMs)}`}`;
 }
 
+/** Display texts for the reasons why records are dropped. Other reasons are shown unchanged. */
 const reasons: Readonly<Record<string, string>> = { "no key": "without a key", "no value": "without a value", "no time": "without a time" };
 
 /** How many records were dropped and why, such as `3 late, 1 failed`; empty for none. */

@@ -18,6 +18,7 @@ interface PageData {
 
 /** The page of one `@ottla/streams` program: its steps with their throughput, lag and dropped records. */
 export function ProgramView({ id }: { id: string }): JSX.Element {
+  // The program's processes write JSON records about themselves (notes) to two internal topics: their steps, and their statistics.
   const [programs] = useState(() => new Notes<ProcessNote>(`${id}-program`, "@process/"));
   const [work] = useState(() => new Notes<WorkNote>(`${id}-task-times`, "@work/"));
   const load = async (): Promise<PageData> => {
@@ -39,12 +40,12 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
       </div>
       <Problem text={error} />
       <Loading when={value === undefined && error === null} />
-      {value !== undefined && facts === null ? <p class="empty">No process has noted what this program does.</p> : null}
+      {value !== undefined && facts === null ? <p class="empty">No process has reported the steps of this program yet.</p> : null}
       {value === undefined || facts === null ? null : (
         <>
           <State {...facts} />
           <ProgramPicture id={id} steps={facts.steps} lags={value.lags} />
-          <h2>Who works on what</h2>
+          <h2>Partition assignment</h2>
           <Stages id={id} stages={stagesOf(facts.steps, facts.members, value.lags)} />
           <h2>Steps</h2>
           <Steps steps={facts.steps} />
@@ -59,7 +60,7 @@ function State({ members, others }: ProgramFacts): JSX.Element {
   if (members.length === 0)
     return (
       <p class="health bad">
-        <b>Stopped</b> No process runs it. Started again, it goes on where it was.
+        <b>Stopped</b> No process is running. After a restart, the program resumes where it left off.
       </p>
     );
   return (
@@ -70,7 +71,7 @@ function State({ members, others }: ProgramFacts): JSX.Element {
   );
 }
 
-/** The table of stages. The client id of a process is the program's id; if the process serves queries, it also contains the address and is shown as it is. */
+/** The table of stages. A process whose client id differs from the program's id serves queries: its client id contains its address, and is shown as is. */
 function Stages({ id, stages }: { id: string; stages: readonly StageFacts[] }): JSX.Element {
   const columns = [
     { title: "Reads" },
@@ -79,7 +80,7 @@ function Stages({ id, stages }: { id: string; stages: readonly StageFacts[] }): 
     { title: "Processes, with their partitions" },
   ];
   return (
-    <Table label="Who works on what" columns={columns}>
+    <Table label="Partition assignment" columns={columns}>
       {stages.map(({ topics, lag, lagMs, processes }) => (
         <tr key={topics.join()}>
           <th scope="row">{topics.join(", ")}</th>
@@ -116,7 +117,7 @@ function Steps({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
     { title: "Step" },
     { title: "Topic" },
     { title: "Gets records from" },
-    { title: "Records a second", isNumber: true },
+    { title: "Records per second", isNumber: true },
     { title: "State", isNumber: true },
     { title: "Dropped" },
   ];

@@ -15,7 +15,7 @@ interface Row {
   readonly lastCommitMs: number;
 }
 
-/** Finds the programs: a group is one if a topic named `GROUP-program` exists. */
+/** Finds the `@ottla/streams` programs: a consumer group belongs to a program if a topic named `GROUP-program` exists. */
 async function load(): Promise<Row[]> {
   const [groups, topics] = await Promise.all([ask("listGroups"), ask("listTopics")]);
   const programIds = new Set(

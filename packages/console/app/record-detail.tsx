@@ -12,7 +12,7 @@ const titles = { tree: "Tree", text: "Text", hex: "Hex" } as const;
 
 /** One record in full: its value as a tree, as text and as bytes. */
 export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(draft: Draft): void }): JSX.Element {
-  const letter = deadLetterOf(record);
+  const deadLetter = deadLetterOf(record);
   const { topic, partition, offset, timestamp, key, value, valueKind, headers = [] } = record;
   const kinds: readonly (keyof typeof titles)[] = [
     ...(valueKind === "json" ? ["tree" as const] : []),
@@ -23,9 +23,9 @@ export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(dra
   const connection = useContext(ConnectionContext);
   return (
     <div class="detail">
-      {letter === null ? null : <Reason letter={letter} deadTopic={topic} sendBack={sendBack} />}
+      {deadLetter === null ? null : <DeadLetterReason deadLetter={deadLetter} deadLetterTopic={topic} sendBack={sendBack} />}
       <dl>
-        <dt>Place</dt>
+        <dt>Position</dt>
         <dd>
           partition {partition}, offset {offset}
         </dd>
@@ -33,7 +33,7 @@ export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(dra
         <dd>{timestamp < 0 ? "none" : new Date(timestamp).toISOString()}</dd>
         <dt>Key</dt>
         <dd>{textOf(key)}</dd>
-        {(letter?.draft?.headers ?? headers).map(([name, content], at) => (
+        {(deadLetter?.draft?.headers ?? headers).map(([name, content], at) => (
           <>
             <dt key={`${name} ${at}`}>{name}</dt>
             <dd>{textOf(content)}</dd>
@@ -64,13 +64,13 @@ export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(dra
 }
 
 /** Shows why a record became a dead letter, and offers to send it back to its topic. */
-function Reason({
-  letter: { draft, origin },
-  deadTopic,
+function DeadLetterReason({
+  deadLetter: { draft, origin },
+  deadLetterTopic,
   sendBack,
 }: {
-  letter: DeadLetter;
-  deadTopic: string;
+  deadLetter: DeadLetter;
+  deadLetterTopic: string;
   sendBack(draft: Draft): void;
 }): JSX.Element {
   const { topic, partition, offset, group, attempts, error } = origin;
@@ -80,10 +80,10 @@ function Reason({
       <p>
         <b>{error ?? "The error was too long to keep"}</b>
         <br />
-        {group ?? "A program"} gave up this record of {topic} (partition {partition}, offset {offset}){tried}.
+        {group ?? "A program"} failed to process this record of {topic} (partition {partition}, offset {offset}){tried}.
       </p>
       {draft === null ? (
-        <CommandLine text={`npx ottla topic send-back ${shellWord(deadTopic)}`} />
+        <CommandLine text={`npx ottla topic send-back ${shellWord(deadLetterTopic)}`} />
       ) : (
         <button type="button" class="changes" onClick={() => sendBack(draft)}>
           Send back to {topic}…

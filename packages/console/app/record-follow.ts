@@ -3,6 +3,7 @@ import { idOf, positionsOf } from "./event-id.ts";
 import { type Sample, samplesOf } from "./record-samples.ts";
 import { parseLine, type Shown } from "./record-store.ts";
 
+/** The callbacks of a live view of a topic. */
 interface Follower {
   receive(record: Shown): void;
   /** Called instead of `receive` while records arrive too fast and the topic is only sampled. */
@@ -17,7 +18,7 @@ interface Follower {
  * resumes after the last record when the page is visible again.
  * @param path the URL path of the topic's records
  * @param query the query string that selects the records
- * @returns a function that switches from the EventSource to sampling, until a sample skips no record */
+ * @returns a function that switches to sampling (polling only the newest records); the EventSource resumes once a sample skips no record */
 export function follow(path: string, query: string, follower: Follower, signal: AbortSignal): () => void {
   let source: EventSource | null = null;
   let isSampling = false;
@@ -30,7 +31,7 @@ export function follow(path: string, query: string, follower: Follower, signal: 
     opened.addEventListener("open", () => follower.disconnected(false));
     opened.addEventListener("error", () => {
       // An EventSource reconnects by itself after a network error, but closes for good if the node refuses the request.
-      if (opened.readyState === EventSource.CLOSED) void refusalOf(address, signal).then((reason) => follower.refused(reason));
+      if (opened.readyState === EventSource.CLOSED) void fetchErrorMessage(address, signal).then((reason) => follower.refused(reason));
       else follower.disconnected(true);
     });
     opened.addEventListener("message", ({ data, lastEventId }: MessageEvent<string>) => {
@@ -45,7 +46,7 @@ export function follow(path: string, query: string, follower: Follower, signal: 
     try {
       for await (const each of samplesOf(path, positions, signal)) follower.sampled(each);
     } catch {
-      // The EventSource finds out whether the node has gone, and tries again.
+      // The EventSource, which is opened again below, detects whether the node is down, and retries.
     }
     if (signal.aborted) return;
     lastId = idOf(positions);
@@ -63,11 +64,11 @@ export function follow(path: string, query: string, follower: Follower, signal: 
 }
 
 /** Repeats a failed request with `fetch` to get the node's error message, which an EventSource does not expose. */
-async function refusalOf(address: string, signal: AbortSignal): Promise<string> {
+async function fetchErrorMessage(address: string, signal: AbortSignal): Promise<string> {
   try {
     const response = await request(address, { signal });
     await response.body?.cancel();
-    return "The connection has ended. Search again to go on.";
+    return "The connection has ended. Search again to continue.";
   } catch (error) {
     return messageOf(error);
   }

@@ -13,7 +13,7 @@ export function RecordList({ records, sendBack }: { records: readonly Shown[]; s
   if (open === null) shown.current = records;
   return (
     <>
-      {shown.current === records ? null : <p class="quiet">While a record is open, new ones wait.</p>}
+      {shown.current === records ? null : <p class="quiet">New records are not shown while a record is expanded.</p>}
       <ol class="records">
         {records.length === 0 ? null : (
           <li class="heads" aria-hidden="true">

@@ -27,9 +27,9 @@ export async function* samplesOf(path: string, positions: Map<number, number>, s
     // from=-N reads the last N records of each partition.
     for await (const chunk of readRecords(`${path}?from=-${maxPerPartition}`, signal)) newest.push(...chunk);
     const records = newest.filter(({ partition, offset }) => offset >= (positions.get(partition) ?? 0));
-    const passed = advance(positions, records);
-    isComplete = passed.every((each) => each <= maxPerPartition);
-    yield { records, passed: passed.reduce((sum, each) => sum + each, 0), isComplete };
+    const writtenPerPartition = advance(positions, records);
+    isComplete = writtenPerPartition.every((each) => each <= maxPerPartition);
+    yield { records, passed: writtenPerPartition.reduce((sum, each) => sum + each, 0), isComplete };
   }
 }
 

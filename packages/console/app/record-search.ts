@@ -10,7 +10,7 @@ import { termsOf } from "./search-terms.ts";
 export const FROM_NEWEST = `-${NEWEST}`;
 
 export interface Search {
-  /** Where to begin, as `ottla consume --from` takes it. */
+  /** Where to begin, in the syntax of `ottla consume --from`. */
   readonly from: string;
   /** A text that the key, the value or a header contains, conditions such as `value.total>100`, or both. Empty for all records. */
   readonly text: string;
@@ -47,7 +47,7 @@ const initialResult: SearchResult = {
 /** How often the page shows what has arrived. */
 const SHOW_EVERY_MS = 250;
 
-/** Searches a topic, and starts anew when an argument changes.
+/** Searches a topic, and restarts when an argument changes.
  * @param isLive whether to wait for new records at the end of the topic
  * @param round a counter; changing it repeats the same search
  * @returns the result so far, and a function that stops the search */
@@ -61,9 +61,9 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     let arrived: Shown[] = [];
     let startSampling = (): void => {};
     const change = (fields: Partial<SearchResult>): void => void (shown = { ...shown, ...fields });
-    // `passed` is how many records count as found. For a sample it includes the skipped ones.
-    const receive = (chunk: readonly Shown[], passed = chunk.length): void => {
-      change({ found: shown.found + passed });
+    // `foundCount` is how many records count as found. For a sample it includes the skipped ones.
+    const receive = (chunk: readonly Shown[], foundCount = chunk.length): void => {
+      change({ found: shown.found + foundCount });
       arrived.push(...chunk.slice(-SHOWN_MAX));
       if (arrived.length > 4 * SHOWN_MAX) arrived = newestFirst(arrived).slice(0, SHOWN_MAX);
     };
@@ -91,9 +91,9 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     const query = new URLSearchParams([["from", search.from], ...terms]).toString();
     const follower = {
       receive: (record: Shown) => receive([record]),
-      sampled: ({ records, passed, isComplete }: Sample) => {
+      sampled: ({ records, passed: written, isComplete }: Sample) => {
         change({ isSampling: !isComplete });
-        receive(records, passed);
+        receive(records, written);
       },
       disconnected: (isDisconnected: boolean) => change({ isDisconnected }),
       refused: (reason: string) => finish(reason),

@@ -1,3 +1,4 @@
+// Reads and parses the records that the console gets from the HTTP API.
 import { request } from "./api.ts";
 
 /** A key or a value: text, null, or binary data in base64. */
@@ -37,9 +38,11 @@ export function parseLine(line: string): Shown {
 /** How much of the topic a search has read, in records. */
 export interface Progress {
   readonly searched: number;
+  /** The total number of records to search. */
   readonly of: number;
 }
 
+/** The start of a line that reports progress instead of a record. */
 const PROGRESS = '{"progress":';
 
 /** Streams the records of an HTTP response as they arrive.

@@ -13,10 +13,11 @@ import { SearchForm } from "./search-form.tsx";
 import { seemsCondition, termsOf } from "./search-terms.ts";
 import { ReturnAll, WriteRecord } from "./write-record.tsx";
 
-/** The records of a topic: a search or a live view, each record in full, and dialogs that write. */
+/** The records of a topic: a search or a live view, each record in full, and dialogs for producing records. */
 export function RecordsView({ topic }: { topic: string }): JSX.Element {
   const [search, setSearch] = useState<Search>({ from: FROM_NEWEST, text: "" });
   const [isLive, setLive] = useState(false);
+  // Incrementing `round` repeats the search.
   const [round, setRound] = useState(0);
   const [result, stop] = useSearch(topic, search, isLive, round);
   const [draft, setDraft] = useState<Draft | null>(null);
@@ -24,8 +25,8 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   const { records, found, isRunning, isStopped, error } = result;
   const deadLetters = records.flatMap((record) => deadLetterOf(record)?.draft ?? []);
   const [outcome, setOutcome] = useState<string | null>(null);
-  const written = (what: string): void => {
-    setOutcome(what);
+  const written = (message: string): void => {
+    setOutcome(message);
     setRound(round + 1);
   };
   const find = (next: Search): void => {
@@ -129,7 +130,7 @@ function liveState({ found, isDisconnected, isSampling }: SearchResult, summary:
 }
 
 function NothingFound({ topic, search: { from, text } }: { topic: string; search: Search }): JSX.Element {
-  const scopeText = from === FROM_NEWEST || from === "beginning" ? "in the whole topic" : "since then; look further back with “From”";
+  const scopeText = from === FROM_NEWEST || from === "beginning" ? "in the whole topic" : "in this range; choose an earlier start under “From”";
   return (
     <div class="empty">
       {text !== "" ? (
@@ -139,7 +140,7 @@ function NothingFound({ topic, search: { from, text } }: { topic: string; search
               No record has this text. A condition begins with value, key or headers: <code>value.{text}</code>
             </>
           ) : (
-            `No record fits ${scopeText}.${termsOf(text).has("where") ? " Capital letters count in conditions." : ""}`
+            `No record matches ${scopeText}.${termsOf(text).has("where") ? " Conditions are case-sensitive." : ""}`
           )}
         </p>
       ) : (

@@ -20,12 +20,12 @@ export async function* searchBack(
   for (let [until, from] = [0, NEWEST]; ; [until, from] = [from, from * 10]) {
     const range = new URLSearchParams({ from: `-${from}`, ...(until === 0 ? {} : { until: `-${until}` }), progress: "true" });
     let rangeSize = 0;
-    const advance = (part: Progress): void => {
+    const onRangeProgress = (part: Progress): void => {
       rangeSize = part.of;
       progressed({ searched: searched + part.searched, of: searched + part.of });
     };
     const before = new Map(lowestOffsets);
-    for await (const records of readRecords(`${path}?${range.toString()}&${conditions.toString()}`, signal, advance)) {
+    for await (const records of readRecords(`${path}?${range.toString()}&${conditions.toString()}`, signal, onRangeProgress)) {
       // The range is relative to the end of the partition, so new records shift it, and it may include records that were searched before.
       const unseen = records.filter(({ partition, offset }) => offset < (before.get(partition) ?? Infinity));
       for (const { partition, offset } of unseen) lowestOffsets.set(partition, Math.min(offset, lowestOffsets.get(partition) ?? Infinity));

@@ -13,17 +13,18 @@ interface ShareGroupProps {
   readonly left: readonly number[];
 }
 
-/** The progress of a share group, in total and for each partition. */
+/** The progress of a share group, in total and for each partition. Of the unfinished records (`left`), `taken` are locked by members, and
+ * `waiting` are delayed until their delivery time or the end of a retry backoff. */
 export function ShareGroup({ progress, left }: ShareGroupProps): JSX.Element {
   const total = (of: "left" | "taken" | "waiting" | "repeated" | "givenUp"): number =>
     progress.reduce((sum, each) => sum + (each[of] ?? 0), 0);
   const columns = [
     { title: "Partition" },
-    { title: "To do", isNumber: true },
-    { title: "With workers", isNumber: true },
-    { title: "For later", isNumber: true },
+    { title: "Unfinished", isNumber: true },
+    { title: "In progress", isNumber: true },
+    { title: "Delayed", isNumber: true },
     { title: "Oldest", isNumber: true },
-    { title: "Repeated", isNumber: true },
+    { title: "Redelivered", isNumber: true },
     { title: "Given up", isNumber: true },
   ];
   const shown = progress.toSorted((one, other) => (other.oldestMs ?? 0) - (one.oldestMs ?? 0)).slice(0, SHOWN_MAX);
@@ -31,10 +32,10 @@ export function ShareGroup({ progress, left }: ShareGroupProps): JSX.Element {
     <>
       <div class="lag">
         <p>
-          <b>{count(total("left"))}</b> {total("left") === 1 ? "record" : "records"} to do: {count(total("taken"))} with workers,{" "}
-          {count(total("waiting"))} for later
+          <b>{count(total("left"))}</b> {total("left") === 1 ? "record" : "records"} unfinished: {count(total("taken"))} in progress,{" "}
+          {count(total("waiting"))} delayed
         </p>
-        <Curve values={left} label={`How many records were to do in the last two minutes; now ${count(total("left"))}`} />
+        <Curve values={left} label={`How many records were unfinished in the last two minutes; now ${count(total("left"))}`} />
       </div>
       {progress.length > SHOWN_MAX ? (
         <p class="quiet">

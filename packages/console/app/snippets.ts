@@ -1,3 +1,4 @@
+// The shell commands and sample code that the console shows, with the addresses of this cluster.
 import type { ClusterDescription } from "@ottla/client";
 import { shellWord } from "./format.ts";
 
@@ -58,13 +59,13 @@ function loginFlags({ grpcSecurityProtocol, user, proof }: Login): string {
 
 /** Appends the flags for this cluster's address and login to each line that runs `npx ottla`. */
 export function reaching(command: string, { address, login }: Connection): string {
-  // A line that is continued holds records, whose text may be anything.
+  // A line that ends in a pipe or a backslash contains record data, which may happen to include `npx ottla`.
   const isCommand = (line: string): boolean => /\bnpx ottla /.test(line) && !/[|\\]$/.test(line);
   const lines = command.split("\n");
   return lines.map((line) => (isCommand(line) ? `${line}${addressFlag(address)}${loginFlags(login)}` : line)).join("\n");
 }
 
-/** How to write a record to a topic, by language. */
+/** Sample code that produces a record to a topic, by language. */
 export function writing(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
@@ -91,7 +92,7 @@ producer.flush()`,
   };
 }
 
-/** How to read a topic as a member of a group, by language. */
+/** Sample code that consumes a topic as a member of a group, by language. */
 export function reading(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {

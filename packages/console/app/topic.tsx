@@ -119,7 +119,7 @@ type Setting = Answer<"describeConfigs">[number]["configs"][number];
 function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Element {
   const load = async (): Promise<readonly Setting[]> => (await ask("describeConfigs", [{ topic }]))[0]?.configs ?? [];
   const { value, error, reload } = usePolled(load, 10_000, `settings of ${topic}`);
-  const [changed, setChanged] = useState<Setting | null>(null);
+  const [editedSetting, setEditedSetting] = useState<Setting | null>(null);
   return (
     <>
       <Problem text={error} />
@@ -141,7 +141,7 @@ function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Ele
                 </td>
                 <td>{setting.source === "topic" ? <b>this topic</b> : setting.source}</td>
                 <td>
-                  <button type="button" class="small changes" onClick={() => setChanged(setting)} aria-label={`Change ${setting.name}`}>
+                  <button type="button" class="small changes" onClick={() => setEditedSetting(setting)} aria-label={`Change ${setting.name}`}>
                     Change
                   </button>
                 </td>
@@ -154,7 +154,7 @@ function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Ele
           Delete topic…
         </button>
       </p>
-      {changed === null ? null : <ChangeSetting topic={topic} setting={changed} changed={reload} close={() => setChanged(null)} />}
+      {editedSetting === null ? null : <ChangeSetting topic={topic} setting={editedSetting} changed={reload} close={() => setEditedSetting(null)} />}
     </>
   );
 }

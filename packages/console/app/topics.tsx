@@ -56,7 +56,7 @@ export function TopicsView(): JSX.Element {
     { title: "Topic" },
     { title: "Partitions", isNumber: true },
     { title: "Replicas", isNumber: true },
-    { title: "Records a second", isNumber: true },
+    { title: "Records per second", isNumber: true },
     { title: "Size on all disks", isNumber: true },
   ];
   return (

@@ -10,12 +10,12 @@ type Transaction = Answer<"listTransactions">[number];
 /** The page that lists open transactions and can abort them. They matter because `read_committed` consumers wait for them. */
 export function TransactionsView(): JSX.Element {
   const { value, error, reload } = usePolled(() => ask("listTransactions", { unfinished: true }), 2000, "transactions");
-  const [aborted, setAborted] = useState<Transaction | null>(null);
+  const [toAbort, setToAbort] = useState<Transaction | null>(null);
   const columns = [
     { title: "Transactional id" },
     { title: "State" },
     { title: "Open for", isNumber: true },
-    { title: "Begun by" },
+    { title: "Started by" },
     { title: "Action" },
   ];
   return (
@@ -23,7 +23,7 @@ export function TransactionsView(): JSX.Element {
       <h1>Open transactions</h1>
       <Problem text={error} />
       <Loading when={value === undefined && error === null} />
-      {value?.length === 0 ? <p class="empty">No transaction is open, so nobody who reads committed records waits for one.</p> : null}
+      {value?.length === 0 ? <p class="empty">No transaction is open, so no read_committed consumer is blocked.</p> : null}
       {value !== undefined && value.length > 0 ? (
         <Table label="Open transactions" columns={columns}>
           {value.map((transaction) => (
@@ -39,7 +39,7 @@ export function TransactionsView(): JSX.Element {
                   type="button"
                   class="small changes"
                   disabled={transaction.state !== "ongoing"}
-                  onClick={() => setAborted(transaction)}
+                  onClick={() => setToAbort(transaction)}
                 >
                   Abort…
                 </button>
@@ -49,19 +49,19 @@ export function TransactionsView(): JSX.Element {
         </Table>
       ) : null}
       <CommandLine text="npx ottla transaction list --open" />
-      {aborted === null ? null : (
+      {toAbort === null ? null : (
         <Dialog
-          title={`Abort the transaction of ${aborted.transactionalId}`}
+          title={`Abort the transaction of ${toAbort.transactionalId}`}
           action="Abort transaction"
-          confirm={aborted.transactionalId}
-          command={`npx ottla transaction abort ${shellWord(aborted.transactionalId)}`}
+          confirm={toAbort.transactionalId}
+          command={`npx ottla transaction abort ${shellWord(toAbort.transactionalId)}`}
           run={async () => {
-            await ask("abortTransaction", aborted.transactionalId);
+            await ask("abortTransaction", toAbort.transactionalId);
             reload();
           }}
-          close={() => setAborted(null)}
+          close={() => setToAbort(null)}
         >
-          <p>What it has written is left out for readers of committed records. Its producer learns that with its next request.</p>
+          <p>Consumers with read_committed will skip its records. Its producer gets an error on its next request.</p>
         </Dialog>
       )}
     </>

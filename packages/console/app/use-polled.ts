@@ -10,7 +10,7 @@ interface Polled<T> {
 }
 
 /** Loads a value, and loads it again every `everyMs` while the page is visible.
- * @param subject names what is loaded; when it changes, the value of the former subject is dropped */
+ * @param subject a key that identifies the loaded data; when it changes, the previous value is dropped */
 export function usePolled<T>(load: () => Promise<T>, everyMs: number, subject: string): Polled<T> {
   const [state, setState] = useState<{ subject: string; value?: T; error: string | null }>({ subject, error: null });
   const latestLoad = useRef(load);

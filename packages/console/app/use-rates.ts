@@ -9,12 +9,12 @@ export function placeOf(topic: string, partition: number): string {
 }
 
 /** The high watermark of each partition: the highest that any of its replicas reports. */
-function endsOf(disks: Disks): Map<string, number> {
+function highWatermarksOf(disks: Disks): Map<string, number> {
   const ends = new Map<string, number>();
   for (const { topic, partition, highWatermark } of disks.flatMap((disk) => disk.partitions)) {
     if (topic === null) continue;
-    const place = placeOf(topic, partition);
-    ends.set(place, Math.max(ends.get(place) ?? 0, highWatermark));
+    const key = placeOf(topic, partition);
+    ends.set(key, Math.max(ends.get(key) ?? 0, highWatermark));
   }
   return ends;
 }
@@ -25,12 +25,12 @@ export function useRates(disks: Disks | undefined): ReadonlyMap<string, number> 
   const last = useRef<{ disks: Disks; ends: ReadonlyMap<string, number>; atMs: number } | null>(null);
   const rates = useRef<ReadonlyMap<string, number> | null>(null);
   if (disks !== undefined && disks.length > 0 && disks !== last.current?.disks) {
-    const seen = { disks, ends: endsOf(disks), atMs: performance.now() };
+    const seen = { disks, ends: highWatermarksOf(disks), atMs: performance.now() };
     const before = last.current;
     if (before !== null) {
       const seconds = (seen.atMs - before.atMs) / 1000;
       rates.current = new Map(
-        [...seen.ends].map(([place, end]) => [place, Math.max(0, end - (before.ends.get(place) ?? end)) / seconds] as const),
+        [...seen.ends].map(([key, end]) => [key, Math.max(0, end - (before.ends.get(key) ?? end)) / seconds] as const),
       );
     }
     last.current = seen;

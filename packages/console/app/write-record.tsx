@@ -7,7 +7,7 @@ import { headersOf, linesOf } from "./header-lines.ts";
 import { Dialog } from "./parts.tsx";
 
 /** The dialog that produces a record: a new one, or a dead letter, which can be edited before it is sent back. */
-export function WriteRecord({ draft, close, written }: { draft: Draft; close(): void; written(what: string): void }): JSX.Element {
+export function WriteRecord({ draft, close, written }: { draft: Draft; close(): void; written(message: string): void }): JSX.Element {
   const [key, setKey] = useState(draft.key);
   const [value, setValue] = useState(draft.value);
   const [headers, setHeaders] = useState(linesOf(draft.headers));
@@ -22,14 +22,14 @@ export function WriteRecord({ draft, close, written }: { draft: Draft; close(): 
   const jsonError = typeof value === "string" && !isTombstone ? jsonErrorOf(value) : null;
   return (
     <Dialog title={`Write to ${draft.topic}`} action="Write record" command={commandOf(draft.topic, [edited])} run={run} close={close}>
-      {draft.isReturned === true ? <NotRemembered /> : null}
+      {draft.isReturned === true ? <DuplicateWarning /> : null}
       {typeof key === "string" || key === null ? (
         <label>
           Key; may be empty
           <input value={key ?? ""} onInput={(event) => setKey(event.currentTarget.value)} autocomplete="off" />
         </label>
       ) : (
-        <p class="quiet">The key is bytes, which stay as they are</p>
+        <p class="quiet">The key is binary and is sent unchanged</p>
       )}
       {typeof value === "string" ? (
         <label>
@@ -44,7 +44,7 @@ export function WriteRecord({ draft, close, written }: { draft: Draft; close(): 
           />
         </label>
       ) : (
-        <p class="quiet">The value is {value === null ? "empty" : "bytes"}, and stays as it is</p>
+        <p class="quiet">The value is {value === null ? "empty" : "binary"} and is sent unchanged</p>
       )}
       {jsonError === null ? null : <p class="quiet">This is not valid JSON, so it is stored as text: {jsonError}</p>}
       <label>
@@ -53,8 +53,8 @@ export function WriteRecord({ draft, close, written }: { draft: Draft; close(): 
       </label>
       {typeof value === "string" ? (
         <label class="check">
-          <input type="checkbox" checked={isTombstone} onChange={(event) => setTombstone(event.currentTarget.checked)} /> Tombstone: without
-          content, it deletes earlier records of a compacted topic
+          <input type="checkbox" checked={isTombstone} onChange={(event) => setTombstone(event.currentTarget.checked)} /> Tombstone: a delete
+          marker for compacted topics, without content
         </label>
       ) : null}
     </Dialog>
@@ -80,7 +80,7 @@ export function ReturnAll({
 }: {
   letters: readonly Draft[];
   close(): void;
-  written(what: string): void;
+  written(message: string): void;
 }): JSX.Element {
   const topics = [...new Set(letters.map(({ topic }) => topic))];
   // The oldest first, as they were written.
@@ -98,17 +98,17 @@ export function ReturnAll({
       run={run}
       close={close}
     >
-      <p>They are written there once more, the oldest first, and stay here too.</p>
-      <NotRemembered />
+      <p>The records are written to their original topics again, the oldest first. They also stay in this topic.</p>
+      <DuplicateWarning />
     </Dialog>
   );
 }
 
-function NotRemembered(): JSX.Element {
+function DuplicateWarning(): JSX.Element {
   return (
     <p>
       The console does not remember what it sends back, nor know what <code>ottla topic send-back</code> has sent. Sending a dead letter
-      back again, here or with that command, doubles it.
+      back again, here or with that command, creates a duplicate.
     </p>
   );
 }

@@ -8,15 +8,16 @@ import { type Outgoing, SHORT_KEY } from "./outgoing.ts";
 /** A scratch buffer for hashing short string keys, which is faster than allocating a Buffer for each key. */
 const shortKey = new Uint8Array(SHORT_KEY);
 
-/** Chooses the partition of each record of one topic: the one that the record names, else the one that the caller's function returns, else by Kafka's hash
- * of the key. Records without a key go to one partition until its batch is sealed, then to the next (the sticky partitioner of KIP-480, in turn). */
+/** Chooses the partition of each record of one topic: the record's explicit partition, else the result of the caller's partitioner, else Kafka's hash
+ * of the key. Records without a key go to one partition until its batch is sealed, then to the next (the sticky partitioner of KIP-480, but round-robin). */
 export class TopicPartitioner {
   readonly #partitioner: Partitioner | null;
+  /** The current partition for records without a key, modulo the partition count. */
   #sticky: number;
 
-  constructor(partitioner: Partitioner | null, first: number) {
+  constructor(partitioner: Partitioner | null, firstSticky: number) {
     this.#partitioner = partitioner;
-    this.#sticky = first;
+    this.#sticky = firstSticky;
   }
 
   /** @throws ProduceError for a partition that the topic does not have, or when the caller's function fails */
@@ -36,7 +37,7 @@ export class TopicPartitioner {
     );
   }
 
-  /** Moves records without a key on to the next partition, once the batch of this one is sealed. */
+  /** Called when a batch is sealed (closed to further records). If its partition is the sticky one, the next partition becomes sticky. */
   sealed(partition: number): void {
     if (partition === this.#sticky) this.#sticky++;
   }
@@ -65,6 +66,7 @@ export class TopicPartitioner {
   }
 }
 
+/** Kafka's murmur2 hash of a key. A string key has at most `SHORT_KEY` characters; if it is ASCII, it is hashed without an allocation. */
 function keyHash(key: Uint8Array | string): number {
   if (typeof key !== "string") return murmur2(key);
   const { length } = key;

@@ -8,7 +8,7 @@ export class PendingRecords {
   readonly #onSettled: () => void;
   #bytes = 0;
 
-  /** @param onSettled called after each batch that has its outcome, when the buffer has room again */
+  /** @param onSettled called after a batch is settled (acknowledged or failed), which frees room in the buffer */
   constructor(onSettled: () => void) {
     this.#onSettled = onSettled;
   }
@@ -21,7 +21,8 @@ export class PendingRecords {
     this.#bytes += bytes;
   }
 
-  /** @param baseOffset -1 if the broker did not name it
+  /** Reports each record of the batch as delivered.
+   * @param baseOffset -1 if the broker did not return it
    * @param appendTimeMs -1 if records keep their own timestamps */
   acknowledge(queue: PartitionQueue, batch: Batch, baseOffset: number, appendTimeMs: number): void {
     queue.acknowledged(batch);
@@ -39,13 +40,14 @@ export class PendingRecords {
     batch.release();
   }
 
-  /** @param maybeAppended whether the last attempt may have been appended */
+  /** Reports each record of the batch as failed.
+   * @param maybeAppended whether the last attempt may have been appended */
   fail(queue: PartitionQueue, batch: Batch, error: ErrorName, why: string, maybeAppended: boolean, cause: unknown): void {
     if (batch.settled) return;
-    const unknown = maybeAppended || batch.maybeAppended;
-    queue.drop(batch, !unknown);
-    // The failure aborts the transaction, so that consumers with read_committed never get the records.
-    const mayBeRead = unknown && queue.producerId?.isTransactional !== true;
+    const isOutcomeUnknown = maybeAppended || batch.maybeAppended;
+    queue.drop(batch, !isOutcomeUnknown);
+    // In a transaction the failure causes an abort, so consumers with read_committed never get the records.
+    const mayBeRead = isOutcomeUnknown && queue.producerId?.isTransactional !== true;
     const failure = deliveryError(queue, batch, error, why, mayBeRead, cause);
     for (const [at, delivery] of batch.deliveries.entries()) delivery.failed(failure, batch.indexes[at] ?? 0);
     this.#settle(batch);
@@ -62,7 +64,7 @@ export class PendingRecords {
 /** Resolves once every batch that is in the queues now is settled. */
 export function allSettled(queues: Iterable<PartitionQueue>): Promise<void> {
   return new Promise((resolve) => {
-    // The extra count is taken back after the loop, which resolves the promise at once if there is no batch.
+    // The count starts at 1 and is decremented after the loop, so that the promise resolves at once if there is no batch.
     const watcher: Watcher = { remaining: 1, done: resolve };
     for (const queue of queues) {
       for (const batch of queue.batches()) {

@@ -22,7 +22,7 @@ export interface PipelineOptions {
   readonly freed: () => void;
 }
 
-/** Sends the records of a producer: collects them into batches, sends these to the leaders and retries until each has its outcome. */
+/** Sends the records of a producer: collects them into batches, sends these to the leaders and retries until each is acknowledged or has failed. */
 export class Pipeline {
   readonly accumulator: RecordAccumulator;
   readonly #cluster: Cluster;
@@ -70,7 +70,7 @@ export class Pipeline {
     this.#senderTo(leader).add(queue);
   }
 
-  /** Called after each change of the metadata: the leader of the partition may be another one. */
+  /** Called after each change of the metadata: the partition may have a new leader. */
   leaderMayHaveMoved(queue: PartitionQueue): void {
     const leader = this.#cluster.metadata.partition(queue.topic.id, queue.partition)?.leader ?? -1;
     // Only an idempotent batch may be sent to the new leader while the old one may still answer.
@@ -79,6 +79,7 @@ export class Pipeline {
       queue.sentTo = null;
     }
     const leadership = this.#cluster.metadata.leadership(queue.topic.id, queue.partition);
+    // If the leader or its epoch has changed since the last failure, retry without waiting for the backoff.
     if (leadership !== null && queue.failedUnder !== leadership) this.#backoff.cancel(queue);
     this.wake(queue);
   }
@@ -110,6 +111,7 @@ export class Pipeline {
     for (const sender of this.#senders.values()) sender.close();
   }
 
+  /** Fails all batches of the queue. */
   fail(queue: PartitionQueue, error: ProtocolError): void {
     for (const batch of [...queue.batches()]) this.#responses.fail(queue, batch, error.error, error.message, batch.inFlight, error);
   }
@@ -138,16 +140,17 @@ export class Pipeline {
       acks: this.#settings.acks,
       transactionalId: this.#settings.transactionalId ?? "",
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
-      take: (queue) => this.#take(queue, nodeId),
+      take: (queue) => this.#nextBatch(queue, nodeId),
       onResponse: (sent, answer, connection) => this.#responses.onResponse(sent, answer, connection),
       onConnectionError: (sent, error) => this.#responses.onConnectionError(sent, error),
-      onUnreachable: (queues) => this.#unreachable(queues, nodeId),
+      onUnreachable: (queues) => this.#onUnreachable(queues, nodeId),
     });
     this.#senders.set(nodeId, sender);
     return sender;
   }
 
-  #take(queue: PartitionQueue, nodeId: number): Batch | null {
+  /** The next encoded batch of the queue for this broker; null if none is ready, or if the broker is no longer the leader. */
+  #nextBatch(queue: PartitionQueue, nodeId: number): Batch | null {
     if (this.#cluster.metadata.partition(queue.topic.id, queue.partition)?.leader !== nodeId) {
       this.wake(queue);
       return null;
@@ -171,7 +174,7 @@ export class Pipeline {
     }
   }
 
-  #unreachable(queues: readonly PartitionQueue[], nodeId: number): void {
+  #onUnreachable(queues: readonly PartitionQueue[], nodeId: number): void {
     const { metadata } = this.#cluster;
     metadata.requestRefresh();
     for (const queue of queues) {

@@ -6,15 +6,16 @@ const NO_BYTES = new Uint8Array(0);
 const PARTITION_TAG = (4 << 3) | 2;
 const RECORDS_TAG = (3 << 3) | 2;
 
-const NOTHING: pb.ProduceRequest = { correlationId: 0, acks: 0, timeoutMs: 0, partitions: [], transactionalId: "" };
+/** All fields have their default values, which Protobuf does not write. */
+const EMPTY_REQUEST: pb.ProduceRequest = { correlationId: 0, acks: 0, timeoutMs: 0, partitions: [], transactionalId: "" };
 
-/** Encodes a ProduceRequest without copying the batches: they are sent as separate parts of the frame. This works because `records` is written as the last field of a
- * partition, and Protobuf merges parts of a message that were encoded one after the other. */
+/** Encodes a ProduceRequest without copying the batches: they are sent as separate parts of the frame. This works because `records` is written as the
+ * last field of a partition, and Protobuf merges parts of a message that were encoded one after the other. */
 export function produceFrame(
   { correlationId, acks, timeoutMs, transactionalId }: Omit<pb.ProduceRequest, "partitions">,
   partitions: readonly pb.ProducePartition[],
 ): Frame {
-  const frame = [pb.ProduceRequest.encode({ ...NOTHING, correlationId, acks, timeoutMs })];
+  const frame = [pb.ProduceRequest.encode({ ...EMPTY_REQUEST, correlationId, acks, timeoutMs })];
   for (const { topicId, partition, records } of partitions) {
     const head = pb.ProducePartition.encode({ topicId, partition, records: NO_BYTES });
     frame.push(
@@ -29,7 +30,7 @@ export function produceFrame(
       records,
     );
   }
-  if (transactionalId !== "") frame.push(pb.ProduceRequest.encode({ ...NOTHING, transactionalId }));
+  if (transactionalId !== "") frame.push(pb.ProduceRequest.encode({ ...EMPTY_REQUEST, transactionalId }));
   return frame;
 }
 

@@ -4,7 +4,7 @@ import { ProduceError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 
-/** How the producer reacts to the answer for one batch:
+/** How the producer reacts to the broker's response for one batch:
  * `acknowledged`: the batch is in the log;
  * `duplicate`: an earlier attempt is in the log, at an offset that the broker no longer knows;
  * `retry`: send the batch again after a pause;
@@ -34,6 +34,7 @@ export function isFencing(error: unknown): boolean {
   return error instanceof ProtocolError && fencing.has(error.error);
 }
 
+/** Decides what the producer does with a batch, given the broker's response. A batch with the sequence -1 is not idempotent. */
 export function actionFor(answer: pb.ProducedPartition, batch: Batch, inTransaction: boolean): ProduceAction {
   if (answer.errorCode === 0) return "acknowledged";
   const error = errorName(answer.errorCode);
@@ -67,7 +68,7 @@ export function deliveryError(
     ? "Its transaction is aborted"
     : maybeAppended
       ? `It is unknown whether ${they} in the log: sending ${them} again may duplicate ${them}`
-      : notInLog(one, errors[error].retriable);
+      : notInLogAdvice(one, errors[error].retriable);
   const where = `${queue.topic.name}-${queue.partition}`;
   return new ProduceError(
     error,
@@ -80,7 +81,7 @@ export function deliveryError(
 }
 
 /** The advice for records that are certainly not in the log. When a whole batch was refused, perhaps only one of its records is at fault. */
-function notInLog(one: boolean, retriable: boolean): string {
+function notInLogAdvice(one: boolean, retriable: boolean): string {
   if (retriable) return `${one ? "It is" : "They are"} certainly not in the log and may be sent again`;
-  return one ? "It is certainly not in the log" : "They are certainly not in the log; those that are correct may be sent again";
+  return one ? "It is certainly not in the log" : "They are certainly not in the log; the valid ones may be sent again";
 }

@@ -8,10 +8,11 @@ export interface ProducerIdsOptions {
   readonly cluster: Cluster;
   /** Called when an id for the queue has arrived. */
   readonly ready: (queue: PartitionQueue) => void;
+  /** Called when the request for an id has failed. */
   readonly failed: (queue: PartitionQueue, error: unknown) => void;
 }
 
-/** Requests producer ids from the cluster. All partitions share the newest one; a partition that can no longer use its id gets a new one. */
+/** Requests ids for an idempotent producer. All partitions share the newest id; a partition that can no longer use its id gets a new one. */
 export class ProducerIds {
   readonly #options: ProducerIdsOptions;
   #newest: ProducerId | null = null;
@@ -22,7 +23,7 @@ export class ProducerIds {
   }
 
   /** Gives the queue an id that it has not used before.
-   * @returns false if one has to be requested first: `ready` or `failed` follows */
+   * @returns false if an id has to be requested first; `options.ready` or `options.failed` is called later */
   assign(queue: PartitionQueue): boolean {
     if (this.#newest !== null && this.#newest !== queue.producerId) {
       queue.useProducerId(this.#newest);

@@ -28,7 +28,7 @@ const CLOSE_TIMEOUT_MS = 30_000;
 /** If an acknowledgement takes longer, the metadata is refreshed, because another broker may lead by now. */
 const OVERDUE_MS = 1_000;
 
-/** Sends records. Made by {@link Ottla.producer}. Share one producer: it sends the records of all its callers in common batches.
+/** Sends records. Created by {@link Ottla.producer}. Share one producer: it batches the records of all its callers together.
  *
  * Retriable errors are retried until `deliveryTimeoutMs`. After that a promise rejects with a {@link ProduceError}, whose `outcome`
  * says whether the record is certainly not in the log. Records of one partition keep the order of the calls. */
@@ -40,8 +40,9 @@ export class Producer implements AsyncDisposable {
   /** null without a transactional id. */
   readonly #transactions: Transactions | null;
   readonly #onClosed: () => void;
+  /** The number of `send` and `sendAll` calls that wait for room in the buffer, or for metadata. */
   #waitingCalls = 0;
-  #ticker: Timer | null = null;
+  #timeoutCheck: Timer | null = null;
   #closing: Promise<void> | null = null;
 
   /** @internal */
@@ -61,8 +62,8 @@ export class Producer implements AsyncDisposable {
     this.#topicQueues = new TopicQueues(cluster, this.#settings, this.#pipeline);
   }
 
-  /** Resolves once the record is acknowledged by the replicas that `acks` names. While the buffer is full the call waits, so await it or limit how many
-   * calls are pending.
+  /** Resolves once the record is acknowledged by the replicas that `acks` requires. While the buffer is full the call waits, so await it or limit how
+   * many calls are pending.
    * @throws ProduceError (as a rejection); OptionError for a record that cannot be sent; the reason of the signal */
   send<V, K>(topic: Topic<V, K>, record: OutgoingRecord<V, K>, options?: SendOptions): Promise<RecordMetadata>;
   send(topic: string, record: OutgoingRecord, options?: SendOptions): Promise<RecordMetadata>;
@@ -87,7 +88,7 @@ export class Producer implements AsyncDisposable {
     });
   }
 
-  /** Sends many records with one promise, which settles once each has its outcome.
+  /** Sends many records with one promise, which settles once each record is acknowledged or has failed.
    * @throws SendAllError with the outcome of each record if any was not acknowledged; the reason of the signal if it aborts before any was buffered */
   sendAll<V, K>(topic: Topic<V, K>, records: readonly OutgoingRecord<V, K>[], options?: SendOptions): Promise<RecordMetadata[]>;
   sendAll(topic: string, records: readonly OutgoingRecord[], options?: SendOptions): Promise<RecordMetadata[]>;
@@ -119,10 +120,11 @@ export class Producer implements AsyncDisposable {
     });
   }
 
-  /** Runs the callback in a transaction: consumers with `read_committed` get all records that it sends, in all partitions, or none. Commits once the callback has returned and
-   * its records are acknowledged, and resolves with the callback's result. Aborts if the callback throws or a record cannot be delivered, and rejects with that error.
+  /** Runs the callback in a transaction: consumers with `read_committed` get all records that it sends, in all partitions, or none. Commits once the
+   * callback has returned and its records are acknowledged, and resolves with the callback's result. Aborts if the callback throws or a record cannot be
+   * delivered, and rejects with that error.
    *
-   * A producer has one transaction at a time, so that a second call waits for the first one. The producer needs a `transactionalId`.
+   * A producer has one transaction at a time, so a second call waits for the first one. The producer needs a `transactionalId`.
    *
    * ```ts
    * await producer.transaction(async (tx) => {
@@ -130,15 +132,15 @@ export class Producer implements AsyncDisposable {
    *   await tx.send("receipts", { key: "7", value: "sent" });
    * });
    * ```
-   * @throws TransactionError when another instance has begun with the same id, which closes the producer permanently; when the transaction ran out of time;
+   * @throws TransactionError when another instance with the same id has fenced this producer, which closes it permanently; when the transaction timed out;
    * or when the cluster did not confirm the commit in time */
   transaction<T>(callback: (transaction: Transaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
     if (this.#transactions !== null) return this.#transactions.run(callback, options.signal);
-    const fix = 'name one: producer({ transactionalId: "payments-1" })';
+    const fix = 'set one: producer({ transactionalId: "payments-1" })';
     return Promise.reject(new OptionError("transactionalId", `Cannot begin a transaction: this producer has no transactionalId; ${fix}`));
   }
 
-  /** Resolves once every record that was sent before has its outcome, success or error. Batches do not linger meanwhile. */
+  /** Resolves once every record that was sent before is acknowledged or has failed. Batches do not linger meanwhile. */
   async flush(options: { signal?: AbortSignal } = {}): Promise<void> {
     this.#pipeline.accumulator.setFlushing(true);
     try {
@@ -148,7 +150,7 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  /** Waits for an open transaction and flushes, for at most `timeoutMs` (30 000), then rejects the remaining records. */
+  /** Waits for an open transaction and flushes, for at most `timeoutMs` (30 000 by default), then rejects the remaining records. */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     const timeoutMs = wholeNumber("timeoutMs", options.timeoutMs, CLOSE_TIMEOUT_MS, { min: 0, max: 86_400_000, unit: "ms" });
     this.#closing ??= this.#close(timeoutMs);
@@ -166,10 +168,10 @@ export class Producer implements AsyncDisposable {
       await this.#transactions?.close(limit.signal);
       await this.flush({ signal: limit.signal });
     } catch (error) {
-      this.#cluster.logger.warn({ error: messageOf(error) }, "the producer is closed before everything was acknowledged");
+      this.#cluster.logger.warn({ error: messageOf(error) }, "the producer was closed before all records were acknowledged");
     } finally {
       limit.cancel();
-      this.#ticker?.cancel();
+      this.#timeoutCheck?.cancel();
       for (const topicQueue of this.#topicQueues) topicQueue.refuse(Number.POSITIVE_INFINITY, () => producerClosed(topicQueue.name));
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed after ${timeoutMs} ms of flushing`);
       this.#topicQueues.close();
@@ -184,7 +186,8 @@ export class Producer implements AsyncDisposable {
     signal?.throwIfAborted();
     if (this.#waitingCalls >= MAX_WAITING_CALLS) throw tooManySends(topic, this.#waitingCalls, this.#settings.maxBufferedBytes);
     const topicQueue = this.#topicQueues.of(topic);
-    this.#ticker ??= this.#tick();
+    this.#timeoutCheck ??= this.#scheduleTimeoutCheck();
+    // `add` returns false if the call has to wait. `call.admitted` then runs when the wait ends, whatever the result.
     if (topicQueue.add(call)) return;
     this.#waitingCalls++;
     const abort = (): void => {
@@ -219,8 +222,8 @@ export class Producer implements AsyncDisposable {
     };
   }
 
-  /** Checks the delivery timeout regularly while any record has no outcome. */
-  #tick(): Timer {
+  /** Checks the delivery timeout regularly while any record is pending. */
+  #scheduleTimeoutCheck(): Timer {
     const { clock } = this.#cluster.host;
     const { deliveryTimeoutMs } = this.#settings;
     return clock.after(Math.min(1_000, Math.max(5, deliveryTimeoutMs / 20)), () => {
@@ -239,7 +242,7 @@ export class Producer implements AsyncDisposable {
       const overdue = this.#pipeline.expireBatches(this.#topicQueues.partitionQueues(), beforeMs, nowMs - OVERDUE_MS);
       const waitsForMetadata = [...this.#topicQueues].some((topicQueue) => topicQueue.info === null && topicQueue.calls.length > 0);
       if (overdue || waitsForMetadata) metadata.requestRefresh();
-      this.#ticker = this.#waitingCalls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#tick() : null;
+      this.#timeoutCheck = this.#waitingCalls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#scheduleTimeoutCheck() : null;
     });
   }
 }

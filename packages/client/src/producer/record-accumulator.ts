@@ -42,12 +42,12 @@ export class RecordAccumulator {
     return this.#pendingRecords.bytes;
   }
 
-  /** Whether the buffer has room. An empty buffer takes a record of any size. */
+  /** Whether the buffer has room. An empty buffer accepts a record of any size. */
   hasRoom(bytes: number): boolean {
     return this.bufferedBytes === 0 || this.bufferedBytes + bytes <= this.#maxBufferedBytes;
   }
 
-  /** Adds the next record of a call. */
+  /** Adds the next record of a `send` or `sendAll` call. A full batch is sealed: it accepts no more records and is ready to be sent. */
   append(queue: PartitionQueue, outgoing: Outgoing, call: SendCall): void {
     const maxBytes = Math.min(this.#batchBytes, queue.topic.maxBatchBytes) - BATCH_HEADER_BYTES;
     if (queue.open?.takes(outgoing, maxBytes) === false) this.#seal(queue);

@@ -39,21 +39,21 @@ export class ResponseHandler {
     if (action === "acknowledged") return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
     if (action === "duplicate") return this.#acknowledge(queue, batch, -1, -1);
     const error = responseError(answer, connection.label);
-    // Perhaps the topic has become compacted, and a record has no key. With new metadata, such records are refused before they enter a batch with others.
+    // The topic may have become compacted, and a record may lack a key. With fresh metadata, such a record is rejected before it can fail a whole batch.
     if (error.error === "INVALID_RECORD") this.#options.cluster.metadata.requestRefresh();
     if (action === "fail") return this.fail(queue, batch, error.error, error.message, !answer.notAppended, error);
     if (action === "split") {
       queue.replace(batch, batch.split());
-      // The two halves carry the records from now on, and get their outcomes.
+      // The two halves carry the records from now on, so this batch is finished.
       batch.settled = true;
       // The metadata has an outdated max.message.bytes.
       this.#options.cluster.metadata.requestRefresh();
     } else if (action === "out-of-order") {
-      const explained = queue.outOfOrder(batch, error);
-      if (!explained) {
+      const isCausedByEarlierBatch = queue.outOfOrder(batch, error);
+      if (!isCausedByEarlierBatch) {
         this.#options.cluster.logger.warn(
           { topic: queue.topic.name, partition: queue.partition, error: error.message },
-          "the broker misses earlier records of this producer; continuing with a new producer id",
+          "earlier records of this producer are missing on the broker; continuing with a new producer id",
         );
         this.#options.pause(queue);
       }

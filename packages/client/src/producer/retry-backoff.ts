@@ -4,7 +4,7 @@ import type { PartitionQueue } from "./partition-queue.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 
-/** Delays partition queues after errors, with exponential backoff. */
+/** Delays the producer's next attempt for a partition after an error, with exponential backoff. Calls `onEnd` when the delay is over. */
 export class RetryBackoff {
   readonly #clock: Clock;
   readonly #random: Random;
@@ -17,7 +17,7 @@ export class RetryBackoff {
     this.#onEnd = onEnd;
   }
 
-  /** Delays the queue. A delay that is running already is neither extended nor, after an acknowledgement in between, shortened. */
+  /** Delays the queue. If a delay is already running, its end time applies again, even if an acknowledgement has reset `queue.retryAtMs` meanwhile. */
   start(queue: PartitionQueue): void {
     const delay = this.#delayed.get(queue);
     if (delay !== undefined) {

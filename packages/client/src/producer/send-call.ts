@@ -4,7 +4,7 @@ import type { Delivery } from "./batch.ts";
 import type { Outgoing } from "./outgoing.ts";
 import { abortedSend } from "./unsent-errors.ts";
 
-/** A call of `send` or `sendAll` whose records are being added to the buffer. */
+/** A call of `send` or `sendAll` whose records are being added to the producer's buffer. As a `Delivery`, it receives the result of each record. */
 export interface SendCall extends Delivery {
   readonly count: number;
   /** The index of the first record that is not in the buffer yet. */
@@ -22,7 +22,7 @@ export interface SendCall extends Delivery {
   admitted: (() => void) | null;
 }
 
-/** A `send`. */
+/** A call of `Producer.send`, with one record. */
 export class SingleCall implements SendCall {
   readonly count = 1;
   next = 0;
@@ -64,7 +64,7 @@ export class SingleCall implements SendCall {
 /** The result of every record whose caller ignores the metadata. */
 const IGNORED_METADATA: RecordMetadata = { topic: "", partition: -1, offset: -1, timestamp: -1 };
 
-/** A `sendAll`, which settles once every record has its outcome. */
+/** A call of `Producer.sendAll`, which settles once every record is acknowledged or has failed. */
 export class ManyCall implements SendCall {
   readonly count: number;
   next = 0;

@@ -13,7 +13,7 @@ const REQUEST_BYTES = 1024 * 1024;
 const MAX_REQUESTS = 8;
 /** The most requests that may be waiting to be written to the stream. */
 const MAX_WRITING = 2;
-/** Added to the timeout of a request, so that the broker can still answer when its own timeout ends. */
+/** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
 const RESPONSE_SLACK_MS = 1_000;
 
 /** One attempt to send a batch. */
@@ -43,11 +43,12 @@ export interface SenderOptions {
 /** Sends the batches of all partitions that one broker leads, in few large requests. */
 export class Sender {
   readonly #options: SenderOptions;
+  /** The queues that may have a batch to send, in the order in which they get their turn. */
   #ready = new Set<PartitionQueue>();
   #scheduled = false;
   #connecting = false;
-  #requests = 0;
-  #writing = 0;
+  #requestsInFlight = 0;
+  #requestsBeingWritten = 0;
   #closed = false;
 
   constructor(options: SenderOptions) {
@@ -79,7 +80,7 @@ export class Sender {
     const connection = this.#options.connection();
     if (connection === undefined) this.#reportUnreachable();
     else if (!connection.produce.open) this.#connect(connection);
-    else while (this.#requests < MAX_REQUESTS && this.#writing < MAX_WRITING && this.#sendOne(connection));
+    else while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING && this.#sendOne(connection));
   }
 
   #connect(connection: BrokerConnection): void {
@@ -131,12 +132,12 @@ export class Sender {
 
   #sendRequest(connection: BrokerConnection, batches: readonly SentBatch[]): void {
     const { acks, timeoutMs, transactionalId } = this.#options;
-    const encode = requestOf(batches, { acks, timeoutMs, transactionalId });
-    this.#requests++;
-    this.#writing++;
+    const encode = requestEncoder(batches, { acks, timeoutMs, transactionalId });
+    this.#requestsInFlight++;
+    this.#requestsBeingWritten++;
     let writing = true;
     const written = (): void => {
-      if (writing) this.#writing--;
+      if (writing) this.#requestsBeingWritten--;
       writing = false;
       this.#schedule();
     };
@@ -156,24 +157,25 @@ export class Sender {
         },
       )
       .finally(() => {
-        this.#requests--;
+        this.#requestsInFlight--;
         written();
       });
   }
 
-  /** @param answer null with `acks: 0` */
+  /** Passes the result of each batch to `onResponse`.
+   * @param answer null with `acks: 0`, where the broker sends no response */
   #settle(batches: readonly SentBatch[], answer: pb.ProduceResponse | null, connection: BrokerConnection): void {
     if (answer === null) {
-      const unanswered = pb.ProducedPartition.create({ baseOffset: -1, logAppendTimeMs: -1 });
-      for (const sent of batches) this.#options.onResponse(sent, unanswered, connection);
+      const assumedSuccess = pb.ProducedPartition.create({ baseOffset: -1, logAppendTimeMs: -1 });
+      for (const sent of batches) this.#options.onResponse(sent, assumedSuccess, connection);
       return;
     }
     batches.forEach((sent, index) => {
       const { queue } = sent;
-      const isOurs = (each: pb.ProducedPartition | undefined): each is pb.ProducedPartition =>
+      const isForQueue = (each: pb.ProducedPartition | undefined): each is pb.ProducedPartition =>
         each?.partition === queue.partition && Buffer.compare(each.topicId, queue.topic.idBytes) === 0;
-      const inPlace = answer.partitions[index];
-      const result = isOurs(inPlace) ? inPlace : answer.partitions.find(isOurs);
+      const atSameIndex = answer.partitions[index];
+      const result = isForQueue(atSameIndex) ? atSameIndex : answer.partitions.find(isForQueue);
       if (result !== undefined) this.#options.onResponse(sent, result, connection);
       else
         this.#options.onConnectionError(
@@ -185,7 +187,7 @@ export class Sender {
 }
 
 /** Returns the encoder of a request, which is called with its correlation id. */
-function requestOf(
+function requestEncoder(
   batches: readonly SentBatch[],
   options: Pick<pb.ProduceRequest, "acks" | "timeoutMs" | "transactionalId">,
 ): (correlationId: number) => Frame {

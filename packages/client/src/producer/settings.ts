@@ -11,6 +11,7 @@ export const MAX_RECORD_BYTES = 8 * MIB - 64 * KIB;
 /** The longest transactional id that the cluster accepts, in characters. */
 const MAX_ID_LENGTH = 1_000;
 
+/** The options of a producer after validation, with the defaults filled in. */
 export interface ProducerSettings {
   readonly acks: -1 | 0 | 1;
   readonly lingerMs: number;
@@ -25,6 +26,7 @@ export interface ProducerSettings {
   readonly transactionTimeoutMs: number;
 }
 
+/** @throws OptionError for an unknown option, an invalid value, or options that contradict each other */
 export function producerSettings(options: ProducerOptions): ProducerSettings {
   onlyKnown("the producer", options, [
     "acks",
@@ -43,7 +45,7 @@ export function producerSettings(options: ProducerOptions): ProducerSettings {
   if (idempotent && acks !== "all")
     throw new OptionError(
       "idempotent",
-      `Cannot use idempotent: true with acks: ${acks}: only acks: "all" tells that a record is safe; drop one of the two`,
+      `Cannot use idempotent: true with acks: ${acks}: idempotence requires acks: "all"; remove one of the two options`,
     );
   const { partitioner = null } = options;
   if (partitioner !== null && typeof partitioner !== "function")
@@ -62,7 +64,7 @@ export function producerSettings(options: ProducerOptions): ProducerSettings {
   if (transactionalId === null && options.transactionTimeoutMs !== undefined)
     throw new OptionError(
       "transactionTimeoutMs",
-      "Cannot use transactionTimeoutMs without transactionalId, which makes a producer for transactions",
+      "Cannot use transactionTimeoutMs without transactionalId: only a transactional producer has this timeout",
     );
   return {
     acks: acks === "all" ? -1 : acks,

@@ -18,7 +18,8 @@ export interface TopicQueueOptions {
   readonly refresh: () => Promise<void>;
 }
 
-/** Passes the records of one topic to its partitions, in the order of the calls. Calls wait while the topic is unknown or the buffer is full. */
+/** Passes the records of one topic to its partitions, in the order of the `send` and `sendAll` calls. Calls wait while the topic is unknown or the
+ * producer's buffer is full. A call is admitted when all its records have been added to the buffer. */
 export class TopicQueue {
   readonly name: string;
   readonly #options: TopicQueueOptions;
@@ -42,7 +43,7 @@ export class TopicQueue {
     return this.#metadata === "refreshing";
   }
 
-  /** Whether every record has its outcome. */
+  /** Whether no record is waiting, buffered or in flight. */
   get idle(): boolean {
     return this.#calls.length === 0 && this.#queues.every(({ idle }) => idle);
   }
@@ -55,6 +56,7 @@ export class TopicQueue {
     return this.#calls;
   }
 
+  /** Applies new metadata of the topic. */
   update(info: TopicInfo): void {
     const recreated = this.#info !== null && this.#info.id !== info.id;
     this.#info = info;
@@ -85,7 +87,7 @@ export class TopicQueue {
     }
   }
 
-  /** Refuses the waiting calls that were made at `beforeMs` or earlier. */
+  /** Rejects the waiting calls that were made at `beforeMs` or earlier. */
   refuse(beforeMs: number, reason: () => ProduceError): void {
     for (let call = this.#calls.first; call !== undefined && call.startedMs <= beforeMs; call = this.#calls.first) {
       this.#calls.shift();
@@ -94,6 +96,7 @@ export class TopicQueue {
     }
   }
 
+  /** Appends the remaining records of the call. Returns false if it has to wait for metadata, or for room in the buffer. */
   #admitCall(call: SendCall): boolean {
     const info = this.#info;
     if (info === null) return false;
@@ -106,7 +109,7 @@ export class TopicQueue {
         continue;
       }
       try {
-        this.#options.append(this.#queue(info, this.#options.partitioner.choose(info, outgoing)), outgoing, call);
+        this.#options.append(this.#partitionQueue(info, this.#options.partitioner.choose(info, outgoing)), outgoing, call);
       } catch (error) {
         if (!(error instanceof ProduceError)) throw error;
         if (error.error === "UNKNOWN_TOPIC_OR_PARTITION" && this.#awaitsRefresh()) return false;
@@ -131,7 +134,7 @@ export class TopicQueue {
     return this.#metadata === "refreshing";
   }
 
-  #queue(info: TopicInfo, partition: number): PartitionQueue {
+  #partitionQueue(info: TopicInfo, partition: number): PartitionQueue {
     while (this.#queues.length <= partition)
       this.#queues.push(new PartitionQueue(info, this.#queues.length, this.#options.idempotent, this.#options.partitioner));
     const queue = this.#queues[partition];

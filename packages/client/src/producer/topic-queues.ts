@@ -47,23 +47,23 @@ export class TopicQueues {
       refresh: () =>
         metadata.resolve(name, this.#cluster.closing).then(
           () => {},
-          () => {}, // an error that is final is handled in #metadataChanged
+          () => {}, // a non-retriable error is handled in #metadataChanged
         ),
     });
     this.#topicQueues.set(name, topicQueue);
-    // Without a record to send, a refresh must not auto-create a topic that was deleted.
+    // The callback says whether a refresh may auto-create the topic. A deleted topic must not be re-created while there is no record to send.
     this.#unsubscribers.push(metadata.watch(name, () => topicQueue.info === null || !topicQueue.idle));
     const info = metadata.topic(name);
     if (info !== undefined) topicQueue.update(info);
     return topicQueue;
   }
 
-  /** Called when the buffer has room again. */
+  /** Adds the records of waiting `send` calls to the producer's buffer. Called when the buffer has room again. */
   admit(): void {
     for (const topicQueue of this.#topicQueues.values()) if (topicQueue.calls.length > 0) topicQueue.admit();
   }
 
-  /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are settled. */
+  /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are acknowledged or have failed. */
   async drained(): Promise<void> {
     const calls = [...this.#topicQueues.values()].flatMap((topicQueue) => [...topicQueue.calls]);
     const admissions = calls.map((call) => {
@@ -80,7 +80,7 @@ export class TopicQueues {
   }
 
   close(): void {
-    for (const end of this.#unsubscribers) end();
+    for (const unsubscribe of this.#unsubscribers) unsubscribe();
   }
 
   #metadataChanged(): void {

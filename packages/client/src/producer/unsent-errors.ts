@@ -4,7 +4,8 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import { OptionError, ProduceError } from "../errors.ts";
 
-/** The error for records that were never added to a batch, so they are certainly not in the log. */
+/** The producer's error for records that were never added to a batch, so they are certainly not in the log.
+ * @param why the rest of the message, including its leading colon or space */
 function notSent(error: ProduceError["error"], topic: string, why: string, cause?: unknown): ProduceError {
   return new ProduceError(error, topic, null, "not-appended", `Cannot send to "${topic}"${why}`, cause);
 }
@@ -14,7 +15,7 @@ export function unusableTopic(topic: string, reason: { error: ProduceError["erro
 }
 
 export function missingKey(topic: string): ProduceError {
-  const why = "the topic is compacted (cleanup.policy), which keeps the last record of each key; set its key";
+  const why = "the topic is compacted (cleanup.policy), which keeps the last record of each key; give the record a key";
   return new ProduceError("INVALID_RECORD", topic, null, "not-appended", `Cannot send a record without a key to "${topic}": ${why}`);
 }
 
@@ -57,6 +58,7 @@ export function sendTimeout(topic: string, deliveryTimeoutMs: number, why: strin
   return notSent("REQUEST_TIMED_OUT", topic, ` within ${deliveryTimeoutMs} ms (deliveryTimeoutMs): ${why}`, cause);
 }
 
+/** Explains, for a timeout error, why the producer has no metadata of a topic. */
 export function unknownTopicReason({ connectionErrors, metadata }: Cluster): string {
   return `no broker has described the topic: ${connectionErrors ?? (metadata.failure === null ? "none answered" : messageOf(metadata.failure))}`;
 }

@@ -18,6 +18,7 @@ export interface FetchingOptions {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
   readonly memberId: string;
+  /** Sends acknowledgements to the brokers. */
   readonly outcomes: Outcomes;
   /** How many more records the consumer can accept now. */
   readonly room: () => number;
@@ -89,21 +90,21 @@ export class Fetching {
 
   async #fetch(node: number, partitions: readonly NamedPartition[]): Promise<void> {
     const { cluster, settings, memberId, room } = this.#options;
-    const asked = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
+    const requested = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
     const value = {
       group: settings.group,
       memberId,
       maxWaitMs: WAIT_MS,
       maxRecords: Math.max(1, room()),
       maxBytes: MAX_BYTES,
-      partitions: asked,
+      partitions: requested,
     };
     this.nodes.add(node);
     try {
       const timeoutMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
       const limits = { node, timeoutMs, attemptMs: timeoutMs, suspectAfterMs: timeoutMs, once: true };
       const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
-      const isRefused = await this.#received(node, partitions, answer);
+      const isRefused = await this.#handleResponse(node, partitions, answer);
       if (isRefused) await delay(cluster.host.clock, RETRY_MS);
     } catch (error) {
       if (cluster.closing.aborted || this.#ended) return;
@@ -116,10 +117,11 @@ export class Fetching {
     }
   }
 
-  /** @returns whether the broker has refused a partition */
-  async #received(
+  /** Passes the fetched records to `onRecords`.
+   * @returns whether the broker returned an error for a partition */
+  async #handleResponse(
     node: number,
-    asked: readonly NamedPartition[],
+    requested: readonly NamedPartition[],
     { partitions, lockMs, deliveryLimit }: pb.ShareFetchAnswer,
   ): Promise<boolean> {
     const { cluster, settings, onRecords } = this.#options;
@@ -134,11 +136,11 @@ export class Fetching {
         if (!new ProtocolError(error, fetched.errorMessage).retriable)
           cluster.logger.error(
             { group: settings.group, partition: fetched.partition, error: fetched.errorMessage },
-            `a share group gets no records: ${fetched.errorMessage}`,
+            `cannot fetch records for a share group: ${fetched.errorMessage}`,
           );
         continue;
       }
-      const at = asked.find((each) => each.topicId === topicId && each.partition === fetched.partition);
+      const at = requested.find((each) => each.topicId === topicId && each.partition === fetched.partition);
       if (at) records.push(...(await readRecords(this.#options, { at, node }, fetched, deliveryLimit)));
     }
     if (records.length > 0) onRecords(records, lockMs);

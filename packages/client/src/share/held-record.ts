@@ -8,8 +8,9 @@ export interface NamedPartition {
   readonly partition: number;
 }
 
-/** Identifies a record that this consumer has acquired from a broker. */
+/** Identifies a record that this share consumer has acquired from a broker. */
 export interface HeldPlace {
+  /** The record's partition. */
   readonly at: NamedPartition;
   readonly offset: number;
   /** The broker that delivered the record and keeps its lock. */
@@ -32,10 +33,10 @@ export class HeldRecord implements HeldPlace {
   #lost: ProtocolError | null = null;
   #controller: AbortController | null = null;
 
-  constructor(place: HeldPlace, record: RawRecord, { attempt, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "isLast" | "sinceMs">) {
-    this.at = place.at;
-    this.offset = place.offset;
-    this.node = place.node;
+  constructor(id: HeldPlace, record: RawRecord, { attempt, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "isLast" | "sinceMs">) {
+    this.at = id.at;
+    this.offset = id.offset;
+    this.node = id.node;
     this.record = record;
     this.attempt = attempt;
     this.isLast = isLast;

@@ -2,7 +2,7 @@ import type { Worker } from "node:worker_threads";
 import { type Clock, ThreadFile, type Timer } from "@ottla/host";
 import type { OttlaOptions } from "../ottla.ts";
 
-/** What the thread needs to renew locks on behalf of a member. */
+/** What the thread needs to renew locks on behalf of a member of a share group. */
 export interface BusyMember {
   readonly options: OttlaOptions;
   readonly group: string;
@@ -27,7 +27,7 @@ class LockThread {
   readonly #members = new Set<number>();
   #worker: Worker | null = null;
   #timer: Timer | null = null;
-  #count = 0;
+  #lastId = 0;
 
   readonly isAvailable: boolean = file.isAvailable;
 
@@ -39,10 +39,11 @@ class LockThread {
       this.#worker.on("error", () => {});
       this.#beat(clock);
     }
-    this.#members.add(++this.#count);
-    return this.#count;
+    this.#members.add(++this.#lastId);
+    return this.#lastId;
   }
 
+  /** Sends the current details of a registered member to the thread. */
   tell(id: number, member: BusyMember): void {
     this.#worker?.postMessage({ id, member });
   }

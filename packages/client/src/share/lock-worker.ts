@@ -3,13 +3,15 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { Ottla } from "@ottla/client";
 import type { BusyMember, LockThreadData } from "./lock-thread.ts";
 
+// `beats` is a counter in shared memory, which the main thread increments as long as its event loop runs.
 const { beats } = workerData as LockThreadData;
 const members = new Map<number, BusyMember>();
-/** The clients that are needed only while the program is blocked. */
+/** A client for each member, created when the main event loop is first found blocked. */
 const clients = new Map<number, Ottla>();
 let lastBeat = -1;
 let timer: NodeJS.Timeout | undefined;
 
+// A message adds or updates a member; `member: null` removes it.
 parentPort?.on("message", ({ id, member }: { readonly id: number; readonly member: BusyMember | null }) => {
   if (member) members.set(id, member);
   else {
@@ -17,24 +19,24 @@ parentPort?.on("message", ({ id, member }: { readonly id: number; readonly membe
     void clients.get(id)?.close();
     clients.delete(id);
   }
-  scheduleWatch();
+  scheduleCheck();
 });
 
 /** Renews all locks if the main thread's counter has not advanced since the last check. Runs four times per lock duration. */
-function watch(): void {
+function renewIfBlocked(): void {
   const beat = Atomics.load(beats, 0);
   const isBlocked = beat === lastBeat;
   lastBeat = beat;
   // The renewal is not awaited: a dead broker must not delay the next renewal at the other brokers.
   if (isBlocked) for (const [id, member] of members) void renewLocks(id, member);
-  scheduleWatch();
+  scheduleCheck();
 }
 
-function scheduleWatch(): void {
+function scheduleCheck(): void {
   clearTimeout(timer);
   if (members.size === 0) return;
   const lockMs = Math.min(...Array.from(members.values(), (member) => member.lockMs));
-  timer = setTimeout(watch, lockMs / 4);
+  timer = setTimeout(renewIfBlocked, lockMs / 4);
 }
 
 async function renewLocks(id: number, { options, group, memberId, nodes }: BusyMember): Promise<void> {
@@ -42,5 +44,5 @@ async function renewLocks(id: number, { options, group, memberId, nodes }: BusyM
   if (!members.has(id)) return;
   const client = clients.get(id) ?? new Ottla({ ...options, logger: false });
   clients.set(id, client);
-  await client.keepLocks(group, memberId, nodes).catch(() => {}); // tried again soon
+  await client.keepLocks(group, memberId, nodes).catch(() => {}); // the next check retries
 }

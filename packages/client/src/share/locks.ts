@@ -7,7 +7,7 @@ import type { Outcome, Outcomes } from "./outcomes.ts";
 /** How many rounds of renewals take place within one lock duration. */
 const ROUNDS_PER_LOCK = 3;
 
-/** Keeps the locks of records alive while they are processed, and tells a record's callback when its lock is lost. */
+/** Renews the locks of a share consumer's records while they are processed, and aborts a record's signal when its lock is lost. */
 export class Locks {
   readonly #cluster: Cluster;
   readonly #outcomes: Outcomes;
@@ -35,7 +35,7 @@ export class Locks {
     this.#held.add(held);
   }
 
-  /** Stops renewing the lock of a record and acknowledges it. Resolves as {@link Outcomes.tell} does. */
+  /** Stops renewing the lock of a record and acknowledges it. Resolves as {@link Acknowledger.acknowledge} does. */
   end(held: HeldRecord, outcome: Outcome): Promise<ProtocolError | null> {
     this.#held.delete(held);
     return this.#outcomes.tell(held, outcome, this.#lockMs);
@@ -52,14 +52,14 @@ export class Locks {
       if (changed.aborted) continue;
       this.#round++;
       for (const held of this.#held) {
-        const askedRound = this.#renewing.get(held);
-        if (askedRound === undefined) {
+        const requestedRound = this.#renewing.get(held);
+        if (requestedRound === undefined) {
           // Not awaited: an unresponsive broker must not delay the renewals at other brokers.
           if (clock.monotonicMs() - held.sinceMs >= pauseMs / 2) void this.#renew(held);
-        } else if (this.#round - askedRound >= ROUNDS_PER_LOCK - 1) {
+        } else if (this.#round - requestedRound >= ROUNDS_PER_LOCK - 1) {
           // The last successful renewal is one round older than the request, so the lock expires about now.
-          const why = `Broker ${held.node} has not renewed the lock of this record within the ${this.#lockMs} ms that it lasts`;
-          this.#lose(held, new ProtocolError("REQUEST_TIMED_OUT", why));
+          const why = `Broker ${held.node} has not renewed the lock of this record within the lock duration of ${this.#lockMs} ms`;
+          this.#markLost(held, new ProtocolError("REQUEST_TIMED_OUT", why));
         }
       }
     }
@@ -72,22 +72,22 @@ export class Locks {
       const { topicId, topic, partition } = held.at;
       const leader = this.#cluster.metadata.partition(topicId, partition)?.leader;
       if (leader !== held.node)
-        this.#lose(held, new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${held.node} does not lead ${topic}-${partition} any more`));
+        this.#markLost(held, new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${held.node} does not lead ${topic}-${partition} any more`));
     }
   }
 
   async #renew(held: HeldRecord): Promise<void> {
     this.#renewing.set(held, this.#round);
-    // The renewal is retried until the broker responds or is no longer the leader; `keep` notices when that takes too long.
+    // The renewal is retried until the broker responds or is no longer the leader; `renewUntilAborted` notices when that takes too long.
     const error = await this.#outcomes.tell(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
-    // The group allows no renewals. The lock holds until it expires, which `keep` notices.
+    // The group allows no renewals. The lock holds until it expires, which `renewUntilAborted` notices.
     if (error?.error === "INVALID_REQUEST") return;
     this.#renewing.delete(held);
-    if (error !== null) this.#lose(held, error);
+    if (error !== null) this.#markLost(held, error);
   }
 
-  /** Tells the record's callback that the lock is lost, unless the record was acknowledged or lost meanwhile. */
-  #lose(held: HeldRecord, why: ProtocolError): void {
+  /** Signals to the record's callback that the lock is lost, unless the record was acknowledged or lost meanwhile. */
+  #markLost(held: HeldRecord, why: ProtocolError): void {
     if (this.#held.delete(held)) held.lose(why);
   }
 }

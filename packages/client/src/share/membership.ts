@@ -5,19 +5,21 @@ import type { Cluster } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
 import { DEATHS, type ShareSettings, type WorkSettings } from "./options.ts";
 
-const JOINS = 0;
-const LEAVES = -1;
+/** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
+const JOIN_EPOCH = 0;
+const LEAVE_EPOCH = -1;
 const ATTEMPT_MS = 5_000;
 const LEAVE_TIMEOUT_MS = 2_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
 
-/** Keeps a consumer in its share group, and learns from which partitions it is to fetch. */
+/** Keeps a consumer in its share group by sending heartbeats, and receives its assigned partitions. */
 export class Membership {
   readonly id: string;
   readonly #cluster: Cluster;
   readonly #settings: ShareSettings;
+  /** The settings that the group gets if this member creates it. */
   readonly #initialConfigs: pb.ConfigEntry[];
-  #epoch = JOINS;
+  #epoch = JOIN_EPOCH;
 
   constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, attempts }: WorkSettings) {
     this.#cluster = cluster;
@@ -46,8 +48,8 @@ export class Membership {
       } catch (error) {
         if (signal.aborted) return;
         if (!(error instanceof ProtocolError)) throw error;
-        if (error.error === "UNKNOWN_MEMBER_ID") this.#epoch = JOINS;
-        else if (!error.retriable) throw this.#refused(error);
+        if (error.error === "UNKNOWN_MEMBER_ID") this.#epoch = JOIN_EPOCH;
+        else if (!error.retriable) throw this.#joinError(error);
         pauseMs = backoffMs(random, ++failures, RETRY);
       }
       await delay(clock, pauseMs, signal).catch(() => {});
@@ -57,11 +59,11 @@ export class Membership {
   async leave(): Promise<void> {
     const { logger } = this.#cluster;
     try {
-      await this.#heartbeat(LEAVES, LEAVE_TIMEOUT_MS);
+      await this.#heartbeat(LEAVE_EPOCH, LEAVE_TIMEOUT_MS);
     } catch (error) {
       logger.info(
         { group: this.#settings.group, error: messageOf(error) },
-        "cannot tell the share group that a member has left; it will notice",
+        "cannot leave the share group; the member will be removed when its session times out",
       );
     }
   }
@@ -73,7 +75,7 @@ export class Membership {
     return this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, { timeoutMs });
   }
 
-  #refused(cause: ProtocolError): GroupError {
+  #joinError(cause: ProtocolError): GroupError {
     const { group } = this.#settings;
     // Only a broker of an older version, which does not know this call, refuses it as invalid.
     const hint =

@@ -6,7 +6,7 @@ import { checkedName, topicName, type Topic } from "../topic/topic.ts";
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */
 export const DEATHS = 5;
 
-/** How a consumer of a share group reads. */
+/** The options of a consumer in a share group (KIP-932). */
 export interface ShareConsumerOptions<T extends string | Topic<unknown, unknown> = string> {
   /** The share group. Each record is delivered to one of its members. There may be more members than partitions. */
   readonly shareGroup: string;
@@ -18,7 +18,7 @@ export interface ShareConsumerOptions<T extends string | Topic<unknown, unknown>
   readonly signal?: AbortSignal;
 }
 
-/** What a callback is told about its record. */
+/** The second argument of `eachRecord`: details of this delivery of the record. */
 export interface Delivery {
   /** Aborts when this consumer has lost the record's lock, because it was not renewed in time or the partition has a new leader. The record is then
    * redelivered. */
@@ -40,11 +40,12 @@ export interface ShareRunOptions<R> {
   /** How often a record is tried, and the pause before the second attempt, which doubles for each further one, up to a minute. 5 attempts and 1 000 ms by default. */
   readonly retry?: RetryOptions;
   /** The topic for records that failed `retry.attempts` times, or that their codec cannot decode. They get the headers `dead-letter.topic`, `.partition`,
-   * `.offset`, `.timestamp`, `.group`, `.attempts` and `.error`. Without such a topic they are given up, which is logged as an error. */
+   * `.offset`, `.timestamp`, `.group`, `.attempts` and `.error`. Without such a topic they are discarded, which is logged as an error. */
   readonly deadLetterTopic?: string;
   readonly signal?: AbortSignal;
 }
 
+/** {@link ShareConsumerOptions} after validation. `names` are the topic names. */
 export interface ShareSettings {
   readonly group: string;
   readonly names: readonly string[];
@@ -52,6 +53,7 @@ export interface ShareSettings {
   readonly offsetReset: "earliest" | "latest";
 }
 
+/** {@link ShareRunOptions} after validation, with the defaults filled in. */
 export interface WorkSettings {
   readonly callback: (record: unknown, delivery: Delivery) => void | Promise<void>;
   readonly concurrency: number;
@@ -64,18 +66,18 @@ export interface WorkSettings {
 /** @throws OptionError */
 export function shareSettings(options: ShareConsumerOptions<string | Topic<unknown, unknown>>): ShareSettings {
   const { shareGroup: group, topics } = options;
-  const ofOthers = ["group", "assign"].find((name) => name in options);
-  if (ofOthers !== undefined)
+  const conflictingOption = ["group", "assign"].find((name) => name in options);
+  if (conflictingOption !== undefined)
     throw new OptionError(
-      ofOthers,
-      `Cannot use ${ofOthers} together with shareGroup: a share group gives out single records, the others whole partitions`,
+      conflictingOption,
+      `Cannot use ${conflictingOption} together with shareGroup: a share group distributes single records, while group and assign read whole partitions`,
     );
   onlyKnown("the consumer", options, ["shareGroup", "topics", "offsetReset", "signal"]);
   if (typeof group !== "string" || group === "")
     throw new OptionError("shareGroup", `Cannot use shareGroup: ${show(group)}: it must be a name`);
   const expression = [topics].flat().find((each: unknown) => each instanceof RegExp);
   if (expression !== undefined)
-    throw new OptionError("topics", `Cannot use topics: ${show(expression)}: a share group takes names of topics, not an expression`);
+    throw new OptionError("topics", `Cannot use topics: ${show(expression)}: a share group accepts topic names, not a regular expression`);
   if (typeof topics === "string")
     throw new OptionError("topics", `Cannot use topics: ${show(topics)}: it must be a list, such as topics: [${show(topics)}]`);
   if (!Array.isArray(topics) || topics.length === 0)
@@ -93,9 +95,9 @@ export function workSettings<R>(options: ShareRunOptions<R>): WorkSettings {
   onlyKnown("run", options, ["eachRecord", "concurrency", "order", "retry", "deadLetterTopic", "signal"]);
   const { eachRecord, retry, deadLetterTopic } = options;
   if (typeof eachRecord !== "function")
-    throw new OptionError("eachRecord", "Cannot run without a function: give eachRecord, which gets one record at a time");
+    throw new OptionError("eachRecord", "Cannot run without a function: pass eachRecord, which is called for each record");
   if (retry !== undefined && (typeof retry !== "object" || retry === null))
-    throw new OptionError("retry", `Cannot use retry: ${show(retry)}: give how often, such as retry: { attempts: 3 }`);
+    throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
   if (retry !== undefined) onlyKnown("retry", retry, ["attempts", "backoffMs"]);
   return {
     // `R` is derived from the codecs of the topics, which have decoded the record.

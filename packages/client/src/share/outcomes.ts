@@ -11,7 +11,7 @@ const RETRY_MS = 200;
 export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched">>;
 
 /** An acknowledgement that the broker has not confirmed yet. */
-interface Waiting {
+interface PendingAck {
   readonly held: HeldPlace;
   readonly outcome: Outcome;
   /** The deadline for retries while the broker is unreachable, on the monotonic clock. */
@@ -26,7 +26,7 @@ export class Outcomes {
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #memberId: string;
-  readonly #waiting = new Map<number, Waiting[]>();
+  readonly #waiting = new Map<number, PendingAck[]>();
   readonly #sending = new Map<number, Promise<void>>();
   /** No request is retried after this time, because the consumer is closing. */
   #endMs = Infinity;
@@ -62,7 +62,7 @@ export class Outcomes {
         this.#call(node, [], true).catch((error: unknown) =>
           this.#cluster.logger.info(
             { node, error: messageOf(error) },
-            "a broker does not know that this consumer has ended; its locks will end",
+            "cannot tell a broker that this consumer is leaving; its record locks will expire",
           ),
         ),
       ),
@@ -79,45 +79,45 @@ export class Outcomes {
     this.#sending.delete(node);
   }
 
-  async #sendBatch(node: number, batch: readonly Waiting[]): Promise<void> {
-    for (let open = batch; open.length > 0;) {
+  async #sendBatch(node: number, batch: readonly PendingAck[]): Promise<void> {
+    for (let remaining = batch; remaining.length > 0;) {
       try {
-        return await this.#sendOnce(node, open);
+        return await this.#sendOnce(node, remaining);
       } catch (error) {
         const why = error instanceof ProtocolError ? error : new ProtocolError("UNKNOWN_SERVER_ERROR", messageOf(error));
-        const again: Waiting[] = [];
-        for (const one of open) {
-          if (why.retriable && this.#isWorthRetrying(one)) again.push(one);
+        const toRetry: PendingAck[] = [];
+        for (const one of remaining) {
+          if (why.retriable && this.#isWorthRetrying(one)) toRetry.push(one);
           else one.settle(why);
         }
-        open = again;
-        if (open.length > 0) await delay(this.#cluster.host.clock, RETRY_MS);
+        remaining = toRetry;
+        if (remaining.length > 0) await delay(this.#cluster.host.clock, RETRY_MS);
       }
     }
   }
 
   /** @throws Error when the request has failed as a whole; then no acknowledgement of the batch is settled */
-  async #sendOnce(node: number, batch: readonly Waiting[]): Promise<void> {
-    const { partitions } = await this.#call(node, partitionsOf(batch), false);
+  async #sendOnce(node: number, batch: readonly PendingAck[]): Promise<void> {
+    const { partitions } = await this.#call(node, groupByPartition(batch), false);
     const errors = new Map(partitions.map((one) => [keyOf(uuidFromBytes(one.topicId), one.partition), one]));
-    const refused: Waiting[] = [];
+    const refused: PendingAck[] = [];
     const hasRenewal = batch.some(isRenewal);
     // In a group that allows no renewals, one renewal fails all acknowledgements of its partition. These are sent again without it.
-    const besideRenewal: Waiting[] = [];
+    const failedByRenewal: PendingAck[] = [];
     for (const one of batch) {
       const { errorCode = 0, errorMessage = "" } = errors.get(keyOf(one.held.at.topicId, one.held.at.partition)) ?? {};
       const error = errorCode === 0 ? null : new ProtocolError(errorName(errorCode), errorMessage);
       if (error?.error === "INVALID_RECORD_STATE" && batch.length > 1) refused.push(one);
-      else if (error?.error === "INVALID_REQUEST" && hasRenewal && !isRenewal(one)) besideRenewal.push(one);
+      else if (error?.error === "INVALID_REQUEST" && hasRenewal && !isRenewal(one)) failedByRenewal.push(one);
       else one.settle(error);
     }
     // If one lock is lost, the broker applies no acknowledgement of that partition. So each is resent in a request of its own,
     // all in parallel: with a slow broker, sequential requests would outlast the locks, and more of them would be lost.
-    await Promise.all([this.#sendBatch(node, besideRenewal), ...refused.map((one) => this.#sendBatch(node, [one]))]);
+    await Promise.all([this.#sendBatch(node, failedByRenewal), ...refused.map((one) => this.#sendBatch(node, [one]))]);
   }
 
   /** Whether the broker may still have the lock of this record, so that a retry is worthwhile. */
-  #isWorthRetrying({ held, untilMs }: Waiting): boolean {
+  #isWorthRetrying({ held, untilMs }: PendingAck): boolean {
     const { host, metadata, closing } = this.#cluster;
     if (closing.aborted || host.clock.monotonicMs() + RETRY_MS >= Math.min(untilMs, this.#endMs)) return false;
     return metadata.partition(held.at.topicId, held.at.partition)?.leader === held.node;
@@ -133,7 +133,7 @@ export class Outcomes {
   }
 }
 
-function isRenewal({ outcome }: Waiting): boolean {
+function isRenewal({ outcome }: PendingAck): boolean {
   return outcome.kind === pb.ShareOutcome_Kind.RENEW;
 }
 
@@ -142,7 +142,7 @@ function keyOf(topicId: Uuid, partition: number): string {
 }
 
 /** Groups acknowledgements by partition, with one range for consecutive records that are acknowledged in the same way. */
-function partitionsOf(batch: readonly Waiting[]): pb.SharePartitionOutcomes[] {
+function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcomes[] {
   const partitions = new Map<string, pb.SharePartitionOutcomes>();
   const ascending = [...batch].sort((one, other) => one.held.offset - other.held.offset);
   for (const { held, outcome } of ascending) {

@@ -21,7 +21,7 @@ export interface ProcessingParts {
   readonly onDone: (record: RawRecord) => void;
 }
 
-/** Runs the program's callback for records and acknowledges them. A record that fails is released for a retry, dead-lettered or rejected. */
+/** Runs a share consumer's callback for records and acknowledges them. A record that fails is released for a retry, dead-lettered or rejected. */
 export class Processing {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
@@ -58,13 +58,13 @@ export class Processing {
     const { record, attempt } = held;
     try {
       const codecs = this.#subscription.codecs.get(record.topic) ?? null;
-      // If this worker died too, the broker would give the record up, and no dead letter would be written.
+      // The last delivery of a suspected poison pill skips the callback. After another crash, the broker would discard the record without a dead letter.
       if (this.mayKillWorker(held) && held.isLast)
-        throw new Error(`its worker ended without saying what became of it, ${attempt - 1} times`);
+        throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       await this.#work.callback(decodeRecord({ codecs }, record), held);
       this.#finish(held, ACCEPT);
     } catch (error) {
-      await this.#failed(held, error);
+      await this.#handleFailure(held, error);
     }
   }
 
@@ -87,11 +87,11 @@ export class Processing {
     const others = records.length === 1 ? "" : ` and ${records.length - 1} more`;
     this.#cluster.logger.warn(
       { group: this.#subscription.group, topic, partition, offset: first.offset, count: records.length },
-      `the record of ${topic}-${partition} at offset ${first.offset}${others} is done, but will be given out again: ${message}`,
+      `the record of ${topic}-${partition} at offset ${first.offset}${others} was processed, but will be redelivered: ${message}`,
     );
   }
 
-  async #failed(held: HeldRecord, error: unknown): Promise<void> {
+  async #handleFailure(held: HeldRecord, error: unknown): Promise<void> {
     const { attempts, backoffMs } = this.#work;
     const { record, attempt } = held;
     const { topic, partition, offset } = record;
@@ -119,13 +119,13 @@ export class Processing {
       const { group } = this.#subscription;
       logger.error(
         { topic, partition, offset },
-        `retry.attempts is ${attempts}, but share group "${group}" gives a record out ${attempt} times at most: ottla group config ${group} --set share.delivery.count.limit=${attempts + DEATHS}`,
+        `retry.attempts is ${attempts}, but share group "${group}" delivers a record at most ${attempt} times; to raise the limit, run ottla group config ${group} --set share.delivery.count.limit=${attempts + DEATHS}`,
       );
     }
     if (this.#deadLetters === null) {
       logger.error(
         { topic, partition, offset, error: messageOf(error) },
-        `the record of ${topic}-${partition} at offset ${offset} is given up after ${attempt} attempts: ${messageOf(error)}. With the option deadLetterTopic it would be kept`,
+        `the record of ${topic}-${partition} at offset ${offset} is discarded after ${attempt} attempts: ${messageOf(error)}. Set the option deadLetterTopic to keep such records`,
       );
       void this.#locks.end(held, { kind: REJECT });
       return;
@@ -135,7 +135,7 @@ export class Processing {
       this.#finish(held, REJECT);
     } catch (failure) {
       logger.error({ topic, partition, offset, error: messageOf(failure) }, messageOf(failure));
-      // The record is redelivered later. `untouched` keeps this delivery from counting, so the broker does not give the record up without a dead letter.
+      // The record is redelivered later. `untouched` keeps this delivery from counting, so the broker does not discard the record without a dead letter.
       void this.#locks.end(held, { kind: RELEASE, untouched: true, pauseMs: MAX_BACKOFF_MS });
     }
   }

@@ -9,16 +9,17 @@ import type { Outcomes } from "./outcomes.ts";
 /** The pause after which other members may try a record that this consumer cannot read. */
 const UNREADABLE_PAUSE_MS = 60_000;
 
-interface ReadingParts {
+interface ReadContext {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
   readonly outcomes: Outcomes;
 }
 
-/** Decodes the records that this consumer has acquired from a broker. Records that cannot be read are released to other members.
+/** Decodes the records that this share consumer has acquired from a broker. Records that cannot be read are released to other members.
+ * `at` is the partition, `node` the broker, and `taken` the acquired offset ranges; the batches may also contain other records.
  * @param deliveryLimit the highest delivery count that the group allows */
 export async function readRecords(
-  { cluster, settings, outcomes }: ReadingParts,
+  { cluster, settings, outcomes }: ReadContext,
   { at, node }: Pick<HeldPlace, "at" | "node">,
   { records, taken }: pb.SharedPartition,
   deliveryLimit: number,
@@ -37,10 +38,10 @@ export async function readRecords(
     const from = start;
     start += header.sizeBytes;
     try {
-      const places = await openBatch(records, from, codecs);
-      const { bytes } = places;
-      while (places.next()) {
-        const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil } = places;
+      const cursor = await openBatch(records, from, codecs);
+      const { bytes } = cursor;
+      while (cursor.next()) {
+        const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil } = cursor;
         const attempt = attempts.get(offset);
         if (attempt === undefined) continue;
         attempts.delete(offset);
@@ -54,7 +55,7 @@ export async function readRecords(
           timestamp,
           key,
           value,
-          headers: headerBuffers(places.headers),
+          headers: headerBuffers(cursor.headers),
           leaderEpoch: header.leaderEpoch,
         });
         const isLast = attempt >= deliveryLimit;
@@ -63,7 +64,7 @@ export async function readRecords(
     } catch (error) {
       cluster.logger.error(
         { topic: at.topic, partition: at.partition, offset: header.baseOffset, error: messageOf(error) },
-        `Cannot read a batch of ${at.topic}-${at.partition}, and leave its records to others: ${messageOf(error)}`,
+        `Cannot read a batch of ${at.topic}-${at.partition}; releasing its records to other members: ${messageOf(error)}`,
       );
       for (const offset of attempts.keys()) {
         if (offset < header.baseOffset || offset > header.lastOffset) continue;

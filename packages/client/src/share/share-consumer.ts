@@ -6,7 +6,7 @@ import type { Topic } from "../topic/topic.ts";
 import { type ShareConsumerOptions, type ShareRunOptions, shareSettings, type ShareSettings, workSettings } from "./options.ts";
 import { ShareRun } from "./share-run.ts";
 
-/** A member of a share group: each record of its topics, from any partition, is delivered to one member at a time until a member acknowledges it. Made by
+/** A member of a share group: each record of its topics, from any partition, is delivered to one member at a time until a member acknowledges it. Created by
  * {@link Ottla.consumer}. */
 export class ShareConsumer<R = unknown> implements AsyncDisposable {
   readonly #cluster: Cluster;
@@ -52,15 +52,15 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
       );
     if (this.#closing.signal.aborted) throw new ClosedError("run", "this consumer");
     if (this.#running !== null)
-      throw new OptionError("eachRecord", "Cannot run twice at a time: use concurrency, or make another consumer");
+      throw new OptionError("eachRecord", "Cannot run twice at a time: use concurrency, or create another consumer");
     const run = new ShareRun(this.#cluster, this.#settings, settings, (record) => this.onDone(record));
     const stop = new AbortController();
-    const ends = [this.#closing.signal, options.signal].map((signal) => {
+    const listenerRemovers = [this.#closing.signal, options.signal].map((signal) => {
       if (signal?.aborted) stop.abort();
       return signal === undefined ? () => {} : onAbort(signal, () => stop.abort());
     });
     this.#running = run.untilStopped(stop).finally(() => {
-      for (const end of ends) end();
+      for (const remove of listenerRemovers) remove();
       this.#running = null;
     });
     return this.#running;

@@ -20,7 +20,7 @@ const FAST_CALLBACK_MS = 100;
 /** Prefetched records are released when no callback has finished for this long. */
 const STALLED_MS = 500;
 
-/** One call of {@link ShareConsumer.run}: keeps as many callbacks busy as it may, and fetches records for them. */
+/** One call of {@link ShareConsumer.run}: runs up to `concurrency` callbacks at a time, and fetches records for them. */
 export class ShareRun {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
@@ -33,15 +33,16 @@ export class ShareRun {
   /** Records that wait for a callback. */
   readonly #queue: HeldRecord[] = [];
   readonly #running = new Set<Promise<void>>();
-  /** This member's registration with {@link lockThread}; null if the thread cannot renew locks for it. */
-  #thread: { readonly id: number; readonly options: OttlaOptions; told: string } | null = null;
+  /** This member's registration with {@link lockThread}; null if the thread cannot renew locks for it. That thread renews locks while the
+   * event loop is blocked. `lastSent` summarizes the last update, so that it is not sent twice. */
+  #thread: { readonly id: number; readonly options: OttlaOptions; lastSent: string } | null = null;
   /** Runs while records wait for a callback. */
   #stallCheck: Timer | null = null;
   #isEnding = false;
-  /** Whether a possible poison pill is being processed. No other record is taken meanwhile, because a crash would use up its delivery attempts too. */
+  /** Whether a possible poison pill is being processed. No other record is started meanwhile, because a crash would use up its delivery attempts too. */
   #isProcessingSuspect = false;
   /** The moving average of a callback's duration. */
-  #typicalMs = FAST_CALLBACK_MS;
+  #averageCallbackMs = FAST_CALLBACK_MS;
 
   constructor(cluster: Cluster, subscription: ShareSettings, work: WorkSettings, onDone: (record: RawRecord) => void) {
     this.#cluster = cluster;
@@ -65,7 +66,7 @@ export class ShareRun {
   async untilStopped(stop: AbortController): Promise<void> {
     const { metadata, threadOptions, host } = this.#cluster;
     if (threadOptions !== null && lockThread.isAvailable)
-      this.#thread = { id: lockThread.add(host.clock), options: threadOptions, told: "" };
+      this.#thread = { id: lockThread.add(host.clock), options: threadOptions, lastSent: "" };
     const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
     const stopListening = metadata.onChange(() => {
       this.#locks.loseToNewLeaders();
@@ -76,8 +77,9 @@ export class ShareRun {
     const stopRenewing = new AbortController();
     const renewing = this.#locks.keep(stopRenewing.signal);
     try {
-      await abortable(metadata.refresh(), stop.signal).catch(() => {}); // heartbeats report that no broker answers
+      await abortable(metadata.refresh(), stop.signal).catch(() => {}); // if no broker responds, the heartbeats report it
       if (stop.signal.aborted) return;
+      // Logs subscribed topics that do not exist.
       new MissingWatch(this.#cluster, { ...this.#subscription, expression: null }, stop.signal).start();
       await this.#membership.keep((topics) => this.#fetching.assign(topics), stop.signal);
     } finally {
@@ -88,7 +90,7 @@ export class ShareRun {
       stopRenewing.abort();
       await renewing;
       stopListening();
-      for (const end of unwatch) end();
+      for (const stopWatching of unwatch) stopWatching();
       await this.#processing.close();
     }
   }
@@ -106,24 +108,24 @@ export class ShareRun {
     await this.#membership.leave();
   }
 
-  get #takesMore(): boolean {
+  get #acceptsRecords(): boolean {
     return !this.#isEnding && !this.#isProcessingSuspect;
   }
 
   /** How many more records this consumer can accept now. */
   #room(): number {
-    const ahead = this.#typicalMs < FAST_CALLBACK_MS ? this.#concurrency : 0;
-    return this.#takesMore ? this.#concurrency + ahead - this.#running.size - this.#queue.length : 0;
+    const prefetch = this.#averageCallbackMs < FAST_CALLBACK_MS ? this.#concurrency : 0;
+    return this.#acceptsRecords ? this.#concurrency + prefetch - this.#running.size - this.#queue.length : 0;
   }
 
   #received(records: readonly HeldRecord[], lockMs: number): void {
     this.#locks.lockMs = lockMs;
-    this.#tellThread(lockMs);
+    this.#updateLockThread(lockMs);
     for (const held of records) this.#locks.add(held);
     this.#queue.push(...records);
     this.#startNext();
     // Several brokers are fetched from in parallel, and each may fill all the room. The surplus is released, so that other members can start on it at once.
-    const maxQueued = this.#takesMore && this.#typicalMs < FAST_CALLBACK_MS ? 4 * this.#concurrency : 0;
+    const maxQueued = this.#acceptsRecords && this.#averageCallbackMs < FAST_CALLBACK_MS ? 4 * this.#concurrency : 0;
     for (const held of this.#queue.splice(maxQueued)) void this.#release(held);
     this.#watchQueue();
   }
@@ -136,23 +138,23 @@ export class ShareRun {
       this.#stallCheck = null;
       if (this.#queue[0] !== first) return this.#watchQueue();
       // No record has left the queue for `STALLED_MS`. Callbacks now count as slow, which ends the prefetching.
-      this.#typicalMs = Math.max(this.#typicalMs, FAST_CALLBACK_MS);
+      this.#averageCallbackMs = Math.max(this.#averageCallbackMs, FAST_CALLBACK_MS);
       for (const held of this.#queue.splice(0)) void this.#release(held);
     });
   }
 
   /** Tells the lock thread the lock duration and the brokers that may hold locks for this member, if either has changed. */
-  #tellThread(lockMs: number): void {
+  #updateLockThread(lockMs: number): void {
     const thread = this.#thread;
     const nodes = [...this.#fetching.nodes];
-    const told = `${lockMs} ${nodes.join()}`;
-    if (thread === null || thread.told === told) return;
-    thread.told = told;
+    const summary = `${lockMs} ${nodes.join()}`;
+    if (thread === null || thread.lastSent === summary) return;
+    thread.lastSent = summary;
     lockThread.tell(thread.id, { options: thread.options, group: this.#subscription.group, memberId: this.#membership.id, nodes, lockMs });
   }
 
   #startNext(): void {
-    while (this.#takesMore && this.#running.size < this.#concurrency) {
+    while (this.#acceptsRecords && this.#running.size < this.#concurrency) {
       const held = this.#queue.shift();
       if (held === undefined) break;
       if (held.isLost) continue;
@@ -170,7 +172,7 @@ export class ShareRun {
     const { clock } = this.#cluster.host;
     const startedMs = clock.monotonicMs();
     await this.#processing.process(held);
-    this.#typicalMs = 0.9 * this.#typicalMs + 0.1 * (clock.monotonicMs() - startedMs);
+    this.#averageCallbackMs = 0.9 * this.#averageCallbackMs + 0.1 * (clock.monotonicMs() - startedMs);
   }
 
   /** Processes a possible poison pill. The queued records are released first, so that a crash does not use up their delivery attempts. */

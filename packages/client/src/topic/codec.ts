@@ -38,7 +38,7 @@ function textBytes(value: string): Uint8Array {
     return utf8Bytes(value);
   } catch (cause) {
     // Untyped JavaScript callers may also pass numbers or undefined.
-    throw new TypeError(`Cannot write ${JSON.stringify(value)} as text: make text of it, or name another codec, such as json()`, {
+    throw new TypeError(`Cannot write ${JSON.stringify(value)} as text: convert it to a string, or use another codec, such as json()`, {
       cause,
     });
   }
@@ -58,18 +58,18 @@ function readJson<T>(bytes: Uint8Array): T {
   return JSON.parse(utf8.decode(bytes));
 }
 
-/** An `encode` that may also give its result as text, which a producer writes into its batch without making bytes of it first. */
+/** An `encode` function that may also offer its result as a string, which a producer writes into its batch without an intermediate buffer. */
 interface Encode<T> {
   (value: T): Uint8Array;
   readonly asText?: (value: T) => Uint8Array | string;
 }
 
-/** Makes an `encode` from a function that returns text. For @ottla/streams. */
+/** Creates a codec's `encode` from a function that returns text. Exported for @ottla/streams. */
 export function writesText<T>(asText: (value: T) => string): (value: T) => Uint8Array {
   return Object.assign((value: T) => utf8Bytes(asText(value)), { asText }) satisfies Encode<T>;
 }
 
-/** Encodes a value: as text if the codec can give that, else as bytes. For @ottla/streams. */
+/** Encodes a value: as a string if the codec offers `asText`, else as bytes. Exported for @ottla/streams. */
 export function encoded<T>(codec: Codec<T>, value: T): Uint8Array | string {
   const encode: Encode<T> | undefined = codec.encode;
   return encode?.asText === undefined ? codec.encode(value) : encode.asText(value);

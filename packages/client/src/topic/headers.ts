@@ -8,7 +8,8 @@ export type HeadersInput =
 
 const NO_HEADERS: Header[] = [];
 
-/** @throws TypeError naming the header */
+/** Converts a caller's headers to the form that is written into a batch.
+ * @throws TypeError for a key or value of the wrong type */
 export function toHeaders(input: HeadersInput): Header[] {
   const pairs = Array.isArray(input) ? input : Object.entries(input);
   if (pairs.length === 0) return NO_HEADERS;

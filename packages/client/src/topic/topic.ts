@@ -1,14 +1,14 @@
 import { OptionError } from "../errors.ts";
 import { string, type Codec } from "./codec.ts";
 
-/** The name of a topic with the codecs of its keys and values. Made by {@link topic}. */
+/** The name of a topic with the codecs of its keys and values. Created by {@link topic}. */
 export interface Topic<V, K> {
   readonly name: string;
   readonly value: Codec<V>;
   readonly key: Codec<K>;
 }
 
-/** Makes a typed topic, such as `topic("orders", json<Order>())`. Keys are UTF-8 text by default.
+/** Creates a typed topic, such as `topic("orders", json<Order>())`. Keys are UTF-8 text by default.
  * @throws OptionError for an empty name */
 export function topic<V>(name: string, value: Codec<V>): Topic<V, string>;
 export function topic<V, K>(name: string, value: Codec<V>, options: { key: Codec<K> }): Topic<V, K>;
@@ -20,7 +20,7 @@ export function topic<V, K>(name: string, value: Codec<V>, options?: { key: Code
 /** Refuses an empty name, because brokers ignore it and would never answer. Other invalid names are refused by the brokers.
  * @throws OptionError */
 export function checkedName(name: string): string {
-  if (name === "") throw new OptionError("topic", 'Cannot use topic "": a topic has a name');
+  if (name === "") throw new OptionError("topic", 'Cannot use topic "": a topic name must not be empty');
   return name;
 }
 

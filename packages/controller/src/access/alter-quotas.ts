@@ -26,7 +26,7 @@ export function alterQuotas({ draft }: Context, { changes, validateOnly }: pb.Al
         const before = draft.state.quotas.get(entity);
         const values = changedValues(checkEntity(entity), before?.values ?? [], change);
         if (before === undefined && values.length > 0 && draft.state.quotas.size >= MAX_QUOTAS)
-          throw new ProtocolError("POLICY_VIOLATION", `The cluster keeps ${MAX_QUOTAS} quotas at most: remove some, or limit the default`);
+          throw new ProtocolError("POLICY_VIOLATION", `The cluster allows at most ${MAX_QUOTAS} quotas: remove some, or set a default quota instead`);
         if (validateOnly) return;
         if (values.length > 0) draft.write({ case: "quota", value: { entity, values } });
         else if (before !== undefined) draft.write({ case: "removeQuota", value: { entity } });
@@ -46,17 +46,18 @@ function checkEntity(entity: readonly pb.QuotaEntity[]): readonly string[] {
     // An entity without a name is the default for all of its type.
     if (name === undefined) continue;
     if (name === "" || name.length > MAX_NAME_LENGTH)
-      throw new ProtocolError("INVALID_REQUEST", `The name of a ${type} has 1 to ${MAX_NAME_LENGTH} characters, not ${name.length}`);
-    if (type === "ip" && parseAddress(name) === null) throw new ProtocolError("INVALID_REQUEST", `"${name}" is no IP address`);
+      throw new ProtocolError("INVALID_REQUEST", `The name of a ${type} must have 1 to ${MAX_NAME_LENGTH} characters, not ${name.length}`);
+    if (type === "ip" && parseAddress(name) === null) throw new ProtocolError("INVALID_REQUEST", `"${name}" is not an IP address`);
   }
   return kinds;
 }
 
+/** The quota values of an entity after the change is applied. */
 function changedValues(allowed: readonly string[], before: readonly pb.QuotaValue[], { set, remove }: pb.QuotaChange): pb.QuotaValue[] {
   const values = new Map(before.map(({ key, value }) => [key, value]));
   for (const key of [...remove, ...set.map((each) => each.key)])
     if (!allowed.includes(key))
-      throw new ProtocolError("INVALID_REQUEST", `There is no quota "${key}" here; there are ${allowed.join(", ")}`);
+      throw new ProtocolError("INVALID_REQUEST", `There is no quota "${key}" for this entity; valid quotas are ${allowed.join(", ")}`);
   for (const key of remove) values.delete(key);
   for (const { key, value } of set) {
     const limit = value.trim() === "" ? Number.NaN : Number(value);

@@ -24,14 +24,15 @@ export function alterUsers({ draft }: Context, { changes }: pb.AlterUsersCall): 
   return { outcomes };
 }
 
-/** @throws ProtocolError when the change is not possible */
+/** Writes the record that sets or removes one credential.
+ * @throws ProtocolError when the change is not possible */
 export function alterCredential(draft: Draft, change: pb.CredentialChange): void {
   const { user, remove } = change;
   const mechanism = scramMechanisms.find(({ id }) => id === change.mechanism);
   if (mechanism === undefined)
     throw new ProtocolError(
       "UNSUPPORTED_SASL_MECHANISM",
-      `There is no mechanism ${change.mechanism}; there are ${scramMechanisms.map(({ id, name }) => `${id} (${name})`).join(" and ")}`,
+      `There is no mechanism ${change.mechanism}; valid mechanisms are ${scramMechanisms.map(({ id, name }) => `${id} (${name})`).join(" and ")}`,
     );
   const { credentials } = draft.state;
   if (remove) {

@@ -33,10 +33,10 @@ function typeOf({ resourceType }: pb.Acl): ResourceType | undefined {
 function typeFault(acl: pb.Acl): string | null {
   const validOperations = [ALL_OPERATIONS, ...Object.values(accessOperations)];
   if (typeOf(acl) === undefined)
-    return `There is no type of resource ${acl.resourceType}; there are ${Object.values(resourceTypes).map(resourceTypeWord).join(", ")}`;
+    return `There is no resource type ${acl.resourceType}; valid types are ${Object.values(resourceTypes).map(resourceTypeWord).join(", ")}`;
   return validOperations.includes(acl.operation)
     ? null
-    : `There is no operation ${acl.operation}; there are ${validOperations.map(operationWord).join(", ")}`;
+    : `There is no operation ${acl.operation}; valid operations are ${validOperations.map(operationWord).join(", ")}`;
 }
 
 function operationFault(acl: pb.Acl): string | null {
@@ -45,28 +45,28 @@ function operationFault(acl: pb.Acl): string | null {
   if (type === undefined) return null;
   const validOperations = [ALL_OPERATIONS, ...operationsOn[type].map((name) => accessOperations[name])];
   if (validOperations.includes(operation)) return null;
-  return `Nobody can ${operationWord(operation)} a ${resourceTypeWord(resourceType)}: a rule about one is for ${validOperations.map(operationWord).join(", ")}`;
+  return `The operation ${operationWord(operation)} does not apply to a ${resourceTypeWord(resourceType)}; valid operations are ${validOperations.map(operationWord).join(", ")}`;
 }
 
 function nameFault({ resourceType, resource }: pb.Acl): string | null {
-  if (resource === "") return "The name of the resource is empty; * stands for all of a type";
-  if (resource.includes("\0")) return "The name of a resource contains no NUL character";
+  if (resource === "") return "The name of the resource is empty; use * for all resources of a type";
+  if (resource.includes("\0")) return "The name of a resource must not contain a NUL character";
   if (resourceType === resourceTypes.cluster && resource !== CLUSTER_RESOURCE)
     return `The cluster's only name is ${CLUSTER_RESOURCE}, not ${quoted(resource)}`;
   return lengthFault(resource, "name of a resource");
 }
 
 function lengthFault(text: string, what: string): string | null {
-  return text.length > MAX_NAME_LENGTH ? `The ${what} has at most ${MAX_NAME_LENGTH} characters, not ${text.length}` : null;
+  return text.length > MAX_NAME_LENGTH ? `The ${what} must have at most ${MAX_NAME_LENGTH} characters, not ${text.length}` : null;
 }
 
 function topicFault({ resourceType, resource, prefixed }: pb.Acl): string | null {
   if (resourceType !== resourceTypes.topic || /^[A-Za-z0-9._-]{1,249}$/.test(resource) || (resource === WILDCARD && !prefixed)) return null;
   // A name like "orders*" is probably meant as a prefix.
   const hint = /^[A-Za-z0-9._-]+\*$/.test(resource)
-    ? `; for all topics whose names begin with ${resource.slice(0, -1)} write that, with the pattern type PREFIXED`
+    ? `; for all topics whose names begin with ${resource.slice(0, -1)}, use that prefix with the pattern type PREFIXED`
     : resource === WILDCARD
-      ? " or one that begins so; for all topics write *, with the pattern type LITERAL"
+      ? " or a name with that prefix; for all topics, use * with the pattern type LITERAL"
       : "";
   return `No topic can have the name ${quoted(resource)}${hint}`;
 }
@@ -77,12 +77,12 @@ function principalFault(principal: string): string | null {
 }
 
 function userFault(principal: string): string | null {
-  return /^User:./su.test(principal) ? null : `A principal is User: and a name, or User:* for everybody, not ${quoted(principal)}`;
+  return /^User:./su.test(principal) ? null : `A principal must be User:NAME, or User:* for everybody, not ${quoted(principal)}`;
 }
 
 function hostFault(host: string): string | null {
   if (isHost(host)) return null;
-  return `The host of a rule is *, an address such as 10.0.0.7, or a network such as 10.0.0.0/8, not ${quoted(host)}; names are not looked up`;
+  return `The host of a rule must be *, an address such as 10.0.0.7, or a network such as 10.0.0.0/8, not ${quoted(host)}; host names are not resolved`;
 }
 
 function quoted(text: string): string {

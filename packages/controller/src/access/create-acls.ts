@@ -9,7 +9,8 @@ import { writerWithoutLockout } from "./lockout.ts";
 /** Limited because every node holds all ACLs in memory. */
 const MAX_ACLS = 50_000;
 
-/** Creates ACLs. As in Kafka, creating an ACL that already exists succeeds. */
+/** Creates ACLs. As in Kafka, creating an ACL that already exists succeeds. `force` allows ACLs that lock out all administrators, and
+ * `withIneffective` allows ACLs that could never have an effect. */
 export function createAcls(context: Context, { acls, force, withIneffective }: pb.CreateAclsCall): pb.CreateAclsAnswer {
   const { draft } = context;
   requireLevel(draft.state, LEVEL_OF_ACCESS, "Rules are kept");
@@ -22,7 +23,7 @@ export function createAcls(context: Context, { acls, force, withIneffective }: p
         if (draft.state.acls.size >= MAX_ACLS)
           throw new ProtocolError(
             "POLICY_VIOLATION",
-            `The cluster keeps ${MAX_ACLS} rules at most: remove some, or write one for all names with a prefix`,
+            `The cluster allows at most ${MAX_ACLS} ACLs: remove some, or replace several with one prefixed ACL`,
           );
         write([{ case: "acl", value: { acl } }]);
       }),

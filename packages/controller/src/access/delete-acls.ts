@@ -5,16 +5,16 @@ import { outcomeOf } from "../commands/outcome.ts";
 import { writerWithoutLockout } from "./lockout.ts";
 
 /** The most filters in one request that can match several ACLs. Each such filter scans all ACLs, which blocks other commands. */
-const MAX_SEARCHES = 100;
+const MAX_SCANNING_FILTERS = 100;
 
 /** Deletes the ACLs that each filter matches. Each filter is atomic: all its matches are deleted, or none if the deletion is refused. */
 export function deleteAcls(context: Context, { filters, force, validateOnly }: pb.DeleteAclsCall): pb.DeleteAclsAnswer {
   const { acls } = context.draft.state;
   // exactAcl returns null for a filter that can match several ACLs.
-  if (filters.filter((filter) => exactAcl(filter) === null).length > MAX_SEARCHES)
+  if (filters.filter((filter) => exactAcl(filter) === null).length > MAX_SCANNING_FILTERS)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `One request removes rules by at most ${MAX_SEARCHES} filters that can find several; send more requests, or name the rules completely`,
+      `A request may have at most ${MAX_SCANNING_FILTERS} filters that can match several ACLs; split the request, or specify each ACL exactly`,
     );
   const write = writerWithoutLockout(context, force);
   return {

@@ -26,14 +26,15 @@ export class InitialUsers {
   /** Called several times a second while this controller leads. */
   tick(): void {
     const { host, users, state, proposer } = this.#options;
-    const isDue = (): boolean => state.credentials.userCount === 0 && levelOf(state) >= LEVEL_OF_ACCESS;
-    if (users.length === 0 || this.#changes !== null || !isDue()) return;
+    // Users can be stored only from the metadata.version LEVEL_OF_ACCESS on.
+    const needsUsers = (): boolean => state.credentials.userCount === 0 && levelOf(state) >= LEVEL_OF_ACCESS;
+    if (users.length === 0 || this.#changes !== null || !needsUsers()) return;
     this.#changes = Promise.all(users.map((user) => credentialChanges(host, user))).then((changes) => changes.flat());
     void this.#changes.then((changes) => {
       this.#changes = null;
       if (!proposer.leading) return;
       proposer.decide((draft) => {
-        if (isDue()) for (const change of changes) alterCredential(draft, change);
+        if (needsUsers()) for (const change of changes) alterCredential(draft, change);
       });
     });
   }

@@ -12,14 +12,14 @@ export function writerWithoutLockout({ draft, config }: Context, force: boolean)
   const { acls } = draft.state;
   const guarded = !force && config.authorizerClassName !== "" && hasAdministrator(acls, policy);
   return (records) => {
-    const mark = draft.mark();
+    const savepoint = draft.mark();
     for (const record of records) draft.write(record);
     const mayLockOut = guarded && records.some(({ value }) => value.acl?.resourceType === resourceTypes.cluster);
     if (!mayLockOut || hasAdministrator(acls, policy)) return;
-    draft.rollBack(mark);
+    draft.rollBack(savepoint);
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      "Nobody could change the rules any more: first let somebody alter the cluster, with ottla acl allow NAME alter cluster, or name a super user in super.users; ottla acl does it all the same with --force",
+      "Nobody could change the rules any more: first grant a user that permission with ottla acl allow NAME alter cluster, or add a super user to super.users; to make the change anyway, run ottla acl with --force",
     );
   };
 }

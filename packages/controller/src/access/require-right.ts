@@ -4,27 +4,28 @@ import type { Context } from "../commands/context.ts";
 
 type Command = pb.Command["command"];
 
-/** The rights that each operation requires, by operation name. A command has the same name as its operation. */
-const needsOf: Readonly<Partial<Record<string, Needs>>> = needs;
+/** The permissions that each operation requires, by operation name. A command has the same name as its operation. */
+const permissionsByOperation: Readonly<Partial<Record<string, Needs>>> = needs;
 
-/** Checks that the client has the cluster-level right that its command requires. The broker has checked this already, but its ACLs may be stale. Commands
- * that brokers send on their own behalf have no requester and are not checked.
+/** Checks that the client has the cluster-level permission that its command requires. The broker has checked this already, but its ACLs may be stale.
+ * Commands that brokers send on their own behalf have no requester and are not checked.
  * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED */
 export function requireRight({ draft, config, requester }: Context, command: Command): void {
-  // `instead` is another right on the cluster that is sufficient by itself.
-  const { cluster: right, instead } = needsFor(command) ?? {};
-  if (right === undefined || requester === undefined || config.authorizerClassName === "") return;
+  // `instead` is another permission on the cluster that is sufficient by itself.
+  const { cluster: required, instead } = permissionsFor(command) ?? {};
+  if (required === undefined || requester === undefined || config.authorizerClassName === "") return;
   const { host, alias } = requester;
   const principal = requester.principal === "" ? ANONYMOUS : requester.principal;
-  const on = { resourceType: resourceTypes.cluster, resource: CLUSTER_RESOURCE };
+  const resource = { resourceType: resourceTypes.cluster, resource: CLUSTER_RESOURCE };
   const allows = (operation: AccessOperation): boolean =>
-    decide(draft.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...on }).allowed;
-  if (allows(right) || (instead !== undefined && allows(instead))) return;
-  throw new ProtocolError("CLUSTER_AUTHORIZATION_FAILED", `${principal} may not ${right} cluster "${CLUSTER_RESOURCE}"`);
+    decide(draft.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...resource }).allowed;
+  if (allows(required) || (instead !== undefined && allows(instead))) return;
+  throw new ProtocolError("CLUSTER_AUTHORIZATION_FAILED", `${principal} may not ${required} cluster "${CLUSTER_RESOURCE}"`);
 }
 
-function needsFor(command: Command): Needs | undefined {
-  if (command.case !== "alterConfigs") return needsOf[command.case ?? ""];
+/** The permissions that a command requires. `alterConfigs` requires a cluster permission only if it changes the configs of a broker. */
+function permissionsFor(command: Command): Needs | undefined {
+  if (command.case !== "alterConfigs") return permissionsByOperation[command.case ?? ""];
   const isForBrokers = command.value.resources.some(({ type }) => type === pb.ResourceType.RESOURCE_BROKER);
   return isForBrokers ? needs.alterBrokerConfigs : undefined;
 }

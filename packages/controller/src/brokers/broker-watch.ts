@@ -9,8 +9,8 @@ import type { BrokerSession } from "../server/broker-session.ts";
 import { Liveness } from "./liveness.ts";
 
 /** After a controller election, a broker whose process still accepts connections has this long to open a session with the new leader. */
-const RETURN_AFTER_ELECTION_MS = 1000;
-/** A message may arrive this long after the process that sent it has ended. */
+const RECONNECT_GRACE_MS = 1000;
+/** A message may arrive this long after the process that sent it has exited. */
 const MAX_DELIVERY_MS = 200;
 /** The delay before fencing is retried when its records could not be appended, as with a full disk. */
 const RETRY_MS = 1000;
@@ -51,14 +51,14 @@ export class BrokerWatch {
     this.#liveness = new Liveness(o.sessionTimeoutMs, o.tickMs, o.host.clock.monotonicMs());
   }
 
-  /** Called when this controller becomes the leader. Every live broker now has `RETURN_AFTER_ELECTION_MS` to open a session with it. */
+  /** Called when this controller becomes the leader. Every live broker now has `RECONNECT_GRACE_MS` to open a session with it. */
   leadershipGained(): void {
     const nowMs = this.#host.clock.monotonicMs();
     this.#liveness.begin(nowMs);
     for (const { nodeId, brokerEpoch, fenced } of this.#state.brokers.values()) {
       if (fenced) continue;
       this.#liveSinceMs.set(nodeId, nowMs);
-      this.#liveness.expect(nodeId, brokerEpoch, RETURN_AFTER_ELECTION_MS, nowMs);
+      this.#liveness.expect(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
       this.#probe(nodeId, brokerEpoch);
     }
   }
@@ -75,7 +75,7 @@ export class BrokerWatch {
     const { nodeId } = session;
     const broker = this.#state.brokers.get(nodeId);
     if (!broker || broker.brokerEpoch !== brokerEpoch) return;
-    // The broker has replaced this session and sent its unanswered commands again on the newer one, where they may have been decided.
+    // The broker has replaced this session and sent its unanswered commands again on the newer one, where they may already have been executed.
     if (session.order < (this.#newestSessionOrder.get(nodeId) ?? 0)) return session.close();
     this.#newestSessionOrder.set(nodeId, session.order);
     const former = this.#liveness.sessionOf(nodeId);
@@ -85,7 +85,8 @@ export class BrokerWatch {
     this.applied(nodeId, appliedIndex);
   }
 
-  /** Called when a broker has applied the log up to `appliedIndex`. A fenced broker may serve once that includes its own registration. */
+  /** Called when a broker has applied the log up to `appliedIndex`. A fenced broker is unfenced once that includes its own registration,
+   * whose log index is its broker epoch. */
   applied(nodeId: number, appliedIndex: number): void {
     const broker = this.#state.brokers.get(nodeId);
     if (!broker?.fenced || broker.shuttingDown || appliedIndex < broker.brokerEpoch || !this.isConnected(nodeId)) return;
@@ -97,6 +98,7 @@ export class BrokerWatch {
     });
   }
 
+  /** Called when a broker's session has closed. Checks whether its process is still there. */
   closed(session: BrokerSession): void {
     const lost = this.#liveness.closed(session);
     if (lost) this.#probe(lost.nodeId, lost.brokerEpoch);
@@ -138,15 +140,15 @@ export class BrokerWatch {
   #probe(nodeId: number, brokerEpoch: number): void {
     const { signal } = this.#probes;
     const address = this.#state.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE");
-    const gone = (): void => {
+    const fenceAsDead = (): void => {
       if (signal.aborted || this.isConnected(nodeId)) return;
       this.#liveness.forget(nodeId);
       this.#fence(nodeId, brokerEpoch, "its session ended and its process accepts no connections");
     };
-    if (!address) return gone();
+    if (!address) return fenceAsDead();
     const leftMs = this.#liveness.leftMs(nodeId, this.#host.clock.monotonicMs());
     void refusesConnections(this.#host, address, leftMs, signal).then((refuses) => {
-      if (refuses) gone();
+      if (refuses) fenceAsDead();
     });
   }
 

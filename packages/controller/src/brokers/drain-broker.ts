@@ -31,7 +31,7 @@ export function drainBroker(context: Context, { nodeId, rate, cancel }: pb.Drain
   if (!broker.draining && first && stuck.length === replicasLeft)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
-      `Cannot drain broker ${nodeId}: none of its ${replicasLeft} replicas can go anywhere. ${first.errorMessage}`,
+      `Cannot drain broker ${nodeId}: none of its ${replicasLeft} replicas can move to another broker. ${first.errorMessage}`,
     );
   if (!broker.draining)
     writeEvent(
@@ -59,15 +59,15 @@ export function isDraining(brokers: Iterable<pb.BrokerRecord>): boolean {
  * error. */
 function moveOff(draft: Draft, environment: Environment, nodeId: number, rate: number): pb.PartitionOutcome[] {
   const { partitions } = draft.state;
-  const held = [...partitions.on(nodeId)];
-  let movingCount = held.filter(({ removing }) => removing.includes(nodeId)).length;
+  const hosted = [...partitions.on(nodeId)];
+  let movingCount = hosted.filter(({ removing }) => removing.includes(nodeId)).length;
   const stuck: pb.PartitionOutcome[] = [];
   const changes: PartitionChange[] = [];
-  for (const before of held) {
+  for (const before of hosted) {
     const { topicId, partition } = before;
     try {
       if (before.removing.includes(nodeId)) {
-        checkArriving(draft, before);
+        requireLiveDestinations(draft, before);
         continue;
       }
       const target = targetWithout(draft, before, nodeId);
@@ -85,12 +85,12 @@ function moveOff(draft: Draft, environment: Environment, nodeId: number, rate: n
 }
 
 /** @throws ProtocolError REPLICA_NOT_AVAILABLE when the partition moves to a broker that is not live */
-function checkArriving(draft: Draft, partition: pb.PartitionRecord): void {
+function requireLiveDestinations(draft: Draft, partition: pb.PartitionRecord): void {
   for (const nodeId of partition.adding) {
     if (draft.state.brokers.isActive(nodeId)) continue;
     throw new ProtocolError(
       "REPLICA_NOT_AVAILABLE",
-      `${nameOf(draft, partition)} moves to broker ${nodeId}, which is not live: start it, or cancel this move, and the drain chooses another broker`,
+      `${nameOf(draft, partition)} is moving to broker ${nodeId}, which is not live: start it, or cancel this move so that the drain chooses another broker`,
     );
   }
 }
@@ -108,7 +108,7 @@ function targetWithout(draft: Draft, before: pb.PartitionRecord, nodeId: number)
   if (next === undefined)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
-      `No other broker can take the replica of ${name}-${before.partition}: of its ${target.length} replicas one would be missing; start another broker or lower the topic's replication factor to ${Math.max(1, others.length)}`,
+      `No other broker can take the replica of ${name}-${before.partition}: one of its ${target.length} replicas would be missing; start another broker or lower the topic's replication factor to ${Math.max(1, others.length)}`,
     );
   return target.map((each, position) => (position === at ? next : each));
 }
@@ -124,7 +124,7 @@ function cancelDrain(context: Context, broker: pb.BrokerRecord): void {
       const change = cancelReassignment(draft, context, before);
       if (change) changes.push(change);
     } catch (error) {
-      // Too few replicas would stay in sync without the one that was added, so this move continues.
+      // Too few replicas would stay in sync without the one that was added, so this move continues. `failure` rethrows unexpected errors.
       failure(error);
     }
   }

@@ -50,7 +50,7 @@ export class Liveness<Session> {
     return this.#brokers.get(nodeId)?.session ?? null;
   }
 
-  /** How long the broker may stay silent before it is fenced. */
+  /** The time until the broker's deadline; it is fenced if no heartbeat arrives by then. */
   leftMs(nodeId: number, nowMs: number): number {
     const deadlineMs = this.#brokers.get(nodeId)?.deadlineMs ?? 0;
     return Math.max(0, deadlineMs - (nowMs - this.#pausedMs));
@@ -69,8 +69,8 @@ export class Liveness<Session> {
     const sinceLastMs = nowMs - this.#lastTickMs;
     if (sinceLastMs > 2 * this.#tickMs) this.#pausedMs += sinceLastMs - this.#tickMs;
     this.#lastTickMs = nowMs;
-    const silent = [...this.#brokers].filter(([, { deadlineMs }]) => deadlineMs <= nowMs - this.#pausedMs);
-    for (const [nodeId] of silent) this.#brokers.delete(nodeId);
-    return silent.map(([nodeId, { brokerEpoch, session }]) => ({ nodeId, brokerEpoch, session }));
+    const expired = [...this.#brokers].filter(([, { deadlineMs }]) => deadlineMs <= nowMs - this.#pausedMs);
+    for (const [nodeId] of expired) this.#brokers.delete(nodeId);
+    return expired.map(([nodeId, { brokerEpoch, session }]) => ({ nodeId, brokerEpoch, session }));
   }
 }

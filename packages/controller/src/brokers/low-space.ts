@@ -6,11 +6,12 @@ import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
 
 /** A broker counts as low on space for this long after its last such report, so that free space near the limit does not move leaders back and forth. */
-const LOW_UNTIL_QUIET_MS = 5000;
+const LOW_SPACE_HOLD_MS = 5000;
 /** How often to look for replicas that can take over leadership, and to retry decisions whose records could not be appended. */
 const RETRY_MS = 1000;
 
 interface LowDisk {
+  /** The broker counts as low on space until this time. */
   readonly untilMs: number;
   readonly report: pb.LowSpace;
   /** Whether the cluster event about the low space has been written. */
@@ -24,7 +25,7 @@ export class LowSpace {
   readonly #proposer: Proposer;
   readonly #environment: () => Environment;
   readonly #low = new Map<number, LowDisk>();
-  #nextMs = 0;
+  #nextCheckMs = 0;
 
   constructor(o: { state: State; proposer: Proposer; environment(): Environment }) {
     this.#state = o.state;
@@ -41,16 +42,17 @@ export class LowSpace {
   heard(nodeId: number, report: pb.LowSpace | undefined, nowMs: number): void {
     if (report === undefined) return;
     const previous = this.#low.get(nodeId);
-    this.#low.set(nodeId, { report, untilMs: nowMs + LOW_UNTIL_QUIET_MS, reported: previous?.reported ?? false });
-    if (!previous) this.#moveAway(nodeId);
+    this.#low.set(nodeId, { report, untilMs: nowMs + LOW_SPACE_HOLD_MS, reported: previous?.reported ?? false });
+    if (!previous) this.#moveLeadersAway(nodeId);
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + RETRY_MS;
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + RETRY_MS;
     for (const [nodeId, { untilMs, reported }] of [...this.#low]) {
       if (nowMs < untilMs) {
-        if (!reported || hasSuccessors(this.#state, this.#environment(), nodeId)) this.#moveAway(nodeId);
+        // `hasSuccessors`: another replica can take over a partition that this broker still leads.
+        if (!reported || hasSuccessors(this.#state, this.#environment(), nodeId)) this.#moveLeadersAway(nodeId);
         continue;
       }
       this.#low.delete(nodeId);
@@ -65,7 +67,7 @@ export class LowSpace {
     this.#low.clear();
   }
 
-  #moveAway(nodeId: number): void {
+  #moveLeadersAway(nodeId: number): void {
     this.#proposer.decide((draft) => {
       const low = this.#low.get(nodeId);
       if (!low) return;

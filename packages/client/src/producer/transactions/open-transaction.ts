@@ -11,16 +11,16 @@ type AnyRecord = OutgoingRecord<unknown, unknown>;
 export interface RecordSender {
   send(topic: AnyTopic, record: AnyRecord, options: SendOptions): Promise<RecordMetadata>;
   sendAll(topic: AnyTopic, records: readonly AnyRecord[], options: SendOptions): Promise<RecordMetadata[]>;
-  /** Resolves once everything that was sent has its outcome. */
+  /** Resolves once every record that was sent is acknowledged or has failed. */
   flush(): Promise<void>;
-  /** Fails everything that has no outcome yet. */
+  /** Fails all records that are still pending. */
   discard(reason: unknown): void;
-  /** Called before each transaction, because it has another producer epoch, in which the sequences of all partitions begin at 0. */
+  /** Called before each transaction, because it has a new producer epoch, in which the sequences of all partitions begin at 0. */
   resetSequences(): void;
 }
 
 export interface OpenTransactionOptions {
-  /** The producer id and epoch of this transaction. The next transaction has another epoch. */
+  /** The producer id and epoch of this transaction. The next transaction has a new epoch. */
   readonly producer: pb.TransactionalProducer;
   readonly records: RecordSender;
 }
@@ -35,7 +35,7 @@ export class OpenTransaction implements Transaction {
   #operations = 0;
   /** The error of the first operation that failed. */
   failure: { readonly error: unknown } | null = null;
-  /** The promise of the last operation. If a callback returns it, the caller of the callback need not await it, because the commit waits for all operations. */
+  /** The promise of the last operation. An exactly-once consumer skips awaiting it when a callback returns it, because the commit waits for all operations. */
   latest: Promise<unknown> | null = null;
 
   constructor(options: OpenTransactionOptions) {
@@ -65,6 +65,7 @@ export class OpenTransaction implements Transaction {
     const committed = this.#runOperation("commit offsets", async () => {
       this.#operations++;
       const afterCommit = await consumer.commitWithin(this.#options.producer, offsets);
+      // null means that there were no offsets to commit, so nothing was sent to the cluster.
       if (afterCommit === null) this.#operations--;
       else this.#afterCommit.push(afterCommit);
     });
@@ -88,6 +89,7 @@ export class OpenTransaction implements Transaction {
     this.#options.records.discard(error);
   }
 
+  /** Called after the commit: notifies the consumers whose offsets were part of the transaction. */
   committed(): void {
     for (const run of this.#afterCommit) run();
   }

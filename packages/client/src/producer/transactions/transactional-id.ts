@@ -5,10 +5,10 @@ import { TransactionError } from "../../errors.ts";
 import type { ProducerId } from "../partition-queue.ts";
 import { isFencing } from "../produce-response.ts";
 
-/** The timeout of one attempt. The cluster usually answers within milliseconds. While a partition has no leader, an answer takes some seconds, and the call
- * is retried then. */
+/** The timeout of one attempt. The cluster usually answers within milliseconds. While a partition has no leader, it takes some seconds, and the call
+ * is retried. */
 const ATTEMPT_MS = 3_000;
-/** After this time without a transaction the cluster is asked whether it still knows the id: it expires ids that are unused for days. */
+/** After this time without a transaction, the producer checks that the cluster still knows the id, because ids that are unused for days expire. */
 const IDLE_MS = 3_600_000;
 
 export interface TransactionalIdOptions {
@@ -20,22 +20,22 @@ export interface TransactionalIdOptions {
   readonly timeoutMs: number;
 }
 
-/** The id of a transactional producer, and the epoch in which it writes. The epoch rises with the end of each transaction, so that a record that arrives late cannot become part of
- * the next one (KIP-890). */
+/** The id of a transactional producer, and the epoch in which it writes. The epoch is bumped at the end of each transaction, so that a record that
+ * arrives late cannot become part of the next one (KIP-890). */
 export class TransactionalId {
   readonly #options: TransactionalIdOptions;
   #identity: ProducerId | null = null;
   /** The commit or abort of the last transaction, if the cluster has not confirmed it yet. */
   #unconfirmedEnd: "nothing" | "abort" | "commit" = "nothing";
-  #usedMs = 0;
-  /** Why the producer cannot go on; null while it can. */
+  #lastUsedMs = 0;
+  /** The error that every later transaction gets, once another instance has fenced this producer. */
   #fenced: TransactionError | null = null;
 
   constructor(options: TransactionalIdOptions) {
     this.#options = options;
   }
 
-  /** The producer id and epoch with which the records of the present transaction are sent. */
+  /** The producer id and epoch with which the records of the current transaction are sent. */
   get identity(): ProducerId {
     if (this.#identity === null) throw new Error(`Invariant broken: "${this.#options.name}" writes before its transaction has begun`);
     return this.#identity;
@@ -51,7 +51,7 @@ export class TransactionalId {
   async begin(signal: AbortSignal | undefined): Promise<void> {
     if (this.#fenced !== null) throw this.#fenced;
     const { cluster, name, timeoutMs, transactionTimeoutMs } = this.#options;
-    const isIdle = cluster.host.clock.monotonicMs() - this.#usedMs > IDLE_MS;
+    const isIdle = cluster.host.clock.monotonicMs() - this.#lastUsedMs > IDLE_MS;
     // The abort settles an unconfirmed transaction. It sets `#identity` to null if the cluster has expired the id, which is then requested anew.
     if (this.#identity !== null && (isIdle || this.#unconfirmedEnd !== "nothing")) await this.#abort(timeoutMs, signal);
     if (this.#identity !== null) return;
@@ -64,7 +64,7 @@ export class TransactionalId {
           "UNSUPPORTED_VERSION",
           "the brokers run a version without transactions; upgrade them, then run ottla feature upgrade",
         );
-      this.#use(answer);
+      this.#setIdentity(answer);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       throw new TransactionError(error.error, name, "aborted", `Cannot begin a transaction of "${name}": ${error.message}`, error);
@@ -87,11 +87,11 @@ export class TransactionalId {
         // Either the cluster has aborted the transaction, or another instance has fenced this producer. In the second case `#abort` throws.
         if (!mayBeCommitted) this.#unconfirmedEnd = "abort";
         await this.#abort(timeoutMs);
-        throw this.#ranOutOfTime(error);
+        throw this.#abortedByClusterError(error);
       }
       const isRefused = error instanceof ProtocolError && !error.retriable && !mayBeCommitted;
       const code = error instanceof ProtocolError ? error.error : "REQUEST_TIMED_OUT";
-      const what = isRefused ? "was not committed" : "may be committed or not, because the cluster did not confirm it";
+      const what = isRefused ? "was not committed" : "may or may not be committed, because the cluster did not confirm it";
       const outcome = isRefused ? "aborted" : "unknown";
       throw new TransactionError(code, name, outcome, `The transaction of "${name}" ${what}: ${messageOf(error)}`, error);
     }
@@ -113,7 +113,7 @@ export class TransactionalId {
         "cannot abort a transaction now; trying again before the next one",
       );
     }
-    if (isFencing(refusal)) throw this.#ranOutOfTime(refusal);
+    if (isFencing(refusal)) throw this.#abortedByClusterError(refusal);
   }
 
   async #abort(timeoutMs: number, signal?: AbortSignal): Promise<void> {
@@ -121,16 +121,17 @@ export class TransactionalId {
       await this.#end(false, { timeoutMs, signal });
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
+      // This error means either that the transactional id has expired, or that it belongs to another producer id by now.
       if (error.error === "INVALID_PRODUCER_ID_MAPPING" && !(await this.#isKnown(signal))) {
         this.#identity = null;
         this.#unconfirmedEnd = "nothing";
-      } else if (isFencing(error) || error.error === "INVALID_PRODUCER_ID_MAPPING") await this.#refused(timeoutMs, error);
+      } else if (isFencing(error) || error.error === "INVALID_PRODUCER_ID_MAPPING") await this.#onAbortRefused(timeoutMs, error);
       else throw error;
     }
   }
 
   /** Called when the cluster refuses an abort. Either the transaction was committed and the answer to that was lost, or another instance has taken over. */
-  async #refused(timeoutMs: number, cause: ProtocolError): Promise<void> {
+  async #onAbortRefused(timeoutMs: number, cause: ProtocolError): Promise<void> {
     const { name } = this.#options;
     const mayBeCommitted = this.#unconfirmedEnd === "commit";
     if (mayBeCommitted) {
@@ -140,20 +141,20 @@ export class TransactionalId {
         if (!isFencing(error)) throw error;
       }
     }
-    const what = mayBeCommitted ? "it is unknown whether its last transaction was committed before" : "its open transaction was aborted";
-    const why = `another instance has begun with transactionalId "${name}" and has fenced this producer, which is closed now; ${what}`;
-    const advice = "Give each running program an id of its own";
+    const what = mayBeCommitted ? "it is unknown whether its last transaction was committed" : "its open transaction was aborted";
+    const why = `another instance has started with transactionalId "${name}" and has fenced this producer, which is closed now; ${what}`;
+    const advice = "Give each running instance its own id";
     this.#fenced = new TransactionError(
       "PRODUCER_FENCED",
       name,
       mayBeCommitted ? "unknown" : "aborted",
-      `Cannot go on: ${why}. ${advice}`,
+      `Cannot continue: ${why}. ${advice}`,
       cause,
     );
     throw this.#fenced;
   }
 
-  #ranOutOfTime(cause: unknown): TransactionError {
+  #abortedByClusterError(cause: unknown): TransactionError {
     const { name, transactionTimeoutMs } = this.#options;
     const why = `it was open for longer than ${transactionTimeoutMs} ms (transactionTimeoutMs), or an administrator has aborted it`;
     const text = `The transaction of "${name}" was aborted: ${why}. Run it again`;
@@ -166,13 +167,13 @@ export class TransactionalId {
   ): Promise<void> {
     const call = { case: "endTransaction" as const, value: { producer: this.producer, commit } };
     const attemptLimits = { attemptMs: ATTEMPT_MS, suspectAfterMs: ATTEMPT_MS };
-    this.#use(await this.#options.cluster.call("endTransaction", call, { ...limits, ...attemptLimits }));
+    this.#setIdentity(await this.#options.cluster.call("endTransaction", call, { ...limits, ...attemptLimits }));
   }
 
-  #use({ producerId, producerEpoch }: Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">): void {
+  #setIdentity({ producerId, producerEpoch }: Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">): void {
     this.#identity = { producerId, epoch: producerEpoch, isTransactional: true };
     this.#unconfirmedEnd = "nothing";
-    this.#usedMs = this.#options.cluster.host.clock.monotonicMs();
+    this.#lastUsedMs = this.#options.cluster.host.clock.monotonicMs();
   }
 
   /** Whether the cluster still knows the transactional id, which expires after some days without a transaction. */

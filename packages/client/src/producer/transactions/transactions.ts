@@ -7,6 +7,7 @@ import type { Transaction } from "../api.ts";
 import { OpenTransaction, type RecordSender } from "./open-transaction.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
+/** The most transactions that may wait for their turn. */
 const MAX_WAITING = 10_000;
 
 export interface TransactionsOptions {
@@ -35,7 +36,7 @@ export class Transactions {
     return this.#open !== null;
   }
 
-  /** @throws the error of the callback, or of what it sent; TransactionError; the reason of the signal */
+  /** @throws the error of the callback, or of a send in it; TransactionError; the reason of the signal */
   async run<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     signal?.throwIfAborted();
     const before = this.#last;
@@ -65,7 +66,7 @@ export class Transactions {
   async #waitForTurn(before: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
     const { cluster, timeoutMs } = this.#options;
     const refuse = (why: string): ProtocolError => new ProtocolError("CONCURRENT_TRANSACTIONS", `Cannot begin a transaction: ${why}`);
-    if (this.#waiting >= MAX_WAITING) throw refuse(`${this.#waiting} others of this producer wait; await some of them first`);
+    if (this.#waiting >= MAX_WAITING) throw refuse(`${this.#waiting} other transactions of this producer are waiting; await some of them first`);
     const limit = deadline(cluster.host.clock, timeoutMs, "Waiting for another transaction", signal);
     this.#waiting++;
     try {
@@ -73,7 +74,7 @@ export class Transactions {
     } catch (error) {
       if (signal?.aborted) throw error;
       throw refuse(
-        `another one of this producer has been open for ${timeoutMs} ms (deliveryTimeoutMs). One that is begun within another would wait for ever: use one for all, or a second producer`,
+        `another transaction of this producer has been open for ${timeoutMs} ms (deliveryTimeoutMs). A nested transaction would wait forever: use a single transaction, or a second producer`,
       );
     } finally {
       this.#waiting--;
