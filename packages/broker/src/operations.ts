@@ -38,18 +38,18 @@ import {
 /** An operation that a broker offers to clients, independent of their protocol. When a whole request fails, `answer` throws a ProtocolError; when one part
  * of it fails, the error is in the result for that part. */
 interface Operation<Request, Answer> {
-  /** The rights that the operation needs, and the quota that it is charged to. The right on the whole cluster is checked before `answer` is called.
-   * `answer` checks the rights on the resources that the request names. */
+  /** The rights (ACL operations) that the operation needs, and the quota that it is charged to. The right on the whole cluster is checked before `answer`
+   * is called. `answer` checks the rights on the resources that the request names. */
   readonly needs: Needs | ((request: Request) => Needs);
   readonly answer: (parts: BrokerParts, context: RequestContext, request: Request) => Answer;
 }
 
-/** The name of a call in client.proto. */
+/** The name of a call in client.proto, which defines Ottla's gRPC API. A call is one request with one response. */
 type Call = NonNullable<pb.CallRequest["call"]["case"]>;
 type CallOf<Name extends Call> = Extract<pb.CallRequest["call"], { case: Name }>["value"];
 type AnswerTo<Name extends Call> = Extract<pb.CallResponse["answer"], { case: Name }>["value"];
 
-/** Every call of client.proto, under its name. */
+/** Every call of client.proto, under its name. A `relayOperation` only forwards its call to the controllers. */
 const calls = {
   metadata: { needs: needs.metadata, answer: metadata },
   createTopics: { needs: needs.createTopics, answer: createTopics },
@@ -136,7 +136,7 @@ type Answers = { [N in Name]: ReturnType<(typeof operations)[N]["answer"]> };
 const byName: { readonly [N in Name]: Operation<Requests[N], Answers[N]> } = operations;
 const byCall: { readonly [C in Call]: Operation<CallOf<C>, AnswerTo<C> | Promise<AnswerTo<C>>> } = calls;
 
-/** The operations of one broker. */
+/** Dispatches client requests by name to the broker's operations. The Kafka and the gRPC listeners both call it. */
 export class Operations {
   readonly #parts: BrokerParts;
 
@@ -153,7 +153,7 @@ export class Operations {
   /** As {@link call}, for messages of client.proto.
    * @throws ProtocolError INVALID_REQUEST for a call that a later version has added */
   async answer(context: RequestContext, call: pb.CallRequest["call"]): Promise<pb.CallResponse["answer"]> {
-    if (call.case === undefined) throw new ProtocolError("INVALID_REQUEST", "The request contains no call that this version knows");
+    if (call.case === undefined) throw new ProtocolError("INVALID_REQUEST", "The request contains no call that this version of Ottla supports");
     return answerCall(this.#parts, context, call);
   }
 }

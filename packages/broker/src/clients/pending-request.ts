@@ -4,16 +4,18 @@ import type { RequestContext } from "../operations/context.ts";
 import type { Budget } from "./budget.ts";
 import type { ClientConnection } from "./client-connection.ts";
 
-/** Answers above this size need memory from the budgets even if they contain no records. */
+/** Responses above this size must reserve memory even if they contain no records. A `Budget` is a pool from which memory or slots are reserved. */
 const LARGE_ANSWER_BYTES = 65_536;
 /** The smallest size of a partition in a request without records, to estimate how many partitions a request names. */
 const ITEM_BYTES_MIN = 20;
 
-/** One request, from its arrival until the client has read the answer, with the memory and the concurrency slot that it holds. */
+/** One client request, from its arrival until the client has read the response (`answer`). It tracks the memory that the request holds, and its slot in
+ * the broker's limit on concurrent requests. */
 export class PendingRequest {
   /** Kafka's name of the API, used in metrics; empty until the request is decoded. */
   name = "";
-  /** About how many partitions the request names. It is estimated from the size, so requests with records must set it. */
+  /** About how many partitions the request names. The default is estimated from the request's size, so the handler of a request with records must
+   * overwrite it. */
   itemCount: number;
   readonly connection: ClientConnection;
   readonly bytes: number;
@@ -44,7 +46,7 @@ export class PendingRequest {
     return [this.context.quota.answerBytes, this.connection.shared.answerBytes];
   }
 
-  /** Takes memory for the message and a slot, if both are free.
+  /** Reserves memory for the request's bytes (its message) and a slot, if both are available.
    * @returns false if they are not; then call {@link admit} */
   tryAdmit(): boolean {
     const { requestBytes, requestSlots } = this.connection.shared;
@@ -86,8 +88,9 @@ export class PendingRequest {
     return this.connection.answers.earlierAnswered(this);
   }
 
-  /** Reserves memory for a large answer without records, before it is built. Waits for earlier requests first; null when it need not wait.
-   * @param bytes about the size of the answer */
+  /** Reserves memory for a large answer without records, before it is built. Waits for earlier requests first.
+   * @param bytes the estimated size of the answer
+   * @returns null for a small answer, which needs no reservation */
   reserveMemory(bytes: number): Promise<void> | null {
     return bytes <= LARGE_ANSWER_BYTES ? null : this.#reserveMemory(bytes);
   }

@@ -5,7 +5,7 @@ import type { Budget } from "./budget.ts";
 import type { FairScheduler } from "./fair-scheduler.ts";
 import type { Rates } from "./quotas/rates.ts";
 
-/** What the connections of all clients share. */
+/** The state and the resource limits that all client connections of a broker share. */
 export interface SharedByClients {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -15,9 +15,10 @@ export interface SharedByClients {
   readonly requestBytes: Budget;
   /** Limits how many requests run at once; each takes one slot. */
   readonly requestSlots: Budget;
-  /** Memory for answers that are ready and not yet read. */
+  /** Memory for responses that are ready but that the clients have not read yet. */
   readonly answerBytes: Budget;
   readonly maxIdleMs: number;
+  /** This broker's copy of the cluster metadata. */
   readonly image: ClusterImage;
   /** How much of their quotas clients use. */
   readonly rates: Rates;

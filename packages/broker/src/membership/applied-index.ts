@@ -1,6 +1,7 @@
 import type { Timeouts } from "../timeouts.ts";
 
-/** How far this broker has applied the controllers' log: every change up to `value` is in the image, and the partitions that it concerns are open. */
+/** How far this broker has applied the controllers' log: every change up to `value` is in the metadata image, and the partitions that it affects are
+ * open. */
 export class AppliedIndex {
   #value = 0;
   readonly #timeouts: Timeouts;

@@ -4,7 +4,8 @@ import type { Timeouts } from "../timeouts.ts";
 
 /** Limit on unanswered commands: the controllers remember the replies to this many commands of a broker. */
 const UNANSWERED_MAX = 500;
-/** The controllers may postpone a command for this long, or for half of its timeout if that is less. Afterwards they must decide it on their current state. */
+/** The controllers may postpone a command that they cannot execute yet, such as one that waits for a transaction to finish; the broker then resends it.
+ * By default they may do so for this long, or for half of the command's timeout if that is less. Afterwards they must give a final reply. */
 const WAIT_MAX_MS = 2000;
 /** Limit on commands that wait to be sent; more are refused. */
 const QUEUED_MAX = 10_000;
@@ -13,7 +14,7 @@ export type CommandKind = NonNullable<pb.Command["command"]["case"]>;
 export type CommandOf<K extends CommandKind> = Extract<pb.Command["command"], { case: K }>;
 export type ReplyOf<K extends CommandKind> = Extract<pb.CommandReply["reply"], { case: K }>["value"];
 
-interface Pending {
+interface PendingCommand {
   readonly command: pb.Command["command"];
   readonly allowEmptyGroup: boolean;
   readonly member: pb.GroupMember | undefined;
@@ -42,7 +43,7 @@ export interface CommandOptions {
   readonly member?: pb.GroupMember | undefined;
   /** The client whose request this broker relays. */
   readonly requester?: pb.Requester;
-  /** How long the controllers may postpone the command if it cannot be decided yet. Afterwards they must decide it on their current state. */
+  /** How long the controllers may postpone the command if they cannot execute it yet. Afterwards they must give a final reply. */
   readonly waitMs?: number;
 }
 
@@ -53,14 +54,14 @@ export class Commands {
   readonly #timeouts: Timeouts;
   readonly #onQueued: () => void;
   readonly #failures: () => readonly string[];
-  #queue: Pending[] = [];
-  readonly #sent = new Map<number, Pending>();
+  #queue: PendingCommand[] = [];
+  readonly #sent = new Map<number, PendingCommand>();
   /** Commands that the controllers have postponed, by sequence number. They are sent again as new commands. */
-  readonly #postponed = new Map<number, Pending>();
+  readonly #postponed = new Map<number, PendingCommand>();
   #nextSequence = 1;
 
   /** @param onQueued called when there are commands to send
-   * @param failures why no controller can be reached */
+   * @param failures returns the reasons why no controller can be reached, for error messages */
   constructor(clock: Clock, timeouts: Timeouts, onQueued: () => void, failures: () => readonly string[]) {
     this.#clock = clock;
     this.#timeouts = timeouts;
@@ -86,14 +87,14 @@ export class Commands {
     if (signal?.aborted) return Promise.reject(reasonOf(signal));
     if (!first && this.#queue.length >= QUEUED_MAX) {
       return Promise.reject(
-        new ProtocolError("COORDINATOR_NOT_AVAILABLE", `${QUEUED_MAX} commands already wait for the controllers: try again later`),
+        new ProtocolError("COORDINATOR_NOT_AVAILABLE", `${QUEUED_MAX} commands are already queued for the controllers: try again later`),
       );
     }
     return new Promise((resolve, reject) => {
       const abort = (): void => {
         if (signal !== undefined) this.#abandon(pending, reasonOf(signal));
       };
-      const pending: Pending = {
+      const pending: PendingCommand = {
         command,
         allowEmptyGroup,
         member,
@@ -155,7 +156,7 @@ export class Commands {
     pending.waitTimer = this.#timeouts.after(waitMs, () => this.ready([reply.sequence]));
   }
 
-  /** Sends postponed commands again. Called when the controllers say that they can decide them. */
+  /** Sends postponed commands again. Called when the controllers report that they can execute them now. */
   ready(sequences: readonly number[]): void {
     for (const sequence of sequences) {
       const pending = this.#postponed.get(sequence);
@@ -176,22 +177,22 @@ export class Commands {
     for (const pending of all) pending.settle(reason);
   }
 
-  #expire(pending: Pending, timeoutMs: number): void {
+  #expire(pending: PendingCommand, timeoutMs: number): void {
     const failures = this.#failures();
     const why = failures.length === 0 ? "" : ` (${failures.join("; ")})`;
     const what =
-      pending.sequence === 0 ? `no controller could be asked${why}` : "the controller did not answer; the command may still take effect";
-    this.#abandon(pending, new ProtocolError("REQUEST_TIMED_OUT", `Within ${timeoutMs} ms ${what}`));
+      pending.sequence === 0 ? `no controller could be reached${why}` : "the controller did not answer; the command may still take effect";
+    this.#abandon(pending, new ProtocolError("REQUEST_TIMED_OUT", `Timed out after ${timeoutMs} ms: ${what}`));
   }
 
-  #abandon(pending: Pending, error: Error): void {
+  #abandon(pending: PendingCommand, error: Error): void {
     if (pending.sequence === 0) this.#queue = this.#queue.filter((each) => each !== pending);
     this.#postponed.delete(pending.sequence);
     pending.abandoned = true;
     pending.settle(error);
   }
 
-  #encode({ sequence, command, allowEmptyGroup, member, requester, deadlineMs, waitUntilMs }: Pending): pb.Command {
+  #encode({ sequence, command, allowEmptyGroup, member, requester, deadlineMs, waitUntilMs }: PendingCommand): pb.Command {
     const nowMs = this.#clock.monotonicMs();
     return {
       requester,
@@ -206,5 +207,5 @@ export class Commands {
 }
 
 function reasonOf(signal: AbortSignal): Error {
-  return signal.reason instanceof Error ? signal.reason : new Error("The caller has gone", { cause: signal.reason });
+  return signal.reason instanceof Error ? signal.reason : new Error("The caller has cancelled the command", { cause: signal.reason });
 }

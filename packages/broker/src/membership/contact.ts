@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 
 /** Contact counts as lost after this many session timeouts without a message. That must be longer than an ordinary controller election, during which no
  * broker is fenced. */
-const SILENT_SESSION_TIMEOUTS = 1.5;
+const MAX_SILENCE_IN_SESSION_TIMEOUTS = 1.5;
 
 /** Decides whether this broker has lost contact with the controllers. A broker that is cut off from them is not told that it was fenced, so it has to infer
  * that from their silence. */
@@ -11,18 +11,18 @@ export class Contact {
   readonly #clock: Clock;
   readonly #nodeId: number;
   readonly #maxSilenceMs: number;
-  #heardMs: number;
+  #lastMessageMs: number;
 
   constructor(clock: Clock, nodeId: number, sessionTimeoutMs: number) {
     this.#clock = clock;
     this.#nodeId = nodeId;
-    this.#maxSilenceMs = SILENT_SESSION_TIMEOUTS * sessionTimeoutMs;
-    this.#heardMs = clock.monotonicMs();
+    this.#maxSilenceMs = MAX_SILENCE_IN_SESSION_TIMEOUTS * sessionTimeoutMs;
+    this.#lastMessageMs = clock.monotonicMs();
   }
 
   /** Call this when a message from the controllers' leader arrives. */
   heard(): void {
-    this.#heardMs = this.#clock.monotonicMs();
+    this.#lastMessageMs = this.#clock.monotonicMs();
   }
 
   get lost(): boolean {
@@ -36,12 +36,13 @@ export class Contact {
     const seconds = (this.#silentMs / 1000).toFixed(1);
     throw new ProtocolError(
       "NOT_CONTROLLER",
-      `Node ${this.#nodeId} has heard nothing from the controllers for ${seconds} s: ask another broker. If none can, no majority of the controllers runs`,
+      `Node ${this.#nodeId} has heard nothing from the controllers for ${seconds} s: ask another broker. If all brokers report this, no majority of the controllers runs`,
+      // Tells the client that the request has had no effect.
       { notAppended: true },
     );
   }
 
   get #silentMs(): number {
-    return this.#clock.monotonicMs() - this.#heardMs;
+    return this.#clock.monotonicMs() - this.#lastMessageMs;
   }
 }

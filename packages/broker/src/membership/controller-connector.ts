@@ -11,6 +11,7 @@ const PERMANENT_ERRORS = new Set(["INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_PROTOC
 export interface ControllerConnectorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** The name of the controller's service to open sessions with. */
   readonly service: string;
   candidates(): Candidate[];
   attributes(): Attributes;
@@ -40,7 +41,7 @@ export class ControllerConnector {
     this.#options = options;
   }
 
-  /** Why no controller can be reached: one text for each that was tried. */
+  /** Why no controller can be reached: one message for each controller that was tried. */
   get failures(): string[] {
     return [...this.#failures].map(([name, error]) => `${name}: ${error.message}`);
   }
@@ -55,7 +56,7 @@ export class ControllerConnector {
     await this.#running;
   }
 
-  /** Makes this controller the next one to ask, unless it has just failed. */
+  /** Makes this controller the next one to try, unless it has just failed. */
   redirect(nodeId: number): void {
     this.#preferred = nodeId;
   }
@@ -65,7 +66,7 @@ export class ControllerConnector {
     this.#preferred = nodeId;
     if (this.#current?.nodeId === nodeId) return;
     for (const { name, nodeId: candidate } of this.#options.candidates()) if (candidate === nodeId) this.#failedNames.delete(name);
-    this.#interrupt.abort(new Error(`Node ${nodeId} is to be asked instead`));
+    this.#interrupt.abort(new Error(`Switching to the controller on node ${nodeId}`));
   }
 
   async #run(): Promise<void> {
@@ -73,9 +74,9 @@ export class ControllerConnector {
     let pauseMs = FIRST_PAUSE_MS;
     while (!this.#stop.signal.aborted) {
       this.#interrupt = new AbortController();
-      this.#current = this.#next();
+      this.#current = this.#nextCandidate();
       if (this.#current === null) {
-        this.#checkRefused();
+        this.#reportIfAllRefuse();
         await delay(clock, pauseMs, this.#interrupt.signal).catch(() => {});
         pauseMs = Math.min(LONGEST_PAUSE_MS, pauseMs * 2);
         this.#failedNames.clear();
@@ -85,9 +86,9 @@ export class ControllerConnector {
     }
   }
 
-  #next(): Candidate | null {
-    const left = this.#options.candidates().filter(({ name }) => !this.#failedNames.has(name));
-    return left.find(({ nodeId }) => nodeId !== null && nodeId === this.#preferred) ?? left[0] ?? null;
+  #nextCandidate(): Candidate | null {
+    const untried = this.#options.candidates().filter(({ name }) => !this.#failedNames.has(name));
+    return untried.find(({ nodeId }) => nodeId !== null && nodeId === this.#preferred) ?? untried[0] ?? null;
   }
 
   /** Dials one candidate and uses the session until it ends.
@@ -98,14 +99,14 @@ export class ControllerConnector {
       const served = await this.#serve(session, candidate, interrupt);
       if (served) this.#failedNames.clear();
       // A controller whose session has ended is retried after the others. A session that was interrupted to switch to a preferred controller is no failure.
-      if (!interrupt.aborted) this.#fail(candidate, new Error((await session.closed).message));
+      if (!interrupt.aborted) this.#recordFailure(candidate, new Error((await session.closed).message));
       return served;
     } catch (error) {
       if (interrupt.aborted) return false;
       const failure = error instanceof Error ? error : new Error(String(error));
       // A repeated failure is logged only once.
       const isNew = this.#failures.get(candidate.name)?.message !== failure.message;
-      this.#fail(candidate, failure);
+      this.#recordFailure(candidate, failure);
       const { logger, service } = this.#options;
       // Only a rejection by the controller is worth a warning, except BROKER_NOT_AVAILABLE, which means that its node is still starting.
       const refused = error instanceof NetworkError && error.reason.kind === "rejected" && error.reason.code !== "BROKER_NOT_AVAILABLE";
@@ -144,14 +145,14 @@ export class ControllerConnector {
     }
   }
 
-  #fail({ name, nodeId }: Candidate, error: Error): void {
+  #recordFailure({ name, nodeId }: Candidate, error: Error): void {
     if (nodeId === this.#preferred) this.#preferred = null;
     this.#failedNames.add(name);
     this.#failures.set(name, error);
   }
 
   /** Calls `onRefused` only when all controllers reject this node permanently, so that a single wrong address in the list does no harm. */
-  #checkRefused(): void {
+  #reportIfAllRefuse(): void {
     if (this.#wasEverServed || this.#failures.size === 0) return;
     const errors = [...this.#failures.values()];
     const [first] = errors;

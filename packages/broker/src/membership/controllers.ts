@@ -28,10 +28,10 @@ export class Controllers {
     this.#options = options;
   }
 
-  /** All candidates, the controller of this process first. The others are rotated by node id, so that not all nodes ask the same one. */
+  /** All candidates, the controller of this process first. The others are rotated by node id, so that not all nodes try the same one first. */
   candidates(): Candidate[] {
     const { nodeId, ownController } = this.#options;
-    const others = this.#others();
+    const others = this.#remoteCandidates();
     const first = others.length === 0 ? 0 : nodeId % others.length;
     const rotated = [...others.slice(first), ...others.slice(0, first)];
     if (ownController === null) return rotated;
@@ -47,7 +47,7 @@ export class Controllers {
     return address === undefined ? "an unknown address" : formatAddress(address);
   }
 
-  #others(): Candidate[] {
+  #remoteCandidates(): Candidate[] {
     const { image, config, dialNode, nodeId: self } = this.#options;
     const found = new Map<string, Candidate>();
     const addresses = new Set<string>();
@@ -65,7 +65,7 @@ export class Controllers {
       });
     };
     for (const { nodeId, host, port } of image.voters) {
-      // If the node's address has changed since it became a voter, the new one is in its registration as a broker.
+      // If the node's address has changed since it became a voter, the new one is in its registration as a broker. NODE is the node-to-node listener.
       add(
         nodeId,
         image.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE"),

@@ -6,7 +6,7 @@ import { PROTOCOL_VERSIONS } from "../versions.ts";
 
 /** How this broker identifies itself: by its node id, its log directory, and an id of this start of the process (its incarnation). */
 export class Identity {
-  /** The damaged logs that were found at the start. */
+  /** The damaged logs that were found at startup. */
   damaged: pb.DamagedReplica[] = [];
   /** The ids of earlier incarnations that may still be registered with the controllers. */
   #formerIncarnations: readonly Uuid[] = [];
@@ -60,6 +60,7 @@ export class Identity {
     };
   }
 
+  /** Builds the command that registers this broker with the controllers. */
   registration(endpoints: pb.Endpoint[]): pb.RegisterCommand {
     return {
       nodeId: this.#nodeId,

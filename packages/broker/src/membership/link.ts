@@ -20,9 +20,9 @@ import { duplicateNodeIdReport, Registration } from "./registration.ts";
 import { ResponseWatchdog } from "./response-watchdog.ts";
 
 /** Timeout of {@link ControllerLink.caughtUp}, which waits for changes that were made through other brokers. */
-const CAUGHT_UP_WITHIN_MS = 500;
+const CATCH_UP_TIMEOUT_MS = 500;
 /** Longest wait for this broker to apply the result of a command, so that the caller can read its own write here. */
-const APPLIED_WITHIN_MS = 1000;
+const APPLY_TIMEOUT_MS = 1000;
 
 export interface ControllerLinkOptions {
   readonly nodeId: number;
@@ -44,6 +44,7 @@ export interface ControllerLinkOptions {
   onCommitted(index: number): void;
   /** Called with the producers whose last transaction has its end marker in all partitions, if a client of this broker waits for that. */
   onTransactionsEnded(producerIds: readonly number[]): void;
+  /** Called when every controller rejects this node with a permanent error. */
   onRefused(error: NetworkError): void;
   onFatal(error: Error): void;
 }
@@ -55,13 +56,15 @@ export class ControllerLink {
   readonly #commands: Commands;
   readonly #registration: Registration;
   readonly #connector: ControllerConnector;
+  /** Delays the report that another process uses this node's id until that has lasted for a while. */
   readonly #duplicateNodeId: Debounced;
   readonly #catchUp = new SharedQuery(() => this.#catchUpOnce());
   #session: Session | null = null;
   readonly #watchdog: ResponseWatchdog;
-  #sending: Timer | null = null;
+  #sendTimer: Timer | null = null;
   #heartbeat: Timer | null = null;
   #reportedApplied = 0;
+  /** The highest Raft term of a controller leader that was seen in the metadata. */
   #term = 0;
 
   constructor(options: ControllerLinkOptions) {
@@ -115,7 +118,7 @@ export class ControllerLink {
     options: CommandOptions = {},
   ): Promise<ReplyOf<K>> {
     const reply = await this.#commands.ask({ case: kind, value } as pb.Command["command"], timeoutMs, options);
-    await this.#options.applied.whenApplied(reply.index, APPLIED_WITHIN_MS);
+    await this.#options.applied.whenApplied(reply.index, APPLY_TIMEOUT_MS);
     return replyValue(reply, kind);
   }
 
@@ -130,7 +133,7 @@ export class ControllerLink {
     if (this.brokerEpoch !== null) this.#sendSoon();
   }
 
-  /** Call this with the controller leader that the metadata name. The broker may learn of a new leader this way before the old one stops answering. */
+  /** Call this with the controller leader according to the metadata. The broker may learn of a new leader this way before the old one stops answering. */
   controllerElected(nodeId: number, term: number): void {
     if (nodeId === -1 || term <= this.#term) return;
     this.#term = term;
@@ -139,7 +142,7 @@ export class ControllerLink {
 
   async close(): Promise<void> {
     this.#registration.stop();
-    this.#sending?.cancel();
+    this.#sendTimer?.cancel();
     this.#heartbeat?.cancel();
     this.#commands.close(new ProtocolError("REQUEST_TIMED_OUT", "This broker is shutting down; the command may still take effect"));
     await this.#connector.close();
@@ -147,10 +150,10 @@ export class ControllerLink {
 
   async #catchUpOnce(): Promise<boolean> {
     const { applied, clock } = this.#options;
-    const untilMs = clock.monotonicMs() + CAUGHT_UP_WITHIN_MS;
+    const untilMs = clock.monotonicMs() + CATCH_UP_TIMEOUT_MS;
     try {
       // Any command will do: every reply carries the controllers' commit index.
-      const { index } = await this.#commands.ask({ case: "describeQuorum", value: {} }, CAUGHT_UP_WITHIN_MS);
+      const { index } = await this.#commands.ask({ case: "describeQuorum", value: {} }, CATCH_UP_TIMEOUT_MS);
       await applied.whenApplied(index, Math.max(1, untilMs - clock.monotonicMs()));
       return applied.value >= index;
     } catch (error) {
@@ -180,7 +183,7 @@ export class ControllerLink {
         onTransactionsEnded(message.endedProducers);
         // Only a controller that does not lead sets `leader`: to the leader's id, or to -1 if it knows none.
         if (message.leader !== undefined) {
-          logger.debug({ controller: nodeId, leader: message.leader }, "The controller asked does not lead");
+          logger.debug({ controller: nodeId, leader: message.leader }, "The contacted controller is not the leader");
           if (message.leader !== -1) this.#connector.redirect(message.leader);
           if (!served) throw this.#notLeaderError(message.leader);
           return served;
@@ -198,13 +201,14 @@ export class ControllerLink {
     }
   }
 
-  /** The error that describes a controller which is not the leader. Also fails the broker if the leader keeps having this node's own id. */
+  /** The error that describes a controller which is not the leader. Also stops the broker with a fatal error if another process
+   * with this node's id is the leader for too long. */
   #notLeaderError(leader: number): Error {
     const { nodeId, candidates, addressOf, onFatal } = this.#options;
     // A node does not dial itself. So a leader with this node's own id is never reached, and cannot reject the duplicate registration itself.
     const hasOwnId = leader === nodeId && this.brokerEpoch === null && !candidates().some((candidate) => candidate.nodeId === nodeId);
     if (!hasOwnId) this.#duplicateNodeId.update(null);
-    if (leader === -1) return new Error("it knows no leader of the controllers");
+    if (leader === -1) return new Error("it does not know which controller is the leader");
     if (!hasOwnId) return new Error(`it says that node ${leader} leads the controllers`);
     const why = `another process with node.id=${leader}, at ${addressOf(leader)}, leads the controllers; give this node another node.id, or stop the other`;
     // `update` returns null until it has been given the same text for two session timeouts.
@@ -217,7 +221,7 @@ export class ControllerLink {
     const { clock, heartbeatIntervalMs } = this.#options;
     this.#heartbeat?.cancel();
     this.#heartbeat = coalescedTimer(clock, heartbeatIntervalMs, () => {
-      if (this.#watchdog.exceeded()) return this.#session?.close({ code: "SILENT", message: "It does not answer" });
+      if (this.#watchdog.exceeded()) return this.#session?.close({ code: "SILENT", message: "The controller does not respond" });
       this.#registration.begin();
       this.#watchdog.requestSent();
       this.#send(this.#takeQueued());
@@ -227,9 +231,9 @@ export class ControllerLink {
 
   /** Batches the commands of one turn of the event loop into one message. */
   #sendSoon(): void {
-    if (this.#sending !== null || this.#session === null) return;
-    this.#sending = this.#options.clock.soon(() => {
-      this.#sending = null;
+    if (this.#sendTimer !== null || this.#session === null) return;
+    this.#sendTimer = this.#options.clock.soon(() => {
+      this.#sendTimer = null;
       const commands = this.#takeQueued();
       if (commands.length > 0 || this.#options.applied.value > this.#reportedApplied) this.#send(commands);
     });

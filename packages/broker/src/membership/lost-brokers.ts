@@ -5,11 +5,11 @@ import { SharedQuery } from "./shared-query.ts";
 /** Time limit for probing a broker. A machine that does not answer may just be slow. */
 const PROBE_MS = 500;
 /** A broker that did not answer a probe is not probed again for this long. Otherwise every metadata request would wait for it until it is fenced. */
-const SILENT_FOR_MS = 2000;
-/** How long to wait for new leaders after a process has ended. If the controllers have not elected them by then, they cannot. */
-const ELECTED_WITHIN_MS = 2000;
+const PROBE_BACKOFF_MS = 2000;
+/** How long to wait for new leaders after a broker's process has died. If there are none by then, the controllers are unable to elect any. */
+const ELECTION_WAIT_MS = 2000;
 /** How long clients may still need the address of a broker that was fenced. */
-const REMEMBERED_FOR_MS = 10_000;
+const KEEP_ADDRESS_MS = 10_000;
 
 export interface LostBrokersOptions {
   readonly host: Pick<Host, "clock" | "network">;
@@ -22,10 +22,10 @@ export interface LostBrokersOptions {
 export class LostBrokers {
   readonly #options: LostBrokersOptions;
   readonly #probes = new Map<number, SharedQuery>();
-  /** When the process of a broker was found to have ended. */
-  readonly #goneMs = new Map<number, number>();
+  /** When a probe found that a broker's process had died. */
+  readonly #diedAtMs = new Map<number, number>();
   /** When a broker last did not answer a probe. */
-  readonly #silentMs = new Map<number, number>();
+  readonly #probeTimedOutAtMs = new Map<number, number>();
   readonly #live = new Set<number>();
   /** When each broker was fenced. Only for brokers that this broker has seen unfenced: for the others the time is unknown. */
   readonly #fencedMs = new Map<number, number>();
@@ -47,7 +47,7 @@ export class LostBrokers {
         continue;
       }
       if (broker !== undefined) this.#live.add(nodeId);
-      for (const times of [this.#fencedMs, this.#goneMs, this.#silentMs]) times.delete(nodeId);
+      for (const times of [this.#fencedMs, this.#diedAtMs, this.#probeTimedOutAtMs]) times.delete(nodeId);
     }
     this.#imageChanged?.abort();
     this.#imageChanged = null;
@@ -56,27 +56,27 @@ export class LostBrokers {
   /** Whether a broker was fenced so recently that clients may still need its address. */
   wasJustFenced(nodeId: number): boolean {
     const sinceMs = this.#fencedMs.get(nodeId);
-    return sinceMs !== undefined && this.#options.host.clock.monotonicMs() - sinceMs < REMEMBERED_FOR_MS;
+    return sinceMs !== undefined && this.#options.host.clock.monotonicMs() - sinceMs < KEEP_ADDRESS_MS;
   }
 
-  /** Waits until the image names no leader whose process has ended, for two seconds at most.
-   * @param leaders the leaders that matter, as the image has them at the time of the call */
+  /** Waits until the metadata image no longer has a dead broker as one of these leaders, for two seconds at most.
+   * @param leaders returns the current leaders of the requested partitions; called again after each change of the image */
   async waitForNewLeaders(leaders: () => ReadonlySet<number>): Promise<void> {
     const { host, nodeId } = this.#options;
     const others = [...leaders()].filter((leader) => leader >= 0 && leader !== nodeId);
     await Promise.all(others.map((leader) => this.#check(leader)));
-    for (let leftMs = this.#leftMs(leaders()); leftMs > 0; leftMs = this.#leftMs(leaders())) {
+    for (let leftMs = this.#remainingWaitMs(leaders()); leftMs > 0; leftMs = this.#remainingWaitMs(leaders())) {
       this.#imageChanged ??= new AbortController();
-      const limit = deadline(host.clock, leftMs, "The election of other leaders", this.#imageChanged.signal);
+      const limit = deadline(host.clock, leftMs, "The election of new leaders", this.#imageChanged.signal);
       await new Promise((resolve) => limit.signal.addEventListener("abort", resolve, { once: true }));
       limit.cancel();
     }
   }
 
   /** How much longer to wait for successors of these leaders; 0 if none of them has died. */
-  #leftMs(leaders: ReadonlySet<number>): number {
+  #remainingWaitMs(leaders: ReadonlySet<number>): number {
     const nowMs = this.#options.host.clock.monotonicMs();
-    const left = Array.from(leaders, (leader) => (this.#goneMs.get(leader) ?? -Infinity) + ELECTED_WITHIN_MS - nowMs);
+    const left = Array.from(leaders, (leader) => (this.#diedAtMs.get(leader) ?? -Infinity) + ELECTION_WAIT_MS - nowMs);
     // Rounded up, because timers have whole milliseconds: with 0 ms the loop in `waitForNewLeaders` would spin.
     return Math.ceil(Math.max(0, ...left));
   }
@@ -87,26 +87,26 @@ export class LostBrokers {
     return probe.next();
   }
 
-  /** Probes a broker. If its machine refuses the connection, the process has ended; silence may be a slow machine or network.
+  /** Probes a broker. If its machine refuses the connection, the process has died. A timeout proves nothing: the machine or network may be slow.
    * @returns whether the process may be running */
   async #probe(nodeId: number): Promise<boolean> {
     const { host, image } = this.#options;
     const address = image.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE");
-    const silentMs = this.#silentMs.get(nodeId) ?? -Infinity;
-    if (address === undefined || host.clock.monotonicMs() - silentMs < SILENT_FOR_MS) return true;
+    const timedOutAtMs = this.#probeTimedOutAtMs.get(nodeId) ?? -Infinity;
+    if (address === undefined || host.clock.monotonicMs() - timedOutAtMs < PROBE_BACKOFF_MS) return true;
     const limit = deadline(host.clock, PROBE_MS, `A connection to broker ${nodeId}`);
     try {
       await host.network.probe(address, limit.signal);
     } catch (error) {
       if (error instanceof NetworkError && error.reason.kind === "refused") {
-        if (!this.#goneMs.has(nodeId)) this.#goneMs.set(nodeId, host.clock.monotonicMs());
+        if (!this.#diedAtMs.has(nodeId)) this.#diedAtMs.set(nodeId, host.clock.monotonicMs());
         return false;
       }
-      if (limit.signal.aborted) this.#silentMs.set(nodeId, host.clock.monotonicMs());
+      if (limit.signal.aborted) this.#probeTimedOutAtMs.set(nodeId, host.clock.monotonicMs());
     } finally {
       limit.cancel();
     }
-    this.#goneMs.delete(nodeId);
+    this.#diedAtMs.delete(nodeId);
     return true;
   }
 }

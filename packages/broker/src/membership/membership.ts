@@ -16,12 +16,12 @@ import { MetadataFollower } from "./metadata-follower.ts";
 import { checkReachability } from "./reachability.ts";
 
 const CONFIRM_TIMEOUT_MS = 10_000;
-const ASK_TIMEOUT_MS = 10_000;
+const FIND_OUTCOMES_TIMEOUT_MS = 10_000;
 /** How long a broker that shuts down waits for the controllers to move its partition leaderships away. If its own node was one of the controllers, no
  * controller may be left to answer. */
 const ANNOUNCE_MAX_MS = 3000;
 /** Limit on the stray logs (logs that belong to no topic) that are named in the warning. */
-const STRAYS_NAMED = 20;
+const STRAY_LOGS_LISTED_MAX = 20;
 
 export interface MembershipOptions {
   readonly host: Host;
@@ -40,11 +40,13 @@ export interface MembershipOptions {
   onFatal(error: Error): void;
 }
 
-/** The broker's membership in its cluster: it registers with the controllers, follows their metadata, and applies them to the partitions. */
+/** The broker's membership in its cluster: it registers with the controllers, follows the cluster metadata, and applies it to the partitions. */
 export class Membership {
   readonly link: ControllerLink;
   readonly lostBrokers: LostBrokers;
+  /** Writes the commit and abort markers of transactions to this broker's partitions. */
   readonly markers: MarkerWriter;
+  /** Asks the controllers for the outcome of transactions whose end marker may be missing from a log. */
   readonly lostMarkers: LostMarkers;
   /** Resolves once the broker is registered, unfenced, and its partitions are open. */
   readonly ready: Promise<void>;
@@ -116,7 +118,7 @@ export class Membership {
       clock,
       logger,
       partitions,
-      ask: (value) => this.link.command("findOutcomes", value, ASK_TIMEOUT_MS),
+      ask: (value) => this.link.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
     });
     this.#deletions = new TopicDeletions({ clock, logger, image, partitions, nodeId, directoryId: directory.directoryId, confirm });
   }
@@ -151,7 +153,7 @@ export class Membership {
     return [...image.brokers.values()].some((broker) => broker.nodeId !== nodeId && !broker.fenced && !broker.shuttingDown);
   }
 
-  /** This broker's own registration record; undefined while the image has none, or only that of an earlier incarnation. */
+  /** This broker's own registration record; undefined while the image has none, or only that of an earlier incarnation (run of this process). */
   get #self(): pb.BrokerRecord | undefined {
     const { image, nodeId } = this.#options;
     const self = image.brokers.get(nodeId);
@@ -172,7 +174,7 @@ export class Membership {
   }
 
   /** Joins the cluster in the background.
-   * @param damaged the damaged logs that were found at the start */
+   * @param damaged the damaged logs that were found at startup */
   async join(damaged: pb.DamagedReplica[]): Promise<void> {
     this.#identity.damaged = damaged;
     await this.#identity.begin();
@@ -213,7 +215,7 @@ export class Membership {
     const { brokerEpoch } = this.link;
     if (self === undefined || brokerEpoch === null) return;
     if (self.brokerEpoch > brokerEpoch) {
-      const epochs = `broker epoch ${self.brokerEpoch}, here ${brokerEpoch}`;
+      const epochs = `its broker epoch is ${self.brokerEpoch}, that of this process ${brokerEpoch}`;
       return onFatal(new Error(`Another process has registered as node ${nodeId} (${epochs}): give one of them another node.id`));
     }
     // A lower broker epoch means that the image still has the registration of an earlier incarnation.
@@ -228,7 +230,7 @@ export class Membership {
     this.#reportedStrays = true;
     const strays = this.#options.partitions.strays();
     if (strays.length === 0) return;
-    const logs = strays.slice(0, STRAYS_NAMED).map(({ log }) => log.directory);
+    const logs = strays.slice(0, STRAY_LOGS_LISTED_MAX).map(({ log }) => log.directory);
     this.#options.logger.warn(
       { count: strays.length, logs },
       `${strays.length} logs on the disk belong to no topic of this cluster; they are kept, but not served`,

@@ -17,19 +17,19 @@ export interface MetadataFollowerOptions {
   candidates(): Candidate[];
   /** Applies a change to the partitions; resolves when they are open. */
   applyToPartitions(change: ImageChange): Promise<void>;
-  /** Called with the controllers' leader, as the metadata name it. */
+  /** Called with the controllers' leader, according to the metadata. */
   onLeader(nodeId: number, term: number): void;
   onRefused(error: NetworkError): void;
   onFatal(error: Error): void;
 }
 
-/** Keeps the metadata image up to date by following any controller that is not behind. P20: the image always contains the committed changes up to its
- * index, and no others. */
+/** Keeps the metadata image up to date by following any controller that is not behind. The image always contains the committed changes up to its
+ * index, and no others (invariant P20 in docs/invariants.md). */
 export class MetadataFollower {
   readonly #options: MetadataFollowerOptions;
   readonly #connector: ControllerConnector;
   #session: Session | null = null;
-  #acknowledging: Timer | null = null;
+  #acknowledgeTimer: Timer | null = null;
   /** Runs while the image is behind what the controllers have committed. */
   #behindTimer: Timer | null = null;
   #closed = false;
@@ -45,16 +45,16 @@ export class MetadataFollower {
 
   async close(): Promise<void> {
     this.#closed = true;
-    this.#acknowledging?.cancel();
+    this.#acknowledgeTimer?.cancel();
     this.#behindTimer?.cancel();
     await this.#connector.close();
   }
 
   /** Reports the applied index to the controller, once per turn of the event loop. */
   acknowledge(): void {
-    if (this.#acknowledging !== null || this.#session === null) return;
-    this.#acknowledging = this.#options.clock.soon(() => {
-      this.#acknowledging = null;
+    if (this.#acknowledgeTimer !== null || this.#session === null) return;
+    this.#acknowledgeTimer = this.#options.clock.soon(() => {
+      this.#acknowledgeTimer = null;
       this.#session?.send([pb.MetadataRequest.encode({ appliedIndex: this.#options.applied.value })]).catch(() => {});
     });
   }
@@ -115,6 +115,7 @@ export class MetadataFollower {
           cause: error,
         }),
       );
+      // Never resolves.
       await new Promise(() => {});
     }
   }

@@ -23,14 +23,14 @@ export async function checkReachability({ host, config, logger, nodeId, image }:
       const at = formatAddress(address);
       logger.warn(
         { peer: peer.nodeId, address: at },
-        `Node ${peer.nodeId} does not answer at ${at}, the address it tells other nodes: ${why}; set node.advertised.listeners of node ${peer.nodeId}, or open the way there from node ${nodeId}`,
+        `Node ${peer.nodeId} does not answer at ${at}, the address that it advertises to other nodes: ${why}; set node.advertised.listeners of node ${peer.nodeId}, or allow connections to that address from node ${nodeId}`,
       );
     }),
   );
 }
 
 /** Probes an address, and returns the error message; null if it is reachable.
- * @param withinMs the session timeout, because connecting may be slow, or may try a dead address first */
+ * @param withinMs the timeout; it is as long as the session timeout, because connecting may be slow, or may try a dead address first */
 async function connectionError(host: Host, address: Address, withinMs: number, signal: AbortSignal): Promise<string | null> {
   const limit = deadline(host.clock, withinMs, "Connecting", signal);
   try {

@@ -8,13 +8,14 @@ export interface RegistrationOptions {
   readonly logger: Logger;
   readonly sessionTimeoutMs: number;
   registration(): pb.RegisterCommand;
+  /** Sends the command to the controllers. */
   ask(command: pb.RegisterCommand, timeoutMs: number): Promise<pb.RegisterReply>;
   onRegistered(brokerEpoch: number): void;
   onFatal(error: Error): void;
 }
 
-/** Reports that another process uses this node's id, but only once that has lasted for two session timeouts. Until its session times out, the other process
- * may be an earlier incarnation of this node that has crashed. */
+/** Creates a debouncer for the error that another process uses this node's id: it lets the error through only once it has lasted for two session timeouts.
+ * Until its session times out, the other process may be an earlier incarnation (run) of this node that has crashed. */
 export function duplicateNodeIdReport(clock: Clock, sessionTimeoutMs: number): Debounced {
   return new Debounced(clock, 2 * sessionTimeoutMs);
 }

@@ -1,8 +1,8 @@
 import type { Clock } from "@ottla/host";
 
 /** After this long without a response the broker switches to another controller. If the silent controller is frozen and is also the source of the broker's
- * metadata, the broker has no other way to learn of the new controller leader. This timeout is shorter than the election of that leader plus the time
- * after which it fences silent brokers. */
+ * metadata, the broker has no other way to learn of the new controller leader. The broker must reach the new leader before it gets fenced, so this
+ * timeout is shorter than an election plus the broker's session timeout. */
 const RESPONSE_TIMEOUT_MS = 1000;
 /** The timeout grows up to this value while controllers respond late: on an overloaded machine all of them do, and each switch to another controller would
  * add to the load. */

@@ -1,5 +1,5 @@
-/** Shares one query among callers. While a query runs, new callers wait for the next one, so that each gets the result of a query that began after its
- * call. */
+/** Lets concurrent callers share one run of an asynchronous check, such as a probe of another broker. Callers that arrive during a run share the next run,
+ * so that each gets a result that is not older than its call. */
 export class SharedQuery {
   readonly #query: () => Promise<boolean>;
   #running: Promise<boolean> | null = null;

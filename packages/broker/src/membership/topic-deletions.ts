@@ -12,6 +12,7 @@ export interface TopicDeletionsOptions {
   readonly partitions: Partitions;
   readonly nodeId: number;
   readonly directoryId: Uuid;
+  /** Tells the controllers that this broker has removed the logs of these topics. */
   confirm(topicIds: Uint8Array[]): Promise<unknown>;
 }
 
@@ -21,6 +22,7 @@ export class TopicDeletions {
   readonly #stop = new AbortController();
   /** The topics whose removal has begun. */
   readonly #begun = new Set<Uuid>();
+  /** Rejects when `close` is called. */
   readonly #stopped: Promise<never>;
   #running: Promise<void> = Promise.resolve();
 

@@ -53,13 +53,13 @@ function exporterSamples(image: ClusterImage, nodeId: number): Metric[] {
     {
       type: "gauge",
       name: "kafka_broker_info",
-      help: "1, with the id and the address of this broker",
+      help: "Always 1; the labels hold the id and the address of this broker",
       values: endpoint === undefined ? [] : [{ labels: { id: String(nodeId), address: `${endpoint.host}:${endpoint.port}` }, value: 1 }],
     },
     {
       type: "gauge",
       name: "kafka_topic_partitions",
-      help: "Partitions of the topic; the live broker with the lowest id tells it for all topics",
+      help: "Partitions of the topic; reported for all topics by the live broker with the lowest id",
       values: topics.map(({ name, partitions }) => ({ labels: { topic: name }, value: partitions.length })),
     },
   ];
@@ -68,15 +68,15 @@ function exporterSamples(image: ClusterImage, nodeId: number): Metric[] {
 function leaderSamples(count: { led: number; underReplicated: number; underMinIsr: number; atMinIsr: number }): Metric[] {
   return [
     gauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads", count.led),
-    gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with replicas out of sync", count.underReplicated),
+    gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led by this broker with replicas out of sync", count.underReplicated),
     gauge(
       "kafka_server_replicamanager_underminisrpartitioncount",
-      "Partitions led here with fewer replicas in sync than min.insync.replicas: they take no writes with acks=all",
+      "Partitions led by this broker with fewer replicas in sync than min.insync.replicas: they reject writes with acks=all",
       count.underMinIsr,
     ),
     gauge(
       "kafka_server_replicamanager_atminisrpartitioncount",
-      "Partitions led here with just min.insync.replicas in sync: one more loss stops their writes",
+      "Partitions led by this broker with exactly min.insync.replicas in sync: losing one more replica stops writes with acks=all",
       count.atMinIsr,
     ),
   ];
@@ -90,7 +90,7 @@ function clusterWideSamples(image: ClusterImage, count: { notPreferred: number; 
     gauge("kafka_brokers", "Brokers of the cluster that are not fenced", live),
     gauge(
       "kafka_controller_kafkacontroller_preferredreplicaimbalancecount",
-      "Partitions that another replica than the preferred one leads",
+      "Partitions whose leader is not the preferred replica",
       count.notPreferred,
     ),
     gauge("ottla_cluster_reassigning_partitions", "Partitions whose replicas are being moved", count.reassigning),
@@ -120,7 +120,7 @@ function partitionSeries(led: readonly LedPartition[]): Metric[] {
     series("kafka_cluster_partition_underminisr", "1 if fewer replicas than min.insync.replicas are in sync", ({ isr }, requiredInSync) =>
       isr.length < requiredInSync ? 1 : 0,
     ),
-    series("kafka_cluster_partition_atminisr", "1 if just min.insync.replicas are in sync", ({ isr }, requiredInSync) =>
+    series("kafka_cluster_partition_atminisr", "1 if exactly min.insync.replicas are in sync", ({ isr }, requiredInSync) =>
       isr.length === requiredInSync ? 1 : 0,
     ),
   ];

@@ -10,7 +10,7 @@ import { UnreadTimes } from "./unread-times.ts";
 
 /** Committed offsets are fetched from the controllers at most this often, and only while metrics are scraped. */
 const REFRESH_MS = 15_000;
-const ASK_TIMEOUT_MS = 5_000;
+const COMMAND_TIMEOUT_MS = 5_000;
 /** Limits on one refresh. A metric says how many groups are left out. */
 const GROUPS_MAX = 500;
 const OFFSETS_MAX = 10_000;
@@ -25,10 +25,11 @@ export interface GroupLagParts {
   readonly link: Pick<ControllerLink, "command">;
 }
 
-/** The lag of consumer groups and share groups. Only the leader of a partition reports it, so that each lag appears once in the cluster. */
+/** Computes the lag metrics of consumer groups and share groups. Only the leader of a partition reports its lag, so that each lag appears once in the
+ * cluster. */
 export class GroupLag {
   readonly #parts: GroupLagParts;
-  readonly #times: UnreadTimes;
+  readonly #unreadTimes: UnreadTimes;
   #positions: readonly GroupPosition[] = [];
   #sharePositions: readonly SharePosition[] = [];
   #groups: readonly pb.ListedGroup[] = [];
@@ -39,7 +40,7 @@ export class GroupLag {
 
   constructor(parts: GroupLagParts) {
     this.#parts = parts;
-    this.#times = new UnreadTimes(parts.codecs);
+    this.#unreadTimes = new UnreadTimes(parts.codecs);
   }
 
   /** Returns the lag as of the last refresh. If that refresh is stale, a new one starts in the background, and a later scrape gets its result. */
@@ -57,7 +58,7 @@ export class GroupLag {
       {
         type: "gauge",
         name: "kafka_consumergroup_members",
-        help: "Members of the group; the live broker with the lowest id tells it for all groups",
+        help: "Members of the group; reported for all groups by the live broker with the lowest id",
         values: reportsForCluster(image, this.#parts.nodeId)
           ? this.#groups.slice(0, OFFSETS_MAX).map(({ group, members }) => ({ labels: { consumergroup: group }, value: members }))
           : [],
@@ -69,7 +70,7 @@ export class GroupLag {
 
   async #refresh(): Promise<void> {
     try {
-      const { groups } = await this.#parts.link.command("listGroups", {}, ASK_TIMEOUT_MS);
+      const { groups } = await this.#parts.link.command("listGroups", {}, COMMAND_TIMEOUT_MS);
       const positions: GroupPosition[] = [];
       const sharePositions: SharePosition[] = [];
       const groupsWithOffsets = groups.filter(({ partitions }) => partitions > 0);
@@ -81,7 +82,7 @@ export class GroupLag {
         else positions.push(...(await this.#positionsOf(group)).slice(0, room));
         shown++;
       }
-      await this.#times.read([...positions, ...sharePositions]);
+      await this.#unreadTimes.read([...positions, ...sharePositions]);
       this.#positions = positions;
       this.#sharePositions = sharePositions;
       this.#groups = groups;
@@ -95,16 +96,16 @@ export class GroupLag {
   }
 
   async #positionsOf(group: string): Promise<GroupPosition[]> {
-    const { offsets } = await this.#parts.link.command("fetchOffsets", { group, partitions: [] }, ASK_TIMEOUT_MS);
+    const { offsets } = await this.#parts.link.command("fetchOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
     return offsets.flatMap((offset) => this.#position(group, offset));
   }
 
   async #sharePositionsOf(group: string): Promise<SharePosition[]> {
-    const { partitions } = await this.#parts.link.command("describeShareOffsets", { group, partitions: [] }, ASK_TIMEOUT_MS);
+    const { partitions } = await this.#parts.link.command("describeShareOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
     return partitions.flatMap(({ topicId, partition, startOffset, endOffset, unfinished }) =>
       this.#position(group, { topicId, partition, offset: startOffset }).map((position) => ({
         ...position,
-        // The group has not seen the offsets from `endOffset` on; `unfinished` counts those below it.
+        // The records left to process: the unfinished ones below the group's `endOffset`, plus all from there on, which it has not received yet.
         left: unfinished + Math.max(0, position.end - endOffset),
       })),
     );

@@ -29,17 +29,18 @@ export function groupSeries(positions: readonly GroupPosition[], { clusterId, no
   const rows = positions.map((position) => {
     const { group, topic, partition, offset, next, end, unreadSinceMs } = position;
     const lag = Math.max(0, end - next);
-    const place = { topic, partition: String(partition.index) };
+    const partitionLabels = { topic, partition: String(partition.index) };
     return {
       offset,
       lag,
       end,
       seconds: lag === 0 ? 0 : unreadSinceMs === null ? null : Math.max(0, nowMs - unreadSinceMs) / 1000,
-      exporter: { consumergroup: group, ...place },
+      // The label sets for kafka_exporter (`exporter…`) and for kafka-lag-exporter (`lagExporter…`).
+      exporter: { consumergroup: group, ...partitionLabels },
       exporterTopic: { consumergroup: group, topic },
-      lagExporter: { ...cluster, group, ...place },
+      lagExporter: { ...cluster, group, ...partitionLabels },
       lagExporterGroup: { ...cluster, group },
-      lagExporterPartition: { ...cluster, ...place },
+      lagExporterPartition: { ...cluster, ...partitionLabels },
     };
   });
   const rowsWithSeconds = rows.flatMap(({ seconds, ...row }) => (seconds === null ? [] : { ...row, seconds }));
@@ -53,12 +54,12 @@ export function groupSeries(positions: readonly GroupPosition[], { clusterId, no
       "exporter",
       "lag",
     ),
-    series("kafka_consumergroup_current_offset_sum", "Committed offsets, partitions led here", rows, "exporterTopic", "offset", sum),
-    series("kafka_consumergroup_lag_sum", "Lag of the group, partitions led here", rows, "exporterTopic", "lag", sum),
+    series("kafka_consumergroup_current_offset_sum", "Sum of the group's committed offsets in the partitions that this broker leads", rows, "exporterTopic", "offset", sum),
+    series("kafka_consumergroup_lag_sum", "Sum of the group's lag in the partitions that this broker leads", rows, "exporterTopic", "lag", sum),
     series("kafka_consumergroup_group_offset", "Offset that the group has committed", rows, "lagExporter", "offset"),
     series("kafka_consumergroup_group_lag", "Records that the group has yet to read", rows, "lagExporter", "lag"),
     series("kafka_consumergroup_group_lag_seconds", "Age of the oldest record not yet read", rowsWithSeconds, "lagExporter", "seconds"),
-    series("kafka_consumergroup_group_max_lag", "Largest lag, partitions led here", rows, "lagExporterGroup", "lag", Math.max),
+    series("kafka_consumergroup_group_max_lag", "Largest lag of the group in the partitions that this broker leads", rows, "lagExporterGroup", "lag", Math.max),
     series(
       "kafka_consumergroup_group_max_lag_seconds",
       "Age of the oldest record not yet read",

@@ -1,7 +1,7 @@
 import type { Metric } from "@ottla/host";
 import { errorName, type ErrorName } from "@ottla/protocol";
 
-interface Operation {
+interface OperationStats {
   count: number;
   readonly latency: Histogram;
   readonly errors: Map<ErrorName, number>;
@@ -9,7 +9,7 @@ interface Operation {
 
 /** How many requests of each kind were answered, how long that took, and with which errors. */
 export class RequestMetrics {
-  readonly #operations = new Map<string, Operation>();
+  readonly #operations = new Map<string, OperationStats>();
 
   answered(operation: string, ms: number): void {
     const entry = this.#entry(operation);
@@ -42,13 +42,13 @@ export class RequestMetrics {
       {
         type: "histogram",
         name: "kafka_network_requestmetrics_totaltimems",
-        help: "Milliseconds from a request's arrival to its answer; for Fetch with the time it waited for records",
+        help: "Milliseconds from a request's arrival to its response; for Fetch this includes the wait for records",
         values: operations.map(([request, { latency }]) => ({ labels: { request }, ...latency.sample() })),
       },
     ];
   }
 
-  #entry(operation: string): Operation {
+  #entry(operation: string): OperationStats {
     let entry = this.#operations.get(operation);
     if (entry === undefined) this.#operations.set(operation, (entry = { count: 0, latency: new Histogram(), errors: new Map() }));
     return entry;
@@ -73,8 +73,8 @@ class Histogram {
   }
 
   sample(): { buckets: (readonly [number, number])[]; sum: number; count: number } {
-    let below = 0;
-    const buckets = BOUNDS.map((bound, i) => [bound, (below += this.#counts[i] ?? 0)] as const);
+    let cumulative = 0;
+    const buckets = BOUNDS.map((bound, i) => [bound, (cumulative += this.#counts[i] ?? 0)] as const);
     return { buckets, sum: this.#sum, count: this.#count };
   }
 }

@@ -9,11 +9,12 @@ import { clusterSamples } from "./cluster-samples.ts";
 import type { GroupLag } from "./group-lag.ts";
 import type { TopicTraffic } from "./traffic.ts";
 
-/** Limit on the topics that have their own label. The traffic of the other topics is summed under {@link OTHERS}, so that the size of a scrape stays
- * bounded. */
+/** Limit on the topics that have their own label. The traffic of the other topics is summed under {@link OTHER_TOPICS_LABEL}, so that the size of a scrape
+ * stays bounded. */
 const LABELLED_TOPICS = 1000;
-const OTHERS = "_others";
+const OTHER_TOPICS_LABEL = "_others";
 
+/** The parts and the current counters of a broker from which its metrics are read. */
 export interface SampledParts {
   readonly nodeId: number;
   readonly config: NodeConfig;
@@ -40,15 +41,15 @@ export function brokerSamples(parts: SampledParts): Metric[] {
     ...clusterSamples(parts.image, parts.config, parts.nodeId),
     ...parts.groupLag.samples(),
     ...compactionSamples(parts.compaction),
-    gauge("kafka_server_replicamanager_partitioncount", "Partitions that this broker holds", all.length),
-    gauge("ottla_broker_client_sessions", "Sessions that clients hold", parts.sessions),
-    gauge("kafka_server_socketservermetrics_connection_count", "Connections that Kafka's clients hold", parts.kafkaConnections),
-    // The same value under a second spelling of the name.
-    gauge("kafka_server_socket_server_metrics_connection_count", "Connections that Kafka's clients hold", parts.kafkaConnections),
+    gauge("kafka_server_replicamanager_partitioncount", "Partitions that have a replica on this broker", all.length),
+    gauge("ottla_broker_client_sessions", "Open sessions of gRPC clients", parts.sessions),
+    gauge("kafka_server_socketservermetrics_connection_count", "Open connections of Kafka clients", parts.kafkaConnections),
+    // The same value under a second spelling of the name, so that dashboards work with either.
+    gauge("kafka_server_socket_server_metrics_connection_count", "Open connections of Kafka clients", parts.kafkaConnections),
     gauge("ottla_broker_request_bytes", "Bytes of requests being worked on", parts.requestBytes),
-    gauge("ottla_broker_answer_bytes", "Bytes of records and of large answers, not yet sent", parts.answerBytes),
-    gauge("ottla_broker_stray_logs", "Logs on the disk that no topic names", partitions.strays().length),
-    gauge("ottla_broker_failed_logs", "Logs that take no writes since one failed", all.filter(({ failed }) => failed).length),
+    gauge("ottla_broker_answer_bytes", "Bytes of fetched records and of large responses that are not yet sent", parts.answerBytes),
+    gauge("ottla_broker_stray_logs", "Logs on the disk that belong to no topic", partitions.strays().length),
+    gauge("ottla_broker_failed_logs", "Logs that reject writes because an earlier write failed", all.filter(({ failed }) => failed).length),
     gauge(
       "ottla_broker_damaged_ranges",
       "Ranges of offsets whose bytes are damaged",
@@ -65,7 +66,7 @@ function compactionSamples({ compactions, readBytes, freedBytes, maxDirtyRatio }
   return [
     gauge(
       "kafka_log_logcleanermanager_max_dirty_percent",
-      "Largest new part of a log that waits for its compaction, in percent",
+      "Largest dirty (not yet compacted) part of a log that needs compaction, in percent",
       100 * maxDirtyRatio,
     ),
     counter("ottla_broker_compactions_total", "Compactions of logs", compactions),
@@ -79,7 +80,7 @@ function trafficSamples(topics: readonly TopicTraffic[]): Metric[] {
   const rest = topics.slice(LABELLED_TOPICS);
   const counter = (name: string, help: string, of: (traffic: TopicTraffic) => number): Metric => {
     const values = rows.map(({ labels, traffic }) => ({ labels: labels as Labels, value: of(traffic) }));
-    if (rest.length > 0) values.push({ labels: { topic: OTHERS }, value: rest.reduce((sum, each) => sum + of(each), 0) });
+    if (rest.length > 0) values.push({ labels: { topic: OTHER_TOPICS_LABEL }, value: rest.reduce((sum, each) => sum + of(each), 0) });
     return { type: "counter", name, help, values };
   };
   return [
@@ -88,12 +89,12 @@ function trafficSamples(topics: readonly TopicTraffic[]): Metric[] {
     counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of batches read by clients", ({ bytesOut }) => bytesOut),
     counter(
       "kafka_server_brokertopicmetrics_totalproducerequests_total",
-      "Appends of clients to partitions",
+      "Produce requests, counted once for each partition",
       ({ produceRequests }) => produceRequests,
     ),
     counter(
       "kafka_server_brokertopicmetrics_totalfetchrequests_total",
-      "Reads of clients from partitions",
+      "Fetch requests, counted once for each partition",
       ({ fetchRequests }) => fetchRequests,
     ),
   ];
@@ -120,23 +121,23 @@ function replicationSamples(topics: readonly TopicTraffic[]): Metric[] {
     ),
     counter(
       "kafka_server_replicamanager_isrshrinks_total",
-      "Replicas that left the in-sync set of a partition led here",
+      "Replicas that left the in-sync set of a partition that this broker leads",
       ({ inSyncShrinks }) => inSyncShrinks,
     ),
     counter(
       "kafka_server_replicamanager_isrexpands_total",
-      "Replicas that came into the in-sync set of a partition led here",
+      "Replicas that joined the in-sync set of a partition that this broker leads",
       ({ inSyncExpands }) => inSyncExpands,
     ),
     counter("ottla_broker_leader_elections_total", "How often this broker became the leader of a partition", ({ elections }) => elections),
     counter(
       "ottla_broker_truncations_total",
-      "How often the log of a partition was cut here where it differed from its leader's",
+      "How often a log on this broker was truncated because it diverged from its leader's",
       ({ truncations }) => truncations,
     ),
     counter(
       "ottla_broker_truncated_records_total",
-      "Offsets that were cut from logs where they differed from their leader's",
+      "Offsets that were truncated from logs that diverged from their leader's",
       ({ truncatedRecords }) => truncatedRecords,
     ),
   ];

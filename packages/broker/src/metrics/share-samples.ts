@@ -18,13 +18,13 @@ export function shareSamples(all: Iterable<SharePartition>): Metric[] {
     values: rows.map(({ labels, activity }) => ({ labels, value: activity[of] })),
   });
   return [
-    series("gauge", "ottla_share_group_taken_records", "Records that members of the share group have now", "taken"),
-    series("gauge", "ottla_share_group_waiting_records", "Records that were sent for later, or failed and will be tried again", "waiting"),
-    series("counter", "ottla_share_group_repeated_deliveries_total", "How often a record was given out again", "repeated"),
+    series("gauge", "ottla_share_group_taken_records", "Records that members of the share group have currently acquired", "taken"),
+    series("gauge", "ottla_share_group_waiting_records", "Records that are scheduled for later delivery, or failed and wait for a retry", "waiting"),
+    series("counter", "ottla_share_group_repeated_deliveries_total", "How often a record was redelivered", "repeated"),
     series(
       "counter",
       "ottla_share_group_given_up_records_total",
-      "Records that were never done, however often they were given out",
+      "Records that were given up because they reached the limit of delivery attempts",
       "givenUp",
     ),
   ];
@@ -47,13 +47,13 @@ export function shareLagSamples(positions: readonly SharePosition[], nowMs: numb
     {
       type: "gauge",
       name: "ottla_share_group_lag_records",
-      help: "Records that are not done, including those that members have and those that wait for a time",
+      help: "Unfinished records, including those that members have acquired and those whose delivery is delayed",
       values: rows.map(({ labels, records }) => ({ labels, value: records })),
     },
     {
       type: "gauge",
       name: "ottla_share_group_lag_seconds",
-      help: "Age of the oldest record that is not done",
+      help: "Age of the oldest unfinished record",
       values: rows.flatMap(({ labels, seconds }) => (seconds === null ? [] : { labels, value: seconds })),
     },
   ];

@@ -4,7 +4,7 @@ export class TopicTraffic {
   messagesIn = 0;
   bytesIn = 0;
   bytesOut = 0;
-  /** A request counts once for each of its partitions. */
+  /** For both request counters, a request counts once for each of its partitions. */
   produceRequests = 0;
   fetchRequests = 0;
   /** Received by followers on this broker. */

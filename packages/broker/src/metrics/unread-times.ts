@@ -2,7 +2,7 @@ import type { Codecs } from "@ottla/host";
 import { recordAt } from "../partition/reading/record-at.ts";
 import type { GroupPosition } from "./group-series.ts";
 
-/** Limit on the records read for one refresh, so that the cost of the metrics stays bounded. */
+/** Limit on the records read for one refresh of the lag metrics, so that the cost of the metrics stays bounded. */
 const READS_MAX = 1_000;
 
 /** The first unread record that was found for a group at one position. */
@@ -10,14 +10,15 @@ interface FoundRecord {
   /** The group's position ({@link GroupPosition.next}) at the time of the search. */
   readonly next: number;
   /** The offset of the record; the end of the partition if there was none. */
-  readonly unread: number;
+  readonly unreadOffset: number;
   /** The timestamp of the record; null if there is none. */
   readonly sinceMs: number | null;
   /** False while the record may still be aborted, or could not be read. */
   readonly isFinal: boolean;
 }
 
-/** Finds the timestamp of the oldest record that each group has not read. Results are cached, so that a record is read only once. */
+/** Finds the timestamp of the oldest record that each consumer group has not read, for the metrics of lag in seconds. Results are cached, so that a
+ * record is read only once. */
 export class UnreadTimes {
   readonly #codecs: Codecs;
   #cache = new Map<string, FoundRecord>();
@@ -44,15 +45,15 @@ export class UnreadTimes {
       let found = this.#cache.get(key);
       const stillValid = found !== undefined && isValidFor(found, position) ? found : null;
       // No read is needed if the cached record is final, or if the last search found nothing and the partition has not grown since.
-      const isKnown = stillValid !== null && (stillValid.isFinal || stillValid.unread >= position.end);
+      const isKnown = stillValid !== null && (stillValid.isFinal || stillValid.unreadOffset >= position.end);
       if (!isKnown && reads < READS_MAX) {
         reads++;
-        found = await this.#find(position, stillValid?.unread ?? position.next);
+        found = await this.#find(position, stillValid?.unreadOffset ?? position.next);
         this.#first = at + 1;
       }
       if (found === undefined) continue;
       nextCache.set(key, found);
-      if (isValidFor(found, position) && found.unread >= position.end) position.next = position.end;
+      if (isValidFor(found, position) && found.unreadOffset >= position.end) position.next = position.end;
       else position.unreadSinceMs = found.sinceMs;
     }
     this.#cache = nextCache;
@@ -63,16 +64,16 @@ export class UnreadTimes {
     try {
       const stableOffset = partition.lastStableOffset;
       const { offset, timestamp } = await recordAt(partition, from, -1, "read_committed", this.#codecs);
-      if (offset < 0) return { next, unread: end, sinceMs: null, isFinal: false };
-      return { next, unread: offset, sinceMs: timestamp < 0 ? null : timestamp, isFinal: offset < stableOffset };
+      if (offset < 0) return { next, unreadOffset: end, sinceMs: null, isFinal: false };
+      return { next, unreadOffset: offset, sinceMs: timestamp < 0 ? null : timestamp, isFinal: offset < stableOffset };
     } catch {
       // The partition may have another leader by now, or be damaged. Other metrics report both.
-      return { next, unread: from, sinceMs: null, isFinal: false };
+      return { next, unreadOffset: from, sinceMs: null, isFinal: false };
     }
   }
 }
 
 /** Whether a record that was found earlier is still the first unread one: the group has not read past it. */
-function isValidFor({ next, unread }: FoundRecord, position: GroupPosition): boolean {
-  return next <= position.next && position.next <= unread;
+function isValidFor({ next, unreadOffset }: FoundRecord, position: GroupPosition): boolean {
+  return next <= position.next && position.next <= unreadOffset;
 }

@@ -37,7 +37,7 @@ export interface RequestContext {
   readonly dialled: Address | null;
   /** The client no longer waits for the answer after this time, on the monotonic clock. */
   readonly deadlineMs: number;
-  /** Aborts when the client disconnects, with a NetworkError that tells how. */
+  /** Aborts when the client disconnects, with a NetworkError that describes the cause. */
   readonly signal: AbortSignal;
   /** Aborts when the connection is about to close, or when requests queued behind this one hold memory that other clients need. A fetch that waits for
    * records then returns at once. */
@@ -77,22 +77,26 @@ export interface Quota {
   readonly pauseMs: number;
 }
 
-/** The parts of the broker that operations use. */
+/** The parts of the broker that operations (the protocol-independent request handlers) use. */
 export interface BrokerParts {
   readonly nodeId: number;
   readonly config: NodeConfig;
+  /** The configuration with the source of each value, for describing the settings. */
   readonly loaded: LoadedConfig;
   readonly clock: Clock;
   readonly random: Random;
   readonly codecs: Codecs;
   readonly logger: Logger;
   readonly timeouts: Timeouts;
+  /** This broker's copy of the cluster metadata. */
   readonly image: ClusterImage;
   readonly directory: LogDirectory;
+  /** Reads the free and the total space of the file system that stores the logs. */
   readonly space: () => Promise<{ freeBytes: number; totalBytes: number }>;
   /** The earliest expiry of the node's certificates, in milliseconds since the Unix epoch; null without certificates. */
   readonly certificateEndsMs: () => number | null;
   readonly partitions: Partitions;
+  /** This broker's session with the controller leader. */
   readonly link: ControllerLink;
   readonly lostBrokers: LostBrokers;
   readonly producerIds: ProducerIds;
@@ -103,6 +107,7 @@ export interface BrokerParts {
   readonly askBroker: AskBroker;
   readonly transactionStarts: TransactionStarts;
   readonly memberConnections: MemberConnections;
+  /** Writes the commit and abort markers of transactions. */
   readonly markers: MarkerWriter;
   /** Checks the identity of clients. */
   readonly authentication: Authentication;

@@ -9,7 +9,7 @@ export function findPartition({ partitions, image, nodeId }: BrokerParts, topicI
   if (topic === undefined)
     throw new ProtocolError(
       "UNKNOWN_TOPIC_ID",
-      `There is no topic with id ${uuidToText(topicId)}: it was deleted, or this broker has not heard of it yet; refresh the metadata`,
+      `There is no topic with id ${uuidToText(topicId)}: it was deleted, or this broker's metadata does not contain it yet; refresh the metadata`,
     );
   const partition = partitions.get(topicId, index);
   if (partition !== undefined && topic.partitions[index] !== undefined) return partition;
@@ -25,8 +25,8 @@ export function findPartition({ partitions, image, nodeId }: BrokerParts, topicI
   );
 }
 
-/** The partition's leader as far as this broker knows, -1 for none. The broker does not name itself while another leader may have been elected without its
- * knowledge. */
+/** The partition's leader as far as this broker knows, -1 for none. Also -1 if this broker is the leader, but is cut off and may have been
+ * replaced without knowing it. */
 export function knownLeader({ partitions, nodeId }: BrokerParts, topicId: Uuid, { partition, leader }: pb.PartitionRecord): number {
   return leader === nodeId && partitions.get(topicId, partition)?.leader?.uncertain === true ? -1 : leader;
 }

@@ -1,6 +1,6 @@
 import type { Budget } from "../clients/budget.ts";
 
-/** Memory that is reserved for one response in several budgets: the client's own, and the one shared by all clients. */
+/** Memory that is reserved for one response in several budgets (memory pools): the client's own, and the one shared by all clients. */
 export class MemoryReservation {
   static readonly none = new MemoryReservation([]);
   readonly #shares: { readonly budget: Budget; held: number }[];

@@ -6,7 +6,7 @@ import { type BrokerParts, hostOf, type RequestContext } from "./context.ts";
  * may wait for minutes, such as a join that waits for other group members, is also aborted when this broker shuts down: the client can resend it to any
  * other broker.
  * @throws ProtocolError from the controllers; NOT_COORDINATOR when the broker shuts down; REQUEST_TIMED_OUT: the outcome is unknown; what
- * {@link Contact.require} throws; the abort reason of the context's signal */
+ * {@link Contact.throwIfLost} throws; the abort reason of the context's signal */
 export async function relay<K extends CommandKind>(
   { clock, link, access }: BrokerParts,
   context: RequestContext,
@@ -16,15 +16,17 @@ export async function relay<K extends CommandKind>(
 ): Promise<ReplyOf<K>> {
   link.contact.require();
   const { deadlineMs, signal, draining, allowEmptyGroup, clientId, peer } = context;
+  // For a pattern subscription the controllers must know who the consumer is, to decide which of the matching topics it may see.
   const reader = kind === "consumerHeartbeat" ? access.readerOf(context) : undefined;
+  // The client's names in ACLs.
   const [principal = "", alias] = access.namesInRules(context);
   const requester = { principal, alias, clientId, host: hostOf(peer), reader };
   const send = (until: AbortSignal): Promise<ReplyOf<K>> =>
     link.command(kind, value, Math.max(1, deadlineMs - clock.monotonicMs()), { signal: until, allowEmptyGroup, requester, ...options });
-  return options.waitMs === undefined || options.waitMs === 0 ? send(signal) : untilDrained(signal, draining, send);
+  return options.waitMs === undefined || options.waitMs === 0 ? send(signal) : sendUnlessAborted(signal, draining, send);
 }
 
-/** Makes an operation that only relays its call to the controllers. The call in client.proto and the command in session.proto have the same name and
+/** Creates an operation that only relays its call to the controllers. The call in client.proto and the command in session.proto have the same name and
  * fields.
  * @param check throws for a call that is invalid in any cluster */
 export function relayed<K extends CommandKind>(
@@ -37,19 +39,20 @@ export function relayed<K extends CommandKind>(
   };
 }
 
-async function untilDrained<T>(signal: AbortSignal, draining: AbortSignal, send: (until: AbortSignal) => Promise<T>): Promise<T> {
+/** Runs `send` with a signal that aborts when the client disconnects (`signal`) or the connection is about to close (`draining`). */
+async function sendUnlessAborted<T>(signal: AbortSignal, draining: AbortSignal, send: (until: AbortSignal) => Promise<T>): Promise<T> {
   const ended = new AbortController();
-  const onGone = (): void => ended.abort(signal.reason);
+  const onDisconnect = (): void => ended.abort(signal.reason);
   const onDraining = (): void =>
-    ended.abort(new ProtocolError("NOT_COORDINATOR", "This broker is shutting down; another one serves the group"));
-  if (signal.aborted) onGone();
+    ended.abort(new ProtocolError("NOT_COORDINATOR", "This broker is shutting down; use another broker as the coordinator of the group"));
+  if (signal.aborted) onDisconnect();
   if (draining.aborted) onDraining();
-  signal.addEventListener("abort", onGone);
+  signal.addEventListener("abort", onDisconnect);
   draining.addEventListener("abort", onDraining);
   try {
     return await send(ended.signal);
   } finally {
-    signal.removeEventListener("abort", onGone);
+    signal.removeEventListener("abort", onDisconnect);
     draining.removeEventListener("abort", onDraining);
   }
 }

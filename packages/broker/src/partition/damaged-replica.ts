@@ -5,6 +5,8 @@ import type { Partition } from "./partition.ts";
  * an intact log.
  * @param unclean whether the last shutdown was unclean: acknowledged records that were not synced may then be lost without a trace */
 export function damagedReplica({ topicId, index, log }: Partition, unclean: boolean): pb.DamagedReplica | null {
+  // TORN: recovery truncated an incomplete write at the end of the log. DAMAGED: stored data is corrupt. UNCLEAN: the log looks intact, but it
+  // acknowledges writes before they are synced (`relaxedDurability`), so an unclean shutdown may have lost some.
   const { TORN, DAMAGED, UNCLEAN } = pb.DamagedReplica_Kind;
   const { tornBytes, damaged } = log.recovery;
   // Recovery checks the log only from the recovery point on. Earlier damage is found when that part is read, for example for the producers' state.

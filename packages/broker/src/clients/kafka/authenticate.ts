@@ -12,7 +12,7 @@ const REQUEST_BYTES_MAX = 16_384;
 /** Time limit for the whole authentication. */
 const AUTHENTICATION_MAX_MS = 10_000;
 
-/** A client that has authenticated, with the requests that follow. */
+/** A client that has authenticated, with the stream of its remaining requests. */
 export interface AuthenticatedClient {
   readonly clientId: string;
   readonly frames: AsyncIterable<Uint8Array>;
@@ -20,6 +20,7 @@ export interface AuthenticatedClient {
 
 /** Answers the requests of a new Kafka client until it has authenticated. Until then only ApiVersions and the SASL requests are allowed. Closes the
  * connection when the authentication fails, takes too long, or the client sends another request.
+ * @param arrivingBytes the memory budget for large requests that are still being received
  * @returns null for a client that has not authenticated */
 export async function authenticate(
   broker: KafkaParts,
@@ -37,21 +38,21 @@ export async function authenticate(
   const timer = clock.after(AUTHENTICATION_MAX_MS, () => refuse(`it did not authenticate within ${AUTHENTICATION_MAX_MS} ms`));
   connection.limitFrames(Math.max(REQUEST_BYTES_MAX, config.saslServerMaxReceiveSize));
   const frames = connection.frames[Symbol.asyncIterator]();
-  const conversation = new Conversation(broker, session);
+  const exchange = new SaslExchange(broker, session);
   try {
     while (session.identity === null) {
       const { value: frame, done } = await frames.next();
       if (done === true) return null;
-      // Gives back what the connection took from this budget while it received a large frame.
+      // The connection reserved memory from this budget to receive a large frame. Release it now.
       if (frame.byteLength > LARGE_FRAME_BYTES) arrivingBytes.give(Math.min(frame.byteLength, arrivingBytes.limit));
-      const answer = await conversation.answer(frame);
+      const answer = await exchange.answer(frame);
       if (answer !== null) await connection.send(answer);
       if (!session.failed) continue;
       connection.close();
       return null;
     }
     connection.limitFrames(config.socketRequestMaxBytes);
-    return { clientId: conversation.clientId, frames: { [Symbol.asyncIterator]: () => frames } };
+    return { clientId: exchange.clientId, frames: { [Symbol.asyncIterator]: () => frames } };
   } catch (error) {
     if (error instanceof CloseConnection || error instanceof kafka.MalformedFrame) refuse(error.message);
     else connection.close();
@@ -61,8 +62,8 @@ export async function authenticate(
   }
 }
 
-/** The requests of a client before it has authenticated, and the responses. */
-class Conversation {
+/** Builds the responses to the requests that a client sends before it has authenticated. */
+class SaslExchange {
   clientId = "";
   readonly #broker: KafkaParts;
   readonly #session: SaslSession;

@@ -3,7 +3,7 @@ import type { NodeConfig } from "@ottla/protocol";
 import { Budget } from "../budget.ts";
 import { ClientWarnings } from "../../client-warnings.ts";
 
-/** A connection that arrives while the broker starts waits for at most this long. Most starts take less time. After this time the connection is closed, so
+/** A connection that arrives while the broker starts waits for at most this long. Startup is usually faster. Afterwards the connection is closed, so
  * that the client can try another broker. */
 const WAIT_MAX_MS = 3000;
 
@@ -12,7 +12,7 @@ const HTTP = /^(?:GET |POST|PUT |HEAD|DELE|OPTI|PATC|CONN|TRAC)/;
 
 /** The response to clients that speak HTTP. A gRPC client would retry forever if the connection were just closed, but an HTTP/1.1 response makes it fail. A
  * browser shows the text. */
-const WRONG_LISTENER = Buffer.from(
+const WRONG_LISTENER_RESPONSE = Buffer.from(
   "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis is a listener for Kafka's clients (listeners). Ottla's own clients use grpc.listeners, health and metrics are at http.listeners.\n",
 );
 
@@ -36,9 +36,10 @@ export class KafkaAcceptor implements FramedListenOptions {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #onConnection: ServeConnection | null = null;
-  #open = 0;
+  #openCount = 0;
   /** How many connections are open from each address. */
   readonly #openFrom = new Map<string, number>();
+  /** Connections that arrived before the broker was ready. */
   readonly #waiting = new Map<FramedConnection, { listener: string; timer: Timer }>();
 
   constructor({ config, clock, logger }: KafkaAcceptorOptions) {
@@ -60,7 +61,7 @@ export class KafkaAcceptor implements FramedListenOptions {
   }
 
   malformedReply(head: Uint8Array): Uint8Array | null {
-    return answerToHttp(head);
+    return responseIfHttp(head);
   }
 
   onConnectionLimit(peer: string): void {
@@ -73,7 +74,7 @@ export class KafkaAcceptor implements FramedListenOptions {
 
   accept(listener: string, connection: FramedConnection): void {
     // Each listener limits its own connections; this limits those of all listeners together.
-    if (this.#open >= this.maxConnections) {
+    if (this.#openCount >= this.maxConnections) {
       this.onConnectionLimit(connection.peer);
       return connection.close({ code: "TOO_MANY_CONNECTIONS", message: "too many connections" });
     }
@@ -87,10 +88,10 @@ export class KafkaAcceptor implements FramedListenOptions {
       );
       return connection.close({ code: "TOO_MANY_CONNECTIONS", message: "too many connections from one address" });
     }
-    this.#open++;
+    this.#openCount++;
     this.#openFrom.set(host, openFromHost + 1);
     void connection.closed.then(({ code, message }) => {
-      this.#open--;
+      this.#openCount--;
       this.#countClosed(host);
       // If the connection was still waiting for the broker to start, `close` releases the memory of the requests that it has buffered.
       if (this.#stopWaiting(connection)) connection.close();
@@ -103,7 +104,7 @@ export class KafkaAcceptor implements FramedListenOptions {
         );
       }
     });
-    if (this.#onConnection !== null) return void this.#pass(this.#onConnection, listener, connection);
+    if (this.#onConnection !== null) return void this.#handOver(this.#onConnection, listener, connection);
     this.#waiting.set(connection, { listener, timer: this.#clock.after(WAIT_MAX_MS, () => connection.close()) });
   }
 
@@ -112,12 +113,12 @@ export class KafkaAcceptor implements FramedListenOptions {
     this.#onConnection = onConnection;
     for (const [connection, { listener }] of this.#waiting) {
       this.#stopWaiting(connection);
-      void this.#pass(onConnection, listener, connection);
+      void this.#handOver(onConnection, listener, connection);
     }
   }
 
   /** An unexpected error closes only the connection that caused it. Uncaught, it would be an unhandled rejection, which ends the process. */
-  async #pass(onConnection: ServeConnection, listener: string, connection: FramedConnection): Promise<void> {
+  async #handOver(onConnection: ServeConnection, listener: string, connection: FramedConnection): Promise<void> {
     try {
       await onConnection(listener, connection);
     } catch (error) {
@@ -133,6 +134,7 @@ export class KafkaAcceptor implements FramedListenOptions {
     else this.#openFrom.set(host, left);
   }
 
+  /** @returns whether the connection was waiting for the broker to start */
   #stopWaiting(connection: FramedConnection): boolean {
     this.#waiting.get(connection)?.timer.cancel();
     return this.#waiting.delete(connection);
@@ -140,21 +142,22 @@ export class KafkaAcceptor implements FramedListenOptions {
 }
 
 /** The response to a client whose first bytes are HTTP; null for any other. */
-function answerToHttp(head: Uint8Array): Uint8Array | null {
+function responseIfHttp(head: Uint8Array): Uint8Array | null {
   const text = String.fromCharCode(...head.subarray(0, 24));
-  return text.startsWith("PRI ") || HTTP.test(text) ? WRONG_LISTENER : null;
+  return text.startsWith("PRI ") || HTTP.test(text) ? WRONG_LISTENER_RESPONSE : null;
 }
 
 /** Describes, for the log, a client whose first bytes are not Kafka's protocol. */
 function describeOtherProtocol(head: Uint8Array, maxBytes: number): string {
   const text = String.fromCharCode(...head.subarray(0, 24));
-  if (text.startsWith("PRI ")) return "speaks HTTP/2, as gRPC clients do: their address is that of grpc.listeners";
+  if (text.startsWith("PRI ")) return "speaks HTTP/2, as gRPC clients do: connect it to the address in grpc.listeners";
   if (HTTP.test(text)) return "speaks HTTP: health and metrics are served at http.listeners";
   // A TLS handshake record begins with its type, 0x16, and the major version, 3.
   if (head[0] === 0x16 && head[1] === 3)
-    return "speaks TLS, and this listener does not: set security.protocol=PLAINTEXT there, or add a listener with SSL here (listeners)";
+    return "speaks TLS, and this listener does not: set security.protocol=PLAINTEXT on the client, or add an SSL listener to this node (listeners)";
   if (text.startsWith("SSH-")) return "speaks SSH";
   const size = head.length < 4 ? 0 : new DataView(head.buffer, head.byteOffset, head.byteLength).getInt32(0);
+  // A size of 1 GiB or more is not plausible for a Kafka request.
   if (size > maxBytes && size < 1 << 30)
     return `sends a request of ${size} bytes or no Kafka request at all; socket.request.max.bytes allows ${maxBytes}`;
   return `does not speak Kafka's protocol: read as a Kafka request, it has ${size} bytes`;

@@ -8,7 +8,7 @@ import { unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/clu
 const IN_FLIGHT_MAX = 5;
 
 const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
-/** The APIs with which a client re-authenticates. Only these are allowed once its session has ended. */
+/** The APIs with which a client re-authenticates. Only these are allowed once its SASL session has expired. */
 const reauthentication: ReadonlySet<number> = new Set([apiVersions, saslHandshake, saslAuthenticate].map(({ key }) => key));
 
 /** Kafka's wire protocol for client connections: decodes the request header and dispatches to the handler of the API. */
@@ -25,7 +25,7 @@ export function kafkaProtocol(broker: KafkaParts, arrivingBytes: Budget): Client
       request.name = api.name;
       if (request.connection.authSession?.hasEnded(request.arrivedMs) && !reauthentication.has(api.key))
         throw new CloseConnection(
-          "its session has ended: its user was deleted, or it did not authenticate again in time (connections.max.reauth.ms, or the end of its token)",
+          "its session has ended: its user was deleted, or it did not authenticate again in time (connections.max.reauth.ms, or the expiry of its token)",
         );
       const clientId = header.clientId ?? "";
       if (clientId !== request.context.clientId) request.connection.setClientId(clientId);
@@ -48,11 +48,11 @@ function requireApi({ apis }: KafkaParts, { apiKey: key, apiVersion: version }: 
   const api = apis.get(key);
   if (api === undefined) {
     const name = kafka.apiByKey(key)?.name;
-    throw new CloseConnection(`API ${name === undefined ? key : `${name} (${key})`} is not supported; ApiVersions lists those that are`);
+    throw new CloseConnection(`API ${name === undefined ? key : `${name} (${key})`} is not supported; ApiVersions lists the supported APIs`);
   }
   if (version < api.minVersion || version > api.maxVersion)
     throw new CloseConnection(`version ${version} of ${api.name} is not supported; ${api.minVersion} to ${api.maxVersion} are`);
   if (bytes > api.maxBytes)
-    throw new CloseConnection(`the ${api.name} request has ${bytes} bytes; at most ${api.maxBytes} are allowed: ask for less at a time`);
+    throw new CloseConnection(`the ${api.name} request has ${bytes} bytes; at most ${api.maxBytes} are allowed: split it into smaller requests`);
   return api;
 }

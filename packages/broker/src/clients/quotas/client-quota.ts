@@ -9,7 +9,7 @@ import type { Rates } from "./rates.ts";
  * request. */
 const PAUSE_MAX_MS = 10_000;
 
-/** One percent of a second, the unit of `request_percentage`. */
+/** One percent of a second in milliseconds. Kafka's quota `request_percentage` is given in this unit. */
 export const PERCENT_MS = 10;
 
 export interface ClientQuotaOptions {
@@ -17,7 +17,7 @@ export interface ClientQuotaOptions {
   readonly clock: Clock;
   readonly image: ClusterImage;
   readonly rates: Rates;
-  /** The client with its present client id, which may change with each request. */
+  /** Returns the client's current identity. The client id may change with each request. */
   client(): Pick<RequestContext, "principal" | "alias" | "clientId">;
 }
 
@@ -27,10 +27,10 @@ export class ClientQuota implements Quota {
   readonly answerBytes: Budget;
   readonly #options: ClientQuotaOptions;
   #pausedUntilMs = 0;
-  /** Cached limits of this client. The cache is cleared when `#quotas`, `#changes` or `#clientId` is out of date. */
+  /** Cache of this client's limits. The three fields below record for which quotas, which revision of them and which client id it was filled. */
   readonly #limits = new Map<QuotaKind, QuotaLimit | null>();
   #quotas: Quotas | null = null;
-  #changes = -1;
+  #quotasRevision = -1;
   #clientId = "";
 
   constructor(options: ClientQuotaOptions) {
@@ -83,21 +83,21 @@ export class ClientQuota implements Quota {
     const { quotas } = this.#options.image;
     if (quotas.size === 0) return null;
     const { principal, alias, clientId } = this.#options.client();
-    if (quotas !== this.#quotas || quotas.changes !== this.#changes || clientId !== this.#clientId) {
+    if (quotas !== this.#quotas || quotas.changes !== this.#quotasRevision || clientId !== this.#clientId) {
       this.#limits.clear();
       this.#quotas = quotas;
-      this.#changes = quotas.changes;
+      this.#quotasRevision = quotas.changes;
       this.#clientId = clientId;
     }
     let limit = this.#limits.get(kind);
     if (limit === undefined) {
-      limit = quotas.ofClient(kind, nameOf(principal ?? ANONYMOUS), clientId, alias && nameOf(alias));
+      limit = quotas.ofClient(kind, userNameOf(principal ?? ANONYMOUS), clientId, alias && userNameOf(alias));
       this.#limits.set(kind, limit);
     }
     return limit;
   }
 }
 
-function nameOf(principal: string): string {
+function userNameOf(principal: string): string {
   return principal.replace(/^User:/, "");
 }

@@ -5,7 +5,7 @@ import type { QuotaKind } from "@ottla/protocol";
 /** A client may use this many seconds' worth of its quota in one burst. Kafka's brokers allow that too, because they compare the average over that time
  * with the limit. */
 const BURST_SECONDS = 10;
-/** Above this number of entries, those of clients that are within their limits again are dropped. */
+/** Above this number of entries, the entries whose usage has drained to 0 are dropped. */
 const SWEEP_ABOVE = 10_000;
 
 interface Usage {
@@ -35,7 +35,7 @@ export class Rates {
     return pauseOf(usage);
   }
 
-  /** The milliseconds for which the clients of the limit should still pause. */
+  /** The milliseconds for which the clients that share the limit should still pause. */
   pauseMs(limit: QuotaLimit): number {
     return pauseOf(this.#current(limit));
   }
@@ -50,12 +50,13 @@ export class Rates {
       {
         type: "counter",
         name: "ottla_quota_pause_seconds_total",
-        help: "Time for which clients beyond a quota were told to pause",
+        help: "Time for which clients were throttled because they exceeded a quota",
         values,
       },
     ];
   }
 
+  /** Returns the usage of a limit, updated to the current time. `sharedBy` is a key for the set of clients that share the limit. */
   #current({ perSecond, sharedBy }: QuotaLimit): Usage {
     const atMs = this.#clock.monotonicMs();
     const usage = this.#usage.get(sharedBy);
@@ -65,19 +66,19 @@ export class Rates {
       this.#usage.set(sharedBy, fresh);
       return fresh;
     }
-    usage.used = leftOver(usage, atMs);
+    usage.used = levelAt(usage, atMs);
     usage.atMs = atMs;
     usage.perSecond = perSecond;
     return usage;
   }
 
   #sweep(nowMs: number): void {
-    for (const [sharedBy, usage] of this.#usage) if (leftOver(usage, nowMs) === 0) this.#usage.delete(sharedBy);
+    for (const [sharedBy, usage] of this.#usage) if (levelAt(usage, nowMs) === 0) this.#usage.delete(sharedBy);
     this.#sweepAbove = Math.max(SWEEP_ABOVE, 2 * this.#usage.size);
   }
 }
 
-function leftOver({ used, atMs, perSecond }: Usage, nowMs: number): number {
+function levelAt({ used, atMs, perSecond }: Usage, nowMs: number): number {
   return Math.max(0, used - ((nowMs - atMs) / 1000) * perSecond);
 }
 

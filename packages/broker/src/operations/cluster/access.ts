@@ -1,6 +1,8 @@
 import { patternTypes, type pb } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../context.ts";
 
+// Read-only admin operations on ACLs, users and quotas. They are answered from this broker's copy of the cluster metadata (`image`).
+
 const matchAll: pb.AclFilter = {
   resourceType: undefined,
   resource: undefined,
@@ -19,6 +21,7 @@ export function describeAcls(
   return { enabled: access.isOn, superUsers: [...config.superUsers], acls: image.acls.matching(filter ?? matchAll) };
 }
 
+/** Explains whether the ACLs allow an operation, and why. An empty `principal` stands for the calling client. */
 export function explainAccess({ access }: BrokerParts, context: RequestContext, call: pb.ExplainAccessCall): pb.ExplainAccessAnswer {
   return call.principal === "" ? access.explainOwn(context, call) : access.explain(call);
 }

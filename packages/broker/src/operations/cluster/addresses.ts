@@ -3,8 +3,8 @@ import type { pb } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../context.ts";
 
 /** The address at which this client can reach a broker. For another broker that is its registered address. For this broker it is the address that the
- * client dialled, which works even through a mapped port, unless advertised addresses are configured. A Kafka client gets the addresses of the named
- * listener to which it is connected.
+ * client dialled, which works even through a mapped port, unless advertised addresses are configured. A Kafka client gets the addresses of the listener
+ * that has the same name as the one to which it is connected.
  *
  * Brokers behind a port mapping advertise several gRPC addresses, in the same order on each broker. The address that the client dialled is looked up in
  * this broker's list, and the client gets the address with the same index in each broker's list, or else the first.
@@ -14,9 +14,9 @@ export function addressOf(
   { listener, dialled }: RequestContext,
   broker: pb.BrokerRecord,
 ): Address | null {
-  const advertised =
+  const hasAdvertisedAddress =
     listener === "GRPC" ? config.grpcAdvertisedListeners.length > 0 : config.advertisedListeners.some(({ name }) => name === listener);
-  if (broker.nodeId === nodeId && dialled !== null && !advertised) return { host: dialled.host, port: dialled.port };
+  if (broker.nodeId === nodeId && dialled !== null && !hasAdvertisedAddress) return { host: dialled.host, port: dialled.port };
   const all = addressesOf(broker, listener);
   if (listener !== "GRPC") return all[0] ?? null;
   const position =
@@ -34,7 +34,7 @@ export function endpointsOf(parts: BrokerParts, context: RequestContext, nodeIds
   });
 }
 
-/** The broker that is named to Kafka's clients as the controller. It must be one of the listed brokers, because Kafka's tools send their admin requests to
+/** The broker that is reported to Kafka's clients as the controller. It must be one of the listed brokers, because Kafka's tools send their admin requests to
  * it. Any broker will do, because it relays those requests to the controllers, unless it has lost contact with them. */
 export function controllerAmong(brokers: readonly { readonly nodeId: number }[], { image, nodeId, link }: BrokerParts): number {
   const connected = link.contact.lost ? brokers.filter((broker) => broker.nodeId !== nodeId) : brokers;

@@ -3,6 +3,7 @@ import type { pb } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { addressOf } from "./addresses.ts";
 
+/** Describes the cluster's nodes, controller leader and features, from this broker's copy of the cluster metadata (`image`). */
 export function describeCluster(parts: BrokerParts, context: RequestContext): pb.DescribeClusterAnswer {
   const { image } = parts;
   const voters = new Map(image.voters.map((voter) => [voter.nodeId, voter]));
@@ -12,13 +13,13 @@ export function describeCluster(parts: BrokerParts, context: RequestContext): pb
     controllerId: image.controllerId,
     controllerTerm: image.term,
     metadataIndex: image.index,
-    nodes: ids.map((nodeId) => node(parts, context, nodeId, voters.get(nodeId))),
-    features: features(parts),
+    nodes: ids.map((nodeId) => describeNode(parts, context, nodeId, voters.get(nodeId))),
+    features: describeFeatures(parts),
   };
 }
 
 /** Describes one node. For a node without the broker role, only its node-to-node address is known. */
-function node(parts: BrokerParts, context: RequestContext, nodeId: number, voter: pb.Voter | undefined): pb.ClusterNode {
+function describeNode(parts: BrokerParts, context: RequestContext, nodeId: number, voter: pb.Voter | undefined): pb.ClusterNode {
   const broker = parts.image.brokers.get(nodeId);
   const address = broker === undefined ? null : addressOf(parts, context, broker);
   const nodeEndpoint = voter === undefined ? [] : [{ listener: "NODE", host: voter.host, port: voter.port }];
@@ -38,8 +39,8 @@ function node(parts: BrokerParts, context: RequestContext, nodeId: number, voter
   };
 }
 
-/** The features with their levels, and the range of levels that all registered nodes support. A node that does not support the level stops. */
-function features({ image }: BrokerParts): pb.Feature[] {
+/** The features (such as metadata.version) with their current levels, and the range of levels that all registered nodes support. */
+function describeFeatures({ image }: BrokerParts): pb.Feature[] {
   const ranges = [...image.brokers.values()].map(({ metadataVersionMin: min, metadataVersionMax: max }) => ({ min, max }));
   const supportedMin = Math.max(metadataVersions.min, ...ranges.map(({ min }) => min));
   const supportedMax = Math.min(metadataVersions.max, ...ranges.map(({ max }) => max));

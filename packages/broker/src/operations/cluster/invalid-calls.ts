@@ -18,7 +18,7 @@ export function checkReplicationFactor({ factor }: pb.AlterReplicationFactorCall
 /** @throws ProtocolError INVALID_REQUEST */
 export function checkFeature({ name }: pb.UpdateFeaturesCall): void {
   if (name === "")
-    throw new ProtocolError("INVALID_REQUEST", "The feature to change has no name: ottla feature describe lists the features");
+    throw new ProtocolError("INVALID_REQUEST", "The name of the feature to change is missing: "ottla feature describe" lists the features");
 }
 
 /** Why a reassignment is invalid whatever the state of the cluster; null if it may be valid. */
@@ -26,7 +26,7 @@ export function reassignmentError({ partition, replicas, cancel }: pb.Reassignme
   if (cancel && replicas.length > 0)
     return new ProtocolError(
       "INVALID_REQUEST",
-      `To cancel the reassignment of partition ${partition} name no replicas: it goes back to those before`,
+      `To cancel the reassignment of partition ${partition} name no replicas: the partition returns to its previous replicas`,
     );
   if (!cancel && replicas.length === 0)
     return new ProtocolError(
@@ -35,7 +35,7 @@ export function reassignmentError({ partition, replicas, cancel }: pb.Reassignme
     );
   const seen = new Set<number>();
   // The set does not grow when it already contains the id.
-  const twice = replicas.find((nodeId) => seen.size === seen.add(nodeId).size);
-  if (twice === undefined) return null;
-  return new ProtocolError("INVALID_REPLICA_ASSIGNMENT", `The reassignment of partition ${partition} names broker ${twice} twice`);
+  const duplicate = replicas.find((nodeId) => seen.size === seen.add(nodeId).size);
+  if (duplicate === undefined) return null;
+  return new ProtocolError("INVALID_REPLICA_ASSIGNMENT", `The reassignment of partition ${partition} names broker ${duplicate} twice`);
 }

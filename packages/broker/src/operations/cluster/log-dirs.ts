@@ -25,6 +25,7 @@ export async function describeLogDirs(
   };
 }
 
+/** @param ids caches the binary form of topic ids */
 function describe(parts: BrokerParts, partition: Partition, ids: Map<Uuid, Uint8Array>): pb.LogDirPartition {
   const { topicId, index, log, highWatermark, whyNotFollowing } = partition;
   let idBytes = ids.get(topicId);
@@ -37,6 +38,7 @@ function describe(parts: BrokerParts, partition: Partition, ids: Map<Uuid, Uint8
     highWatermark,
     logEndOffset: log.endOffset,
     damaged: log.unreadableRanges.map(({ from, until }) => ({ from, until })),
+    // What keeps this replica from catching up with its leader; empty if nothing does.
     hindered: whyNotFollowing ?? describeThrottle(parts, topicId, index) ?? "",
   };
 }
@@ -45,5 +47,5 @@ function describe(parts: BrokerParts, partition: Partition, ids: Map<Uuid, Uint8
 function describeThrottle({ image, nodeId }: BrokerParts, topicId: Uuid, index: number): string | null {
   const record = image.topic(topicId)?.partitions[index];
   const isThrottled = record !== undefined && record.addingRate > 0 && record.adding.includes(nodeId) && !record.isr.includes(nodeId);
-  return isThrottled ? `the move was given a rate of ${record.addingRate} bytes a second` : null;
+  return isThrottled ? `the reassignment is throttled to ${record.addingRate} bytes per second` : null;
 }

@@ -9,8 +9,9 @@ interface ConfigChange {
   readonly value?: string | undefined;
 }
 
-/** Checks that this node has the codec for compression.type. The controllers check everything else.
- * @param action such as "create topic orders"
+/** If the changes set compression.type, checks that this node has that codec, which may need an optional npm package. The controllers validate all other
+ * settings.
+ * @param action for the error message, such as "create topic orders"
  * @throws ProtocolError INVALID_CONFIG naming the missing package */
 export async function requireCodec({ codecs, nodeId }: BrokerParts, action: string, changes: readonly ConfigChange[]): Promise<void> {
   const value = changes.find(({ name }) => name === "compression.type")?.value;

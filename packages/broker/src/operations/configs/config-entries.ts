@@ -15,7 +15,7 @@ import {
 import { requireClusterRight, requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 
-/** The sources of a value, with Kafka's numbers. */
+/** The sources of a value, with Kafka's numbers. `broker` and `cluster` are dynamic settings; `node` is the node's static configuration. */
 export const configSource = { topic: 1, broker: 2, cluster: 3, node: 4, default: 5, group: 8 } as const;
 
 export interface ConfigSynonym {
@@ -43,14 +43,14 @@ export function configEntries(
     const topic = image.topicByName(name);
     const first = topic?.partitions[0];
     if (topic !== undefined && first !== undefined) return topicConfigEntries(parts, topic.configs, replicationFactor(first));
-    throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `There is no topic "${name}" to describe the settings of`);
+    throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Cannot describe the settings: there is no topic "${name}"`);
   }
   if (type === pb.ResourceType.RESOURCE_GROUP) {
     requireRight(parts, context, needs.describeGroupConfigs, "group", name);
     if (name !== "") return groupEntries(parts, name);
     throw new ProtocolError(
       "INVALID_REQUEST",
-      "Groups have no settings in common: name one, or see group.consumer.session.timeout.ms of a broker",
+      "There are no settings for all groups at once: name a group, or see group.consumer.session.timeout.ms of a broker",
     );
   }
   if (type !== pb.ResourceType.RESOURCE_BROKER)
@@ -87,13 +87,13 @@ export function topicConfigEntries(
     if (clusterValue === undefined && node?.source === pb.ConfigSource.SOURCE_STATIC)
       synonyms.push({ name: brokerName, value: node.value ?? null, source: configSource.node });
     synonyms.push({ name: brokerName, value: defaultValue, source: configSource.default });
-    return entryOf(row, name === "min.insync.replicas" ? synonyms.map((synonym) => withMajority(synonym, factor)) : synonyms);
+    return entryOf(row, name === "min.insync.replicas" ? synonyms.map((synonym) => resolveMajority(synonym, factor)) : synonyms);
   });
 }
 
 /** Replaces min.insync.replicas=-1 by the number for which it stands, the majority of the replicas. Kafka's tools do not know -1, and compare the
  * value with the number of in-sync replicas. */
-function withMajority(synonym: ConfigSynonym, factor: number): ConfigSynonym {
+function resolveMajority(synonym: ConfigSynonym, factor: number): ConfigSynonym {
   return synonym.value === "-1" ? { ...synonym, value: String(majority(factor)) } : synonym;
 }
 
@@ -104,6 +104,7 @@ function groupEntries({ config, image }: BrokerParts, group: string): ConfigEntr
     const { name, value = null } = row;
     const { value: nodeValue = null, source } = inherited[index] ?? row;
     // As in Kafka, the inherited value is listed under the name of the node's setting.
+    // Settings that Ottla accepts but ignores (`withoutEffect`), and errors.*, have no such node setting and keep their own name.
     const nodeName = row.withoutEffect || name.startsWith("errors.") ? name : `group.${name}`;
     const nodeSynonym = {
       name: nodeName,
@@ -114,6 +115,7 @@ function groupEntries({ config, image }: BrokerParts, group: string): ConfigEntr
   });
 }
 
+/** The settings that are set as defaults for the whole cluster. */
 function clusterEntries(parts: BrokerParts): ConfigEntry[] {
   const { config, image } = parts;
   const clusterConfigs = image.brokerDefaults();
@@ -127,7 +129,7 @@ function clusterEntries(parts: BrokerParts): ConfigEntry[] {
         { name, value: clusterConfigs.get(row.name) ?? null, source: configSource.cluster },
         { name, value: defaultValue, source: configSource.default },
       ];
-      return entryOf({ ...row, name }, withChosenNumbers(parts, synonyms));
+      return entryOf({ ...row, name }, resolveAutomaticValues(parts, synonyms));
     });
   return [...topicEntries, ...brokerEntries(new Map(), clusterConfigs).filter(({ name }) => clusterConfigs.has(name))];
 }
@@ -144,6 +146,7 @@ function brokerEntries(brokerConfigs: ReadonlyMap<string, string>, clusterConfig
   });
 }
 
+/** All settings of this node: its static configuration, with the overrides from the cluster's metadata. */
 function nodeEntries(parts: BrokerParts): ConfigEntry[] {
   const { loaded, image, nodeId } = parts;
   const clusterConfigs = image.brokerDefaults();
@@ -159,18 +162,18 @@ function nodeEntries(parts: BrokerParts): ConfigEntry[] {
     const brokerValue = ownLogSettings.has(name) ? brokerConfigs.get(name) : undefined;
     if (brokerValue !== undefined) synonyms.unshift({ name, value: brokerValue, source: configSource.broker });
     const readOnly = row.readOnly && !isSetByCluster && !ownLogSettings.has(name);
-    return entryOf({ ...row, readOnly }, withChosenNumbers(parts, synonyms));
+    return entryOf({ ...row, readOnly }, resolveAutomaticValues(parts, synonyms));
   });
   return [...fromFile, ...brokerEntries(brokerConfigs, clusterConfigs)];
 }
 
 /** Replaces the value -1 (automatic) of default.replication.factor and min.insync.replicas by the number that the cluster would choose for a new topic.
  * Kafka's tools compute with these values. */
-function withChosenNumbers({ config, image }: BrokerParts, synonyms: readonly ConfigSynonym[]): readonly ConfigSynonym[] {
+function resolveAutomaticValues({ config, image }: BrokerParts, synonyms: readonly ConfigSynonym[]): readonly ConfigSynonym[] {
   const automatic = Math.max(1, Math.min(3, image.brokers.size));
   const factor = config.defaultReplicationFactor === -1 ? automatic : config.defaultReplicationFactor;
   return synonyms.map((synonym) => {
-    if (synonym.name === "min.insync.replicas") return withMajority(synonym, factor);
+    if (synonym.name === "min.insync.replicas") return resolveMajority(synonym, factor);
     return synonym.name === "default.replication.factor" && synonym.value === "-1" ? { ...synonym, value: String(factor) } : synonym;
   });
 }

@@ -6,6 +6,7 @@ import { askAllowed, refusalOf, clusterRefusalOf } from "../../access/checks.ts"
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
+/** Describes the settings of topics, groups or brokers. Each resource gets its own result or error. */
 export function describeConfigs(parts: BrokerParts, context: RequestContext, call: pb.DescribeConfigsCall): pb.DescribeConfigsAnswer {
   return {
     resources: call.resources.map(({ type, name, keys }) => {
@@ -34,7 +35,7 @@ const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
 
 /** The authorization error if the changes set a dead-letter topic to which the client may not write; otherwise null. The right is checked here because the
  * brokers later write to that topic without an authorization check. */
-function refusedDeadLetters(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
+function deadLetterTopicRefusal(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
   for (const { name, value = "" } of changes) {
     if (name !== "errors.deadletterqueue.topic.name" || value === "") continue;
     const refusal = refusalOf(parts, context, needs.produce, "topic", value);
@@ -43,7 +44,8 @@ function refusedDeadLetters(parts: BrokerParts, context: RequestContext, changes
   return null;
 }
 
-/** @throws ProtocolError as {@link requireCodec} */
+/** Forwards to the controllers the changes of those resources that the client may alter. Each other resource gets an authorization error.
+ * @throws ProtocolError as {@link requireCodec} */
 export async function alterConfigs(
   parts: BrokerParts,
   context: RequestContext,
@@ -52,7 +54,7 @@ export async function alterConfigs(
   const refusalFor = ({ type, name, changes }: pb.AlterResource): ProtocolError | null => {
     if (type === pb.ResourceType.RESOURCE_TOPIC) return refusalOf(parts, context, needs.alterConfigs, "topic", name);
     if (type === pb.ResourceType.RESOURCE_GROUP)
-      return refusalOf(parts, context, needs.alterGroupConfigs, "group", name) ?? refusedDeadLetters(parts, context, changes);
+      return refusalOf(parts, context, needs.alterGroupConfigs, "group", name) ?? deadLetterTopicRefusal(parts, context, changes);
     return clusterRefusalOf(parts, context, needs.alterBrokerConfigs);
   };
   const refused = ({ type, name }: pb.AlterResource, { code, message }: ProtocolError): pb.AlteredResource => {

@@ -7,6 +7,7 @@ import { checkProducer } from "../transactions/transactions.ts";
 
 // The controllers store committed offsets. Brokers check the rights and relay the request.
 
+/** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
 export async function commitOffsets(
   parts: BrokerParts,
   context: RequestContext,
@@ -17,7 +18,7 @@ export async function commitOffsets(
   checkProducer(call.transaction);
   const refusals = topicRefusals(parts, context, needs.commitOffsets);
   const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
-  const commit = (offsets: readonly pb.OffsetCommit[]): Promise<pb.OffsetOutcome[]> => commitAll(parts, context, call, offsets);
+  const commit = (offsets: readonly pb.OffsetCommit[]): Promise<pb.OffsetOutcome[]> => relayCommit(parts, context, call, offsets);
   return { offsets: await askAllowed(call.offsets, refusalFor, refusedOffset, commit) };
 }
 
@@ -38,7 +39,7 @@ function refusedOffset({ topicId, partition }: pb.TopicPartition, { code, messag
   return { topicId, partition, errorCode: code, errorMessage: message };
 }
 
-async function commitAll(
+async function relayCommit(
   parts: BrokerParts,
   context: RequestContext,
   call: pb.CommitOffsetsCall,
@@ -50,6 +51,7 @@ async function commitAll(
     return (await relay(parts, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
   const command = { group, retentionMs, transaction, topics: byTopic(offsets) };
   const { refused } = await relay(parts, context, "commitTopicOffsets", command, { member });
+  // The reply lists only the offsets that were refused. All others were committed.
   const errors = new Map(refused.map((outcome) => [keyOf(outcome), outcome]));
   return offsets.map((offset) => {
     const { errorCode = 0, errorMessage = "" } = (errors.size > 0 && errors.get(keyOf(offset))) || {};
@@ -70,7 +72,7 @@ function byTopic(offsets: readonly pb.OffsetCommit[]): pb.TopicOffsets[] {
       topic = { topicId, partitions: [], offsets: [], leaderEpochs: [], metadata: [] };
       topics.push(topic);
     }
-    // The list of metadata stays empty while all of them are empty. At the first that is not, it is padded for the earlier partitions.
+    // `topic.metadata` stays an empty list as long as every metadata string is empty. At the first non-empty string, it is padded for the earlier partitions.
     if (metadata !== "") while (topic.metadata.length < topic.partitions.length) topic.metadata.push("");
     if (metadata !== "" || topic.metadata.length > 0) topic.metadata.push(metadata);
     topic.partitions.push(partition);
@@ -82,14 +84,14 @@ function byTopic(offsets: readonly pb.OffsetCommit[]): pb.TopicOffsets[] {
 
 /** With the new consumer protocol (KIP-848) the consumer identifies itself in `member`. It gets an error if it is no longer a member, because other
  * consumers then own its partitions. */
-type FetchOffsets = pb.FetchOffsetsCall & { readonly member?: pb.GroupMember | undefined };
+type FetchOffsetsRequest = pb.FetchOffsetsCall & { readonly member?: pb.GroupMember | undefined };
 
 /** Fetches the committed offsets of the named partitions. If none are named, it covers all topics that the client may describe.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED */
 export async function fetchOffsets(
   parts: BrokerParts,
   context: RequestContext,
-  { group, partitions, member }: FetchOffsets,
+  { group, partitions, member }: FetchOffsetsRequest,
 ): Promise<pb.FetchOffsetsAnswer> {
   requireRight(parts, context, needs.fetchOffsets, "group", group);
   for (const { topicId } of parts.access.isOn ? partitions : []) {

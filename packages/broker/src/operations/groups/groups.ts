@@ -29,8 +29,9 @@ export async function deleteGroups(
   return { groups: await askAllowed(groups, (group) => refusalOf(parts, context, needs.deleteGroups, "group", group), refused, remove) };
 }
 
-/** What the controllers know of a group. */
+/** The controllers' information about one group. */
 interface FoundGroup {
+  /** The group's entry in the list of all groups. */
   readonly listed: pb.ListedGroup | undefined;
   /** Absent for a group that never had members. */
   readonly record: pb.GroupRecord | undefined;
@@ -98,19 +99,19 @@ export async function describeGroups(
         protocolType,
         generation: record?.generation ?? 0,
         assignor,
-        members: members.map((member) => describe(parts, member, assignor)),
+        members: members.map((member) => describeMember(parts, member, assignor)),
       };
     }),
   };
 }
 
-function describe({ image }: BrokerParts, member: pb.GroupMemberRecord, protocol: string): pb.MemberDescription {
+function describeMember({ image }: BrokerParts, member: pb.GroupMemberRecord, protocol: string): pb.MemberDescription {
   const { memberId, instanceId, clientId, generation, consumer } = member;
   // The controllers store the host with a leading slash, as Kafka's tools expect it.
-  const named = { memberId, instanceId, clientId, clientHost: member.clientHost.replace(/^\//, ""), generation };
+  const common = { memberId, instanceId, clientId, clientHost: member.clientHost.replace(/^\//, ""), generation };
   if (consumer) {
     const { rack, subscription, assigned, target } = consumer;
-    return { ...named, rack, topics: subscription?.topics ?? [], pattern: subscription?.pattern ?? "", assigned, target };
+    return { ...common, rack, topics: subscription?.topics ?? [], pattern: subscription?.pattern ?? "", assigned, target };
   }
   // A member of the classic protocol: its subscription and assignment are stored as bytes in Kafka's consumer format.
   const metadata = member.protocols.find(({ name }) => name === protocol)?.metadata;
@@ -119,5 +120,5 @@ function describe({ image }: BrokerParts, member: pb.GroupMemberRecord, protocol
     const topic = image.topicByName(name);
     return topic ? { topicId: uuidToBytes(topic.id), partitions: [...partitions] } : [];
   });
-  return { ...named, rack: subscription?.rackId ?? "", topics: [...(subscription?.topics ?? [])], pattern: "", assigned, target: assigned };
+  return { ...common, rack: subscription?.rackId ?? "", topics: [...(subscription?.topics ?? [])], pattern: "", assigned, target: assigned };
 }

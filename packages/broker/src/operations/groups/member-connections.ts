@@ -2,11 +2,11 @@ import { messageOf, NetworkError } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../context.ts";
 
-/** How many times to ask the controllers to end a session. A new controller leader refuses at first, because it has not heard from any member yet. */
+/** How many times to ask the controllers to end a session. A new controller leader refuses at first, because it has not received any heartbeats yet. */
 const ATTEMPTS = 3;
 const END_SESSION_TIMEOUT_MS = 5_000;
-/** Extra time for a heartbeat that this broker was relaying when the connection broke. */
-const RELAYING_MS = 100;
+/** Extra delay, so that a heartbeat that this broker was still relaying when the connection broke reaches the controllers first. */
+const RELAY_MARGIN_MS = 100;
 
 interface Parts extends Pick<BrokerParts, "timeouts" | "logger"> {
   readonly link: Pick<BrokerParts["link"], "command">;
@@ -35,12 +35,12 @@ export class MemberConnections {
     previous?.connection.removeEventListener("abort", previous.onEnd);
     this.#members.delete(key);
     if (!isWatched) return;
-    const onEnd = (): void => this.#ended(parts, key);
+    const onEnd = (): void => this.#onConnectionClosed(parts, key);
     this.#members.set(key, { connection: signal, onEnd, call });
     signal.addEventListener("abort", onEnd, { once: true });
   }
 
-  #ended(parts: Parts, key: string): void {
+  #onConnectionClosed(parts: Parts, key: string): void {
     const member = this.#members.get(key);
     if (member === undefined) return;
     const { connection } = member;
@@ -48,20 +48,20 @@ export class MemberConnections {
     // Only a connection reset means that the client's process has died. A running client ends its stream before it closes a connection, and a timeout may be
     // caused by a paused process or by the network.
     const reason = connection.reason instanceof NetworkError ? connection.reason.reason : null;
-    if (reason?.kind === "reset" && reason.code !== "ETIMEDOUT") this.#endLater(parts, key, member.call, ATTEMPTS);
+    if (reason?.kind === "reset" && reason.code !== "ETIMEDOUT") this.#endSessionLater(parts, key, member.call, ATTEMPTS);
   }
 
-  #endLater(parts: Parts, key: string, call: pb.ConsumerHeartbeatCall, attempts: number): void {
-    if (attempts > 0) parts.timeouts.after(call.disconnectTimeoutMs + RELAYING_MS, () => void this.#end(parts, key, call, attempts));
+  #endSessionLater(parts: Parts, key: string, call: pb.ConsumerHeartbeatCall, attempts: number): void {
+    if (attempts > 0) parts.timeouts.after(call.disconnectTimeoutMs + RELAY_MARGIN_MS, () => void this.#endSession(parts, key, call, attempts));
   }
 
-  async #end(parts: Parts, key: string, call: pb.ConsumerHeartbeatCall, attempts: number): Promise<void> {
+  async #endSession(parts: Parts, key: string, call: pb.ConsumerHeartbeatCall, attempts: number): Promise<void> {
     // The member has reconnected to this broker meanwhile.
     if (this.#members.has(key)) return;
     const { group, memberId, disconnectTimeoutMs: silentMs, transactionalId } = call;
     try {
       const { ended } = await parts.link.command("endSession", { group, memberId, silentMs, transactionalId }, END_SESSION_TIMEOUT_MS);
-      if (!ended) this.#endLater(parts, key, call, attempts - 1);
+      if (!ended) this.#endSessionLater(parts, key, call, attempts - 1);
     } catch (error) {
       // Older controllers do not know the command.
       parts.logger.info(

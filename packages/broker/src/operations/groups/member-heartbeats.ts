@@ -5,7 +5,7 @@ import type { Timeouts } from "../../timeouts.ts";
 
 /** Minimum interval between two heartbeat commands to the controllers. The first heartbeat is sent at once; those that follow within the interval are
  * batched. */
-const GATHER_MS = 50;
+const BATCH_INTERVAL_MS = 50;
 /** Limit on the heartbeats in one command. */
 const MEMBERS_MAX = 2000;
 const TIMEOUT_MS = 5000;
@@ -29,10 +29,11 @@ export class MemberHeartbeats {
     this.#link = link;
   }
 
-  /** @returns the time until the next heartbeat of a consumer; null if something has changed for the member, so that a full heartbeat must be sent
+  /** Adds a member's heartbeat to the current batch, and waits for the reply.
+   * @returns the time until the next heartbeat of a consumer; null if something has changed for the member, so that a full heartbeat must be sent
    * @throws ProtocolError when no controller answers */
   async send(member: pb.MemberHeartbeat): Promise<number | null> {
-    const batch = (this.#batch ??= this.#begin());
+    const batch = (this.#batch ??= this.#startBatch());
     const at = batch.members.push(member) - 1;
     if (batch.members.length === MEMBERS_MAX) this.#batch = null;
     const { toAsk, heartbeatIntervalMs } = await batch.answer;
@@ -40,11 +41,11 @@ export class MemberHeartbeats {
     return toAsk.includes(at) ? null : heartbeatIntervalMs;
   }
 
-  #begin(): HeartbeatBatch {
+  #startBatch(): HeartbeatBatch {
     const members: pb.MemberHeartbeat[] = [];
     const answer = new Promise<pb.HeartbeatsReply>((resolve) => {
       const sinceMs = this.#clock.monotonicMs() - this.#sentMs;
-      this.#timeouts.after(Math.max(0, GATHER_MS - sinceMs), () => {
+      this.#timeouts.after(Math.max(0, BATCH_INTERVAL_MS - sinceMs), () => {
         this.#sentMs = this.#clock.monotonicMs();
         if (this.#batch?.members === members) this.#batch = null;
         resolve(this.#link.command("heartbeats", { members }, TIMEOUT_MS));

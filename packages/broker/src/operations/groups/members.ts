@@ -61,16 +61,18 @@ function requireConsumerRights(parts: BrokerParts, context: RequestContext, call
   if (call.transactionalId !== "") requireRight(parts, context, needs.consumerHeartbeat, "transactionalId", call.transactionalId);
 }
 
+/** Heartbeat of the classic protocol. It is first sent in a batch, and relayed on its own only if that does not settle it. */
 export async function heartbeatGroup(parts: BrokerParts, context: RequestContext, command: pb.HeartbeatGroupCommand): Promise<void> {
   const { group, member } = command;
   requireRight(parts, context, needs.joinGroup, "group", group);
   const { memberId = "", generation = 0, instanceId } = member ?? {};
-  const isAnswered = (await sendPlainHeartbeat(parts, { group, memberId, generation, instanceId, isConsumer: false })) !== null;
-  if (!isAnswered) await relay(parts, context, "heartbeatGroup", command);
+  const isUnchanged = (await sendPlainHeartbeat(parts, { group, memberId, generation, instanceId, isConsumer: false })) !== null;
+  if (!isUnchanged) await relay(parts, context, "heartbeatGroup", command);
 }
 
 /** Sends a heartbeat that changes nothing about the member, together with those of other members.
- * @returns the time until the next heartbeat of a consumer; null if something has changed for the member, so that a full heartbeat must be sent */
+ * @returns the time until the next heartbeat of a consumer; null if something has changed for the member, or the cluster's
+ * metadata.version has no batched heartbeats; a full heartbeat must then be sent */
 function sendPlainHeartbeat({ image, link, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
   if (image.metadataVersion < LEVEL_OF_MANY_GROUPS) return null;
   link.contact.require();

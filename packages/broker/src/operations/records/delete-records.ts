@@ -7,6 +7,7 @@ import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "..
 /** The timeout of each partition is this much shorter than that of the call, so that the answer can still name the partitions that did not finish. */
 const ANSWER_MARGIN_MS = 200;
 
+/** DeleteRecords: deletes the records below an offset in each partition. Each partition gets its new log start offset, or an error. */
 export async function deleteRecords(
   parts: BrokerParts,
   context: RequestContext,
@@ -16,17 +17,17 @@ export async function deleteRecords(
   const timeoutMs = Math.max(0, context.deadlineMs - parts.clock.monotonicMs() - ANSWER_MARGIN_MS);
   const partitions = await Promise.all(
     call.partitions.map(async ({ topicId: idBytes, partition: index, beforeOffset }): Promise<pb.DeletedRecords> => {
-      const asked = { topicId: idBytes, partition: index };
+      const ids = { topicId: idBytes, partition: index };
       const topicId = uuidFromBytes(idBytes);
       try {
         const refusal = refusalFor?.(topicId) ?? null;
         if (refusal !== null) throw refusal;
         const logStartOffset = await findPartition(parts, topicId, index).deleteRecords(beforeOffset, timeoutMs);
-        return { ...asked, errorCode: 0, errorMessage: "", logStartOffset, leader: undefined };
+        return { ...ids, errorCode: 0, errorMessage: "", logStartOffset, leader: undefined };
       } catch (cause) {
         const error = asProtocolError(cause);
         const leader = isNotLeaderError(error) ? leaderHint(parts, topicId, index) : undefined;
-        return { ...asked, errorCode: error.code, errorMessage: error.message, logStartOffset: -1, leader };
+        return { ...ids, errorCode: error.code, errorMessage: error.message, logStartOffset: -1, leader };
       }
     }),
   );

@@ -9,7 +9,7 @@ export interface DescribedProducer {
   readonly epoch: number;
   /** -1 if the producer has written nothing in this epoch. */
   readonly lastSequence: number;
-  /** The number of the last transaction of this epoch that has ended; -1 if there is none. */
+  /** The number of the last ended transaction (a producer's transactions are numbered within each epoch); -1 if there is none. */
   readonly lastEnded: number;
   /** The offset at which its open transaction begins; -1 if it has none. */
   readonly openSince: number;

@@ -46,7 +46,7 @@ export interface FetchedPartition {
   readonly diverging: { readonly epoch: number; readonly endOffset: number } | null;
   /** The broker from which the client should read the partition instead; -1 for none. If there is one, no records are returned. */
   readonly preferredReplica: number;
-  /** The aborted transactions among these records with read_committed; otherwise empty. */
+  /** The aborted transactions among these records if the isolation level is read_committed; otherwise empty. */
   readonly aborted: readonly AbortedTransaction[];
   /** Whole record batches, in order. */
   readonly records: readonly Uint8Array[];
@@ -79,6 +79,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     context.signal.throwIfAborted();
     // The rights are checked again after each wait, because the client may have lost them meanwhile.
     const refusalFor = topicRefusals(parts, context, needs.fetch);
+    // A view is a snapshot of a partition's readable offsets, or its error.
     const viewAll = (): PartitionView[] | Promise<PartitionView[]> =>
       mapInTurns(parts.clock, partitions, (wanted) =>
         viewPartition(
@@ -107,7 +108,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     // Releases the reserved memory that the records do not need.
     reservation.shrinkTo(bytes);
     const leftMs = context.draining.aborted ? 0 : untilMs - parts.clock.monotonicMs();
-    if (bytes >= minBytes || leftMs <= 0 || views.length === 0 || fetched.some((one, i) => isFinal(one, views[i]))) {
+    if (bytes >= minBytes || leftMs <= 0 || views.length === 0 || fetched.some((one, i) => mustReturnNow(one, views[i]))) {
       for (let i = 0; i < fetched.length; i++) views[i]?.partition?.traffic.fetched(fetched[i]?.bytes ?? 0);
       context.quota.use(needs.fetch.quota, bytes);
       return { partitions: fetched, bytes, release: () => reservation.shrinkTo(0) };
@@ -119,8 +120,8 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
 }
 
 /** Whether the fetch must return at once because of what it has found for this partition. */
-function isFinal({ error, diverging, preferredReplica }: FetchedPartition, views: PartitionView | undefined): boolean {
-  return diverging !== null || preferredReplica >= 0 || (error !== null && views?.isTemporary !== true);
+function mustReturnNow({ error, diverging, preferredReplica }: FetchedPartition, view: PartitionView | undefined): boolean {
+  return diverging !== null || preferredReplica >= 0 || (error !== null && view?.isTemporary !== true);
 }
 
 /** Reserves memory for the largest possible answer. */

@@ -17,19 +17,19 @@ export async function listOffsets(
   { partitions, isolation }: pb.ListOffsetsCall,
 ): Promise<pb.ListOffsetsAnswer> {
   const refusalFor = topicRefusals(parts, context, needs.listOffsets);
-  const refused = await mapInTurns(parts.clock, partitions, ({ topicId: idBytes, partition }) => {
+  const earlyErrors = await mapInTurns(parts.clock, partitions, ({ topicId: idBytes, partition }) => {
     const topicId = uuidFromBytes(idBytes);
-    return refusalFor?.(topicId) ?? tryFind(parts, topicId, partition);
+    return refusalFor?.(topicId) ?? missingReplicaError(parts, topicId, partition);
   });
   const listed: pb.ListedOffset[] = [];
   for (const [i, query] of partitions.entries()) {
     context.signal.throwIfAborted();
-    listed.push(answerTo(parts, query, refused[i] ?? (await listOne(parts, query, isolationOf(isolation)))));
+    listed.push(toListedOffset(parts, query, earlyErrors[i] ?? (await listOne(parts, query, isolationOf(isolation)))));
   }
   return { partitions: listed };
 }
 
-function answerTo(
+function toListedOffset(
   parts: BrokerParts,
   { topicId, partition }: pb.ListOffsetsPartition,
   found: FoundOffset | ProtocolError,
@@ -41,7 +41,7 @@ function answerTo(
 }
 
 /** The error if this broker has no replica of the partition; null if it has one. */
-function tryFind(parts: BrokerParts, topicId: Uuid, partition: number): ProtocolError | null {
+function missingReplicaError(parts: BrokerParts, topicId: Uuid, partition: number): ProtocolError | null {
   try {
     findPartition(parts, topicId, partition);
     return null;
@@ -57,6 +57,7 @@ async function listOne(
 ): Promise<FoundOffset | ProtocolError> {
   try {
     const partition = findPartition(parts, uuidFromBytes(topicId), index);
+    // With `atOffset` the client looks up the record at an offset, instead of the offset for a timestamp.
     if (atOffset !== undefined) return await recordAt(partition, atOffset, leaderEpoch, isolation, parts.codecs);
     return await listOffset(partition, timestamp, leaderEpoch, isolation, parts.codecs);
   } catch (error) {

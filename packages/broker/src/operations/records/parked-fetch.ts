@@ -15,22 +15,25 @@ export class ParkedFetch implements Reader {
     this.#inTransaction = views.filter(
       ({ isolation, lastStableOffset, highWatermark }) => isolation === "read_committed" && lastStableOffset < highWatermark,
     );
-    // When a new leader's high watermark passes records from earlier epochs, the leader reports 0 bytes for them. So while a partition has a temporary error,
-    // any rise of a high watermark must wake the fetch.
+    // A temporary error means that a new leader's high watermark has not passed the records of earlier epochs yet. When it does, the leader calls
+    // `committed` with 0 bytes. So in that case any call must wake the fetch.
     this.#missingBytes = views.some(({ isTemporary }) => isTemporary) ? 0 : missingBytes;
   }
 
+  /** Called by a partition when its high watermark has risen by `bytes` of records. */
   committed(bytes: number): void {
     this.#missingBytes -= bytes;
     // The end marker of a transaction has few bytes, but makes all of its records readable.
-    if (this.#missingBytes <= 0 || this.#inTransaction.some(hasEnded)) this.#wake();
+    if (this.#missingBytes <= 0 || this.#inTransaction.some(hasTransactionEnded)) this.#wake();
   }
 
+  /** Called by a partition when its state has changed, such as its leadership. */
   changed(): void {
     this.#wake();
   }
 
-  /** @throws the signal's reason */
+  /** Resolves when there may be enough to read, when the connection is about to close (`draining`), or after `waitMs`.
+   * @throws the signal's reason */
   async wait({ timeouts }: BrokerParts, waitMs: number, { signal, draining }: RequestContext): Promise<void> {
     signal.throwIfAborted();
     // A change that happened while the partitions were being read has not woken the fetch, so check for one before waiting.
@@ -49,7 +52,7 @@ export class ParkedFetch implements Reader {
   }
 }
 
-function hasEnded({ partition, lastStableOffset }: PartitionView): boolean {
+function hasTransactionEnded({ partition, lastStableOffset }: PartitionView): boolean {
   return partition !== null && partition.lastStableOffset > lastStableOffset;
 }
 

@@ -6,7 +6,7 @@ import type { FetchPartition } from "./fetch.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
 import { nearestReplica } from "./nearest-replica.ts";
 
-/** What a fetch needs to know of a partition before it reads. */
+/** A snapshot of a partition's state, which a fetch takes before it reads. */
 export interface PartitionView {
   /** Null when the partition cannot be read; `error` says why. */
   readonly partition: Partition | null;
@@ -24,6 +24,7 @@ export interface PartitionView {
   readonly end: number;
   /** The broker at which the client should read instead, because it is in the client's rack; -1 for none. */
   readonly preferredReplica: number;
+  /** Where the client's records diverge from this log (KIP-595); null if they do not. */
   readonly diverging: { readonly epoch: number; readonly endOffset: number } | null;
 }
 
@@ -94,7 +95,7 @@ function viewOf(partition: Partition, readable: Readable, isolation: Isolation):
 export function askAgainIfBeyondEnd(view: PartitionView): PartitionView {
   if (!view.isBeyondEnd) return view;
   const why =
-    "the controllers do not say whether this broker still leads the partition, whose log it has up to an earlier offset: ask again";
+    "it is beyond the end of this broker's log, but the controllers have not confirmed that this broker is still the leader; try again";
   return { ...view, error: new ProtocolError("OFFSET_NOT_AVAILABLE", `It is not known whether the offset is out of range: ${why}`) };
 }
 
@@ -111,6 +112,6 @@ function outOfRange(partition: Partition, { partition: index, fetchOffset }: Fet
   const { startOffset, endOffset } = partition.log;
   return new ProtocolError(
     "OFFSET_OUT_OF_RANGE",
-    `Offset ${fetchOffset} is outside of partition ${index} of topic ${partition.topicName}, which holds ${startOffset} to ${endOffset} (its end)`,
+    `Offset ${fetchOffset} is outside of partition ${index} of topic ${partition.topicName}, whose log start offset is ${startOffset} and log end offset is ${endOffset}`,
   );
 }

@@ -51,16 +51,19 @@ export function produce(
 ): ProducedPartition[] | Promise<ProducedPartition[]> {
   context.quota.use(needs.produce.quota, request.bytes);
   const timeoutMs = Math.min(request.timeoutMs, TIMEOUT_MAX_MS);
+  // Remembers the refused batches of idempotent producers, so that a producer's later batch is not appended ahead of a refused one.
   const { refusedBatches } = parts.partitions;
-  const refusalFor = refusals(parts, context, request);
+  const refusalFor = authorizationCheck(parts, context, request);
   // Each batch goes through these steps: authorization, the check of the producer's transaction, recompression, and the append itself.
   const produceOne = (wanted: ProducePartition): ProducedPartition | Promise<ProducedPartition> => {
     const denied = refusalFor === null ? null : refusalFor(wanted.topicId);
-    // This batch is not added to `refusedBatches`: otherwise an unauthorized client could block another producer by sending that producer's id.
+    // An unauthorized batch is not added to `refusedBatches`: otherwise its client could block another producer by sending that producer's id.
     if (denied !== null) return { error: denied, outcome: "not-appended", leader: undefined };
     const partition = wanted.refusal === null ? parts.partitions.get(wanted.topicId, wanted.partition) : undefined;
+    // The batch is already refused, or this broker is not the leader. `append` turns both into an error result.
     if (partition === undefined || partition.leader === null) return append(wanted, null);
     // Both `appendInOrder` methods return null if the batch need not wait for them. The step after `??` then runs at once.
+    // `transaction` is the number of the producer's open transaction, if the controllers were asked for it.
     const recompressAndAppend = (transaction: number | null): ProducedPartition | Promise<ProducedPartition> =>
       parts.recompression.appendInOrder(partition, wanted.records, (ready) => append({ ...wanted, ...ready }, transaction)) ??
       append(wanted, transaction);
@@ -109,11 +112,11 @@ export function produce(
     }
   };
   const outcomes = withCheapErrors(request.partitions.length, () => request.partitions.map(produceOne));
-  return outcomes.every(isDone) ? outcomes : Promise.all(outcomes.map((outcome) => Promise.resolve(outcome)));
+  return outcomes.every(isResolved) ? outcomes : Promise.all(outcomes.map((outcome) => Promise.resolve(outcome)));
 }
 
 /** Returns a function that gives the authorization error for a topic, if there is one; null without an authorizer. */
-function refusals(
+function authorizationCheck(
   parts: BrokerParts,
   context: RequestContext,
   { partitions, producer }: ProduceRequest,
@@ -124,6 +127,6 @@ function refusals(
   return refusal === null ? refusalForTopic : () => refusal;
 }
 
-function isDone(outcome: ProducedPartition | Promise<ProducedPartition>): outcome is ProducedPartition {
+function isResolved(outcome: ProducedPartition | Promise<ProducedPartition>): outcome is ProducedPartition {
   return !(outcome instanceof Promise);
 }

@@ -10,7 +10,7 @@ import type { AbortedTransaction } from "../../partition/producers/transactions.
 const NO_RECORDS: readonly Uint8Array[] = [];
 const NO_ABORTED: readonly AbortedTransaction[] = [];
 
-/** Reads one partition after the other, beginning at index `first`, until the records add up to `maxBytes`. */
+/** Reads the records for a fetch, one partition after the other, beginning at index `first`, until the records add up to `maxBytes`. */
 export async function readPartitions(
   parts: BrokerParts,
   partitions: readonly FetchPartition[],
@@ -43,29 +43,29 @@ function readOne(
   isFirst: boolean,
 ): FetchedPartition | Promise<FetchedPartition> {
   const { partition, end } = view;
-  if (view.error !== null || partition === null) return failed(parts, wanted, view.error);
-  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !isFirst)) return answered(view, wanted.fetchOffset, null);
+  if (view.error !== null || partition === null) return errorResult(parts, wanted, view.error);
+  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !isFirst)) return successResult(view, wanted.fetchOffset, null);
   const options = { from: wanted.fetchOffset, until: end, maxBytes: Math.max(1, limit) };
   const recent = partition.log.readCached(options);
   if (recent !== null) {
-    const read = fitting(recent, limit, isFirst);
+    const read = ifWithinLimit(recent, limit, isFirst);
     // Cached records are copied, because the log may reuse their memory before the response is sent.
-    return answered(view, wanted.fetchOffset, read && copyReadResult(read));
+    return successResult(view, wanted.fetchOffset, read && copyReadResult(read));
   }
   return readRecords(partition, options.from, options.until, options.maxBytes).then(
-    (stored) => answered(view, wanted.fetchOffset, fitting(stored, limit, isFirst)),
-    (error: unknown) => failed(parts, wanted, asProtocolError(error)),
+    (stored) => successResult(view, wanted.fetchOffset, ifWithinLimit(stored, limit, isFirst)),
+    (error: unknown) => errorResult(parts, wanted, asProtocolError(error)),
   );
 }
 
 /** The result of a read if it fits the limit, else null. A log returns at least one batch, however large. The first partition with records may exceed
  * the limit, so that every fetch makes progress.
  * @param isFirst whether no other partition has returned records yet */
-function fitting(read: ReadResult, limit: number, isFirst: boolean): ReadResult | null {
+function ifWithinLimit(read: ReadResult, limit: number, isFirst: boolean): ReadResult | null {
   return read.bytes > limit && !isFirst ? null : read;
 }
 
-function answered(
+function successResult(
   { partition, epoch, highWatermark, lastStableOffset, isolation, diverging, preferredReplica }: PartitionView,
   from: number,
   read: ReadResult | null,
@@ -85,7 +85,7 @@ function answered(
   };
 }
 
-function failed(parts: BrokerParts, { topicId, partition }: FetchPartition, error: PartitionView["error"]): FetchedPartition {
+function errorResult(parts: BrokerParts, { topicId, partition }: FetchPartition, error: PartitionView["error"]): FetchedPartition {
   return {
     error,
     leader: error !== null && isNotLeaderError(error) ? leaderHint(parts, topicId, partition) : undefined,

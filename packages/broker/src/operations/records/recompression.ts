@@ -42,22 +42,22 @@ export class Recompression {
    * @param append appends the batch; called when it is the batch's turn
    * @returns null when the batch can be appended at once, as it is */
   appendInOrder<T>(partition: Partition, batch: Uint8Array, append: (ready: PreparedBatch) => T): Promise<T> | null {
-    const before = this.#queues.get(partition);
+    const previousAppend = this.#queues.get(partition);
     const codec = codecOf(batch);
     const wanted = codec === null ? null : compressionFor(codec, partition.settings);
     const checksKeys = codec !== null && codec !== "none" && isCompacted(partition.settings);
-    if (before === undefined && wanted === null && !checksKeys) return null;
+    if (previousAppend === undefined && wanted === null && !checksKeys) return null;
     const ready =
       wanted === null && !checksKeys
         ? { records: batch, refusal: null }
         : this.#slots.run(() => this.#prepare(partition, batch, wanted, checksKeys));
-    const appended = Promise.all([ready, before]).then(([prepared]) => append(prepared));
-    const end = appended
+    const appended = Promise.all([ready, previousAppend]).then(([prepared]) => append(prepared));
+    const queueTail = appended
       .catch(() => {})
       .then(() => {
-        if (this.#queues.get(partition) === end) this.#queues.delete(partition);
+        if (this.#queues.get(partition) === queueTail) this.#queues.delete(partition);
       });
-    this.#queues.set(partition, end);
+    this.#queues.set(partition, queueTail);
     return appended;
   }
 
@@ -80,7 +80,7 @@ export class Recompression {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       if (error.error !== "UNSUPPORTED_COMPRESSION_TYPE") return { records: batch, refusal: error };
-      // This node lacks the codec's package, although the node that accepted the setting has it. Storing the batch as it is beats losing it.
+      // This node lacks the codec's package, although the node that accepted the setting has it. Storing the batch unchanged is better than rejecting it.
       this.#warn(partition, wanted, error);
       return { records: batch, refusal: null };
     }

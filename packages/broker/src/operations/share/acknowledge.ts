@@ -21,6 +21,7 @@ export async function shareAcknowledge(
         const refusal = refusalFor?.(uuidFromBytes(topicId)) ?? null;
         if (refusal !== null) throw refusal;
         const sharePartition = await parts.shareGroups.open(group, findPartition(parts, uuidFromBytes(topicId), index));
+        // `acknowledge` returns whether the new state must be written to the controllers before the response.
         if (sharePartition.acknowledge(memberId, outcomes)) await parts.shareGroups.write(sharePartition, context.deadlineMs);
         return null;
       } catch (cause) {

@@ -18,7 +18,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
   requireRight(parts, context, needs.shareFetch, "group", call.group);
   const { group, memberId, maxRecords, partitions: wanted } = call;
   if (memberId === "" || maxRecords === 0)
-    throw new ProtocolError("INVALID_REQUEST", "A fetch of a share group needs a member id, and max_records of at least 1");
+    throw new ProtocolError("INVALID_REQUEST", "A share fetch needs a member id, and max_records of at least 1");
   const memberLeft = parts.shareGroups.noteFetch(context.signal, group, memberId);
   const maxBytes = Math.min(call.maxBytes || parts.config.fetchMaxBytes, parts.config.fetchMaxBytes);
   const untilMs = parts.clock.monotonicMs() + Math.min(call.maxWaitMs, WAIT_MAX_MS);
@@ -26,12 +26,12 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
   const first = wanted.length > 1 ? parts.random.below(wanted.length) : 0;
   const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];
   // The partitions of the previous round, one of which may have woken this fetch.
-  let previouslyAsked: readonly SharePartition[] = [];
+  let previouslyChecked: readonly SharePartition[] = [];
   for (;;) {
     context.signal.throwIfAborted();
     const refusalFor = topicRefusals(parts, context, needs.shareFetch);
     const found: pb.SharedPartition[] = [];
-    const asked: SharePartition[] = [];
+    const checked: SharePartition[] = [];
     let isLeaderNew = false;
     let [lockMs, deliveryLimit] = [0, 0];
     let [records, bytes] = [0, 0];
@@ -41,11 +41,12 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
         const refusal = refusalFor?.(uuidFromBytes(topicId)) ?? null;
         if (refusal !== null) throw refusal;
         const sharePartition = await parts.shareGroups.open(group, findPartition(parts, uuidFromBytes(topicId), index));
-        asked.push(sharePartition);
+        checked.push(sharePartition);
         ({ lockMs, deliveryLimit } = sharePartition);
         const isGone = (): boolean => context.signal.aborted || memberLeft.aborted;
         const taken = await sharePartition.take(memberId, maxRecords - records, maxBytes - bytes, isGone);
-        // Records that were removed from the log are finished now, and the next records of their keys wait until that is committed.
+        // `take` marks records that are no longer in the log as finished. In a group that is ordered by key, later records with the same keys are
+        // blocked until the controllers have committed that state, so write it soon.
         if (sharePartition.mustWrite) parts.shareGroups.writeSoon(sharePartition);
         if (taken === null) continue;
         records += taken.count;
@@ -66,15 +67,16 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
         else found.push(failed(parts, topicId, index, error));
       }
     }
-    // Pass the wake-up on, so that another fetch gets the records that this one had no room for.
-    for (const sharePartition of asked.length < previouslyAsked.length ? previouslyAsked : asked) sharePartition.wakeNext();
-    previouslyAsked = asked;
+    // A partition wakes only one waiting fetch at a time. Wake the next, so that it gets the records that this fetch had no room for. If this round
+    // checked fewer partitions than the previous one, the wake-up may have come from an unchecked one, so use the previous list.
+    for (const sharePartition of checked.length < previouslyChecked.length ? previouslyChecked : checked) sharePartition.wakeNext();
+    previouslyChecked = checked;
     const leftMs = context.draining.aborted || memberLeft.aborted ? 0 : untilMs - parts.clock.monotonicMs();
     if (found.length > 0 || leftMs <= 0 || wanted.length === 0) {
       context.quota.use(needs.shareFetch.quota, bytes);
       return { partitions: found, lockMs, deliveryLimit };
     }
-    await waitForRecords(parts, context, memberLeft, asked, isLeaderNew ? Math.min(leftMs, NEW_LEADER_RETRY_MS) : leftMs);
+    await waitForRecords(parts, context, memberLeft, checked, isLeaderNew ? Math.min(leftMs, NEW_LEADER_RETRY_MS) : leftMs);
   }
 }
 

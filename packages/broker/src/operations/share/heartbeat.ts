@@ -5,8 +5,8 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
-/** Checks the rights for the heartbeat of a share group's member, and relays it to the controllers.
- * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, and of the controllers */
+/** Checks the ACLs for the heartbeat of a share group's member, and relays it to the controllers.
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, and the errors that the controllers return */
 export async function shareHeartbeat(
   parts: BrokerParts,
   context: RequestContext,

@@ -21,6 +21,7 @@ export async function describeShareOffsets(
   const answer = await relay(parts, context, "describeShareOffsets", call);
   const partitions = answer.partitions.map((offset) => ({
     ...offset,
+    // The live delivery counters, which this broker has only for share partitions that it has open.
     activity: parts.shareGroups.find(call.group, uuidFromBytes(offset.topicId), offset.partition)?.activity,
   }));
   if (!parts.access.isOn || call.partitions.length > 0) return { partitions };
@@ -60,6 +61,7 @@ export async function deleteShareOffsets(
 ): Promise<ReadonlyMap<string, ProtocolError | null>> {
   requireShareGroups(parts);
   requireRight(parts, context, needs.deleteShareOffsets, "group", group);
+  // Starts with the authorization errors; null marks the topics that are allowed.
   const outcomes = new Map(topics.map((name) => [name, refusalOf(parts, context, needs.deleteShareOffsets, "topic", name)]));
   if (topics.length > 0 && [...outcomes.values()].every((refusal) => refusal !== null)) return outcomes;
   const { partitions: known } = await relay(parts, context, "describeShareOffsets", { group, partitions: [] });

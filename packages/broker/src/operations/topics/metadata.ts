@@ -28,27 +28,28 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
   const { image, config } = parts;
   // A topic that is named repeatedly is described only once: a small request must not cause a response of gigabytes.
   const asked = [...new Set(call.names)];
-  const denied = await refusals(parts, context, asked);
+  const denied = await authorizationErrors(parts, context, asked);
   const names = asked.filter((name) => !denied.has(name));
   const refusalFor = topicRefusals(parts, context, needs.metadata);
   const topicIds = [...new Set(call.topicIds.map(uuidFromBytes))];
   const missing = names.filter((name) => image.topicByName(name) === undefined);
-  const refused =
+  const creationErrors =
     call.allowAutoCreation && config.autoCreateTopicsEnable && missing.length > 0
-      ? await withCheapErrors(missing.length, () => create(parts, context, missing))
+      ? await withCheapErrors(missing.length, () => autoCreate(parts, context, missing))
       : new Map<string, ProtocolError>();
   // A missing topic may have been created through another broker just now, so this broker first applies everything that the controllers have committed.
-  const unknown = (name: string): boolean => !refused.has(name) && image.topicByName(name) === undefined;
-  // True tells the client that a topic which is still unknown does not exist.
+  const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;
+  // `current` tells the client that this broker's metadata is up to date, so that a topic which is still unknown really does not exist.
   const current = missing.some(unknown) && (await parts.link.caughtUp());
+  // If a leader has just died, wait briefly for its successor instead of returning the dead one.
   await parts.lostBrokers.waitForNewLeaders(() => leadersOf(parts, call, names, topicIds));
   const topics = call.allTopics
     ? [...image.topics()]
         .filter(({ name }) => mayList(parts, context, needs.metadata, "topic", name))
         .map((topic) => describe(parts, topic))
     : [
-        ...(await mapInTurns(parts.clock, asked, (name) => byName(parts, name, denied.get(name) ?? null, refused))),
-        ...(await mapInTurns(parts.clock, topicIds, (id) => byId(parts, id, refusalFor?.(id) ?? null))),
+        ...(await mapInTurns(parts.clock, asked, (name) => describeByName(parts, name, denied.get(name) ?? null, creationErrors))),
+        ...(await mapInTurns(parts.clock, topicIds, (id) => describeById(parts, id, refusalFor?.(id) ?? null))),
       ];
   return {
     clusterId: image.clusterId ?? "",
@@ -60,7 +61,7 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
 }
 
 /** The authorization errors, by topic name, for the topics that the client may not describe. */
-async function refusals(parts: BrokerParts, context: RequestContext, names: readonly string[]): Promise<Map<string, ProtocolError>> {
+async function authorizationErrors(parts: BrokerParts, context: RequestContext, names: readonly string[]): Promise<Map<string, ProtocolError>> {
   const denied = new Map<string, ProtocolError>();
   if (!parts.access.isOn) return denied;
   await mapInTurns(parts.clock, names, (name) => {
@@ -70,7 +71,7 @@ async function refusals(parts: BrokerParts, context: RequestContext, names: read
   return denied;
 }
 
-/** The leaders that the answer would name, as the image has them. */
+/** The current leaders of all partitions of the requested topics. */
 function leadersOf({ image }: BrokerParts, { allTopics }: pb.MetadataCall, names: readonly string[], ids: readonly Uuid[]): Set<number> {
   const named = [...names.map((name) => image.topicByName(name)), ...ids.map((id) => image.topic(id))];
   const leaders = new Set<number>();
@@ -79,7 +80,7 @@ function leadersOf({ image }: BrokerParts, { allTopics }: pb.MetadataCall, names
 }
 
 /** Auto-creates topics, and returns by name the errors of those that could not be created. */
-async function create(parts: BrokerParts, context: RequestContext, names: readonly string[]): Promise<Map<string, ProtocolError>> {
+async function autoCreate(parts: BrokerParts, context: RequestContext, names: readonly string[]): Promise<Map<string, ProtocolError>> {
   const refused = new Map<string, ProtocolError>();
   const wanted = names.filter((name) => {
     try {
@@ -95,7 +96,7 @@ async function create(parts: BrokerParts, context: RequestContext, names: readon
   for (const name of wanted.splice(CREATED_MAX))
     refused.set(
       name,
-      new ProtocolError("LEADER_NOT_AVAILABLE", `Topic "${name}" is not created yet, because very many are missing: ask again`),
+      new ProtocolError("LEADER_NOT_AVAILABLE", `Topic "${name}" was not created yet, because the request names too many missing topics: try again`),
     );
   if (wanted.length === 0) return refused;
   try {
@@ -112,32 +113,32 @@ async function create(parts: BrokerParts, context: RequestContext, names: readon
   return refused;
 }
 
-function byName(
+function describeByName(
   parts: BrokerParts,
   name: string,
   denied: ProtocolError | null,
-  refused: ReadonlyMap<string, ProtocolError>,
+  creationErrors: ReadonlyMap<string, ProtocolError>,
 ): pb.TopicMetadata {
   if (denied !== null) return failed(name, NO_ID, denied);
   const topic = parts.image.topicByName(name);
   if (topic) return describe(parts, topic);
-  let error = refused.get(name);
+  let error = creationErrors.get(name);
   try {
     checkTopicName(name);
   } catch (cause) {
     if (cause instanceof ProtocolError) error = cause;
   }
-  return failed(name, NO_ID, error ?? noTopic(name, parts.config));
+  return failed(name, NO_ID, error ?? unknownTopicError(name, parts.config));
 }
 
-function noTopic(name: string, { autoCreateTopicsEnable }: BrokerParts["config"]): ProtocolError {
+function unknownTopicError(name: string, { autoCreateTopicsEnable }: BrokerParts["config"]): ProtocolError {
   const why = isInternalTopic(name)
     ? "Kafka's brokers store their state in it, but here the controllers do; describe groups and their offsets instead"
     : `create it first${autoCreateTopicsEnable ? "" : " (auto.create.topics.enable is false)"}`;
   return new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `There is no topic "${name}": ${why}`);
 }
 
-function byId(parts: BrokerParts, id: Uuid, denied: ProtocolError | null): pb.TopicMetadata {
+function describeById(parts: BrokerParts, id: Uuid, denied: ProtocolError | null): pb.TopicMetadata {
   if (denied !== null) return failed("", uuidToBytes(id), denied);
   const topic = parts.image.topic(id);
   if (topic) return describe(parts, topic);

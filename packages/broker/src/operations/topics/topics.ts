@@ -8,7 +8,9 @@ import { relay } from "../relay.ts";
 
 const NO_ID = new Uint8Array(0);
 
-/** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full; as {@link requireCodec} */
+// Topics are changed by the controllers. The broker checks the client's ACLs and quota, and relays the allowed topics of each request.
+
+/** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full; and the errors of {@link requireCodec} */
 export async function createTopics(
   parts: BrokerParts,
   context: RequestContext,
@@ -19,7 +21,7 @@ export async function createTopics(
   };
   const create = async (allowed: readonly pb.NewTopic[]): Promise<pb.CreatedTopic[]> => {
     requireSpace(parts, "create topics");
-    if (!validateOnly) requireQuota(context, needs.createTopics, sum(allowed.map((topic) => partitionsOf(parts, topic))));
+    if (!validateOnly) requireQuota(context, needs.createTopics, sum(allowed.map((topic) => partitionCountOf(parts, topic))));
     for (const { name, configs } of allowed) await requireCodec(parts, `create topic ${name}`, configs);
     return (await relay(parts, context, "createTopics", { topics: [...allowed], validateOnly })).topics;
   };
@@ -37,9 +39,9 @@ export async function deleteTopics(
     ...names.map((name) => ({ name, topicId: NO_ID })),
     ...topicIds.map((topicId) => ({ name: "", topicId })),
   ];
-  const isNamed = ({ topicId }: RequestedTopic): boolean => topicId === NO_ID;
+  const isByName = ({ topicId }: RequestedTopic): boolean => topicId === NO_ID;
   const refusalFor = (each: RequestedTopic): ProtocolError | null =>
-    isNamed(each)
+    isByName(each)
       ? refusalOf(parts, context, needs.deleteTopics, "topic", each.name)
       : refusalById(parts, context, needs.deleteTopics, uuidFromBytes(each.topicId));
   const refused = (each: RequestedTopic, { code, message }: ProtocolError): pb.TopicOutcome => ({
@@ -48,11 +50,11 @@ export async function deleteTopics(
     errorMessage: message,
   });
   const remove = async (allowed: readonly RequestedTopic[]): Promise<pb.TopicOutcome[]> => {
-    const topics = allowed.map((each) => (isNamed(each) ? image.topicByName(each.name) : image.topic(uuidFromBytes(each.topicId))));
+    const topics = allowed.map((each) => (isByName(each) ? image.topicByName(each.name) : image.topic(uuidFromBytes(each.topicId))));
     requireQuota(context, needs.deleteTopics, sum(topics.map((topic) => topic?.partitions.length ?? 0)));
     const call = {
-      names: allowed.filter(isNamed).map(({ name }) => name),
-      topicIds: allowed.filter((each) => !isNamed(each)).map(({ topicId }) => topicId),
+      names: allowed.filter(isByName).map(({ name }) => name),
+      topicIds: allowed.filter((each) => !isByName(each)).map(({ topicId }) => topicId),
     };
     return (await relay(parts, context, "deleteTopics", call)).topics;
   };
@@ -92,7 +94,7 @@ function requireQuota({ quota }: RequestContext, { quota: kind }: Required<Pick<
   );
 }
 
-function partitionsOf({ config }: BrokerParts, { partitions, assignments }: pb.NewTopic): number {
+function partitionCountOf({ config }: BrokerParts, { partitions, assignments }: pb.NewTopic): number {
   return assignments.length > 0 ? assignments.length : partitions > 0 ? partitions : config.numPartitions;
 }
 

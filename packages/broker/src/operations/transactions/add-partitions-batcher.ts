@@ -2,7 +2,7 @@ import type { pb } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { joinTransaction } from "./transactions.ts";
 
-interface Waiting {
+interface PendingJoin {
   readonly context: RequestContext;
   readonly partition: pb.TopicPartitions;
   resolve(transaction: number | Promise<number>): void;
@@ -11,11 +11,11 @@ interface Waiting {
 /** Adds partitions to transactions at the controllers. All partitions to which a producer writes in one turn of the event loop are added with one
  * command, because each command is an entry of the controllers' log. */
 export class AddPartitionsBatcher {
-  readonly #waiting = new Map<string, Waiting[]>();
+  readonly #waiting = new Map<string, PendingJoin[]>();
 
   /** Like {@link joinTransaction}, for one partition.
    * @param onlyCheck only verify that the partition is already part of the transaction, without adding it
-   * @returns the number of the transaction in the producer's epoch */
+   * @returns the transaction's number; a producer's transactions are numbered within each epoch */
   join(
     parts: BrokerParts,
     context: RequestContext,
@@ -27,19 +27,19 @@ export class AddPartitionsBatcher {
     return new Promise((resolve) => {
       const waiting = this.#waiting.get(key);
       if (waiting) return void waiting.push({ context, partition, resolve });
-      const all: Waiting[] = [{ context, partition, resolve }];
+      const all: PendingJoin[] = [{ context, partition, resolve }];
       this.#waiting.set(key, all);
       parts.clock.soon(() => {
         this.#waiting.delete(key);
-        const ask = (requestContext: RequestContext, partitions: pb.TopicPartitions[]): Promise<number> =>
+        const sendJoin = (requestContext: RequestContext, partitions: pb.TopicPartitions[]): Promise<number> =>
           joinTransaction(parts, requestContext, { producer, partitions, group: "", onlyCheck });
-        const combinedJoin = ask(
+        const combinedJoin = sendJoin(
           context,
           all.map((each) => each.partition),
         );
         // If the command fails, each partition is retried alone, so that only the partitions that caused the error fail.
         for (const each of all)
-          each.resolve(all.length === 1 ? combinedJoin : combinedJoin.catch(() => ask(each.context, [each.partition])));
+          each.resolve(all.length === 1 ? combinedJoin : combinedJoin.catch(() => sendJoin(each.context, [each.partition])));
       });
     });
   }

@@ -16,7 +16,7 @@ export interface ProducerOfBatch {
 }
 
 interface TransactionStart {
-  /** The number of the producer's open transaction; null if the controllers were not asked. */
+  /** The number of the producer's open transaction (they are numbered within each epoch); null if the controllers were not asked. */
   readonly transaction: number | null;
   readonly refusal: ProtocolError | null;
 }
@@ -42,22 +42,23 @@ export class TransactionStarts {
     const header = transactionalHeader(batch);
     if (header === null) return null;
     const key = `${partition.topicId}-${partition.index} ${header.producerId}`;
-    const before = this.#queues.get(key);
-    // Whether the controllers need not be asked: the batch begins no transaction here, and the producer's open one cannot have ended with a lost end marker.
-    const isOpen = (): boolean => !partition.producers.beginsTransaction(header) && !partition.leader?.mayHaveEnded(header.producerId);
-    if (before === undefined && isOpen()) return null;
-    const appended = (before ?? Promise.resolve()).then(async () => {
+    const previousAppend = this.#queues.get(key);
+    // No verification is needed if the batch continues a transaction that is already open in this partition. The exception is a new leader, which may
+    // not know yet whether that transaction has ended, because its log may lack the end marker.
+    const needsNoVerification = (): boolean => !partition.producers.beginsTransaction(header) && !partition.leader?.mayHaveEnded(header.producerId);
+    if (previousAppend === undefined && needsNoVerification()) return null;
+    const appended = (previousAppend ?? Promise.resolve()).then(async () => {
       // An earlier batch has begun the transaction in this partition, so this one needs no verification.
-      if (isOpen()) return append({ transaction: null, refusal: null });
+      if (needsNoVerification()) return append({ transaction: null, refusal: null });
       const deadlineMs = parts.clock.monotonicMs() + timeoutMs;
       return append(await findTransaction(this.#joins, parts, { ...context, deadlineMs }, partition, header, producer));
     });
-    const end = appended
+    const queueTail = appended
       .catch(() => {})
       .then(() => {
-        if (this.#queues.get(key) === end) this.#queues.delete(key);
+        if (this.#queues.get(key) === queueTail) this.#queues.delete(key);
       });
-    this.#queues.set(key, end);
+    this.#queues.set(key, queueTail);
     return appended;
   }
 }
@@ -79,6 +80,7 @@ function transactionalHeader(batch: Uint8Array): Header | null {
   }
 }
 
+/** Asks the controllers for the producer's open transaction, and adds the partition to it if `addsPartitions` is set. */
 async function findTransaction(
   joins: AddPartitionsBatcher,
   parts: BrokerParts,
@@ -92,7 +94,7 @@ async function findTransaction(
   const refuse = (refusal: ProtocolError): TransactionStart => ({ transaction: null, refusal });
   if (transactionalId === "")
     return refuse(
-      new ProtocolError("INVALID_TXN_STATE", "The batch is transactional, and the request names no transactional id", {
+      new ProtocolError("INVALID_TXN_STATE", "The batch is transactional, but the request names no transactional id", {
         notAppended: true,
       }),
     );

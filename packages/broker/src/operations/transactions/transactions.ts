@@ -6,9 +6,9 @@ import { relay } from "../relay.ts";
 
 /** How long a request waits until all partitions of the producer's last transaction have its end marker. Usually that takes milliseconds. If a
  * partition has no leader it may take longer, and the producer's next transaction then waits. */
-const MARKERS_WITHIN_MS = 5_000;
+const MARKERS_TIMEOUT_MS = 5_000;
 
-type Identity = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
+type ProducerIdAndEpoch = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
 
 /** False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support transactions. */
 export function hasTransactions({ image }: BrokerParts): boolean {
@@ -29,9 +29,10 @@ export async function initProducerId(
 }
 
 /** Gives a transactional producer its id and epoch. If an earlier instance has left a transaction open, that is aborted first. */
-export async function initProducer(parts: BrokerParts, context: RequestContext, command: pb.InitProducerCommand): Promise<Identity> {
+export async function initProducer(parts: BrokerParts, context: RequestContext, command: pb.InitProducerCommand): Promise<ProducerIdAndEpoch> {
   requireRight(parts, context, needs.initProducerId, "transactionalId", command.transactionalId);
   requireTransactions(parts);
+  // `former` is the id and epoch that the producer had so far; undefined for a new instance.
   let { former } = command;
   for (;;) {
     const { ending, producerId, producerEpoch } = await relay(
@@ -39,7 +40,7 @@ export async function initProducer(parts: BrokerParts, context: RequestContext, 
       context,
       "initProducer",
       { ...command, former },
-      { waitMs: MARKERS_WITHIN_MS },
+      { waitMs: MARKERS_TIMEOUT_MS },
     );
     if (!ending) return { producerId, producerEpoch };
     // The open transaction is still being aborted, so ask again. The abort has bumped the epoch, so a producer that keeps its id (KIP-360) must ask with the
@@ -49,15 +50,15 @@ export async function initProducer(parts: BrokerParts, context: RequestContext, 
 }
 
 /** Makes partitions or a group part of a producer's transaction.
- * @returns the number of the transaction in the producer's epoch */
+ * @returns the transaction's number; a producer's transactions are numbered within each epoch */
 export async function joinTransaction(parts: BrokerParts, context: RequestContext, command: pb.JoinTransactionCommand): Promise<number> {
-  if (parts.access.isOn) requireJoin(parts, context, command);
+  if (parts.access.isOn) requireJoinRights(parts, context, command);
   requireTransactions(parts);
   checkProducer(command.producer);
-  return (await relay(parts, context, "joinTransaction", command, { waitMs: MARKERS_WITHIN_MS })).number;
+  return (await relay(parts, context, "joinTransaction", command, { waitMs: MARKERS_TIMEOUT_MS })).number;
 }
 
-function requireJoin(parts: BrokerParts, context: RequestContext, { producer, group, partitions }: pb.JoinTransactionCommand): void {
+function requireJoinRights(parts: BrokerParts, context: RequestContext, { producer, group, partitions }: pb.JoinTransactionCommand): void {
   requireRight(parts, context, needs.joinTransaction, "transactionalId", producer?.transactionalId ?? "");
   if (group !== "") requireRight(parts, context, needs.joinTransaction, "group", group);
   for (const { topicId } of partitions) {
@@ -67,17 +68,18 @@ function requireJoin(parts: BrokerParts, context: RequestContext, { producer, gr
 }
 
 /** Commits or aborts a transaction. The outcome is final once the controllers have replied. Resolves when all partitions have the end marker, or after
- * MARKERS_WITHIN_MS at the latest. The producer's epoch is bumped, unless `raiseEpoch` is false because its protocol version cannot return the new epoch. */
+ * MARKERS_TIMEOUT_MS at the latest. The producer's epoch is bumped, unless `raiseEpoch` is false because its protocol version cannot return the new epoch. */
 export async function endTransaction(
   parts: BrokerParts,
   context: RequestContext,
   { producer, commit, raiseEpoch = true }: pb.EndTransactionCall & Partial<Pick<pb.EndTransactionCommand, "raiseEpoch">>,
-): Promise<Identity> {
+): Promise<ProducerIdAndEpoch> {
   requireRight(parts, context, needs.endTransaction, "transactionalId", producer?.transactionalId ?? "");
   requireTransactions(parts);
   checkProducer(producer);
   const { ending, producerId, producerEpoch } = await relay(parts, context, "endTransaction", { producer, commit, raiseEpoch });
-  if (ending) await parts.markers.whenEnded(producer?.producerId ?? producerId, MARKERS_WITHIN_MS);
+  // `ending` means that the end markers are still being written.
+  if (ending) await parts.markers.whenEnded(producer?.producerId ?? producerId, MARKERS_TIMEOUT_MS);
   return { producerId, producerEpoch };
 }
 
@@ -115,7 +117,7 @@ async function allTransactions(
 export async function abortTransactionOf(
   parts: BrokerParts,
   context: RequestContext,
-  { producerId }: Pick<Identity, "producerId">,
+  { producerId }: Pick<ProducerIdAndEpoch, "producerId">,
 ): Promise<boolean> {
   const { transactions } = await allTransactions(parts, context, { transactionalIds: [], onlyUnfinished: true });
   const open = transactions.find((each) => each.producerId === producerId && each.state === pb.TransactionState.ONGOING);
@@ -139,7 +141,7 @@ export function checkProducer(producer: pb.TransactionalProducer | undefined): v
   const { transactionalId, producerId, producerEpoch } = producer;
   throw new ProtocolError(
     "INVALID_PRODUCER_ID_MAPPING",
-    `Transactional id "${transactionalId}" has no producer ${producerId} in epoch ${producerEpoch}: neither may be negative; begin with InitProducerId`,
+    `Transactional id "${transactionalId}" has no producer ${producerId} in epoch ${producerEpoch}: the id and the epoch must not be negative; call InitProducerId first`,
   );
 }
 

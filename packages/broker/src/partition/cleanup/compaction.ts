@@ -21,10 +21,11 @@ export function dirtyRatio(replica: Replica, nowMs: number): number | null {
 }
 
 function compactable(replica: Replica, nowMs: number): Compactable {
-  return replica.log.compactable(limits(replica, nowMs));
+  return replica.log.compactable(compactionLimits(replica, nowMs));
 }
 
-function limits({ producers, highWatermark, settings }: Replica, nowMs: number): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
+/** Compaction stops at the last stable offset, and spares records that are younger than min.compaction.lag.ms. */
+function compactionLimits({ producers, highWatermark, settings }: Replica, nowMs: number): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
   return { upTo: producers.stableOffset(highWatermark), minLagMs: settings.minCompactionLagMs, nowMs };
 }
 
@@ -48,11 +49,11 @@ export function compactLog(
     isLast: (header) => producers.isLast(header),
   };
   return log.compact({
-    ...limits(replica, nowMs),
+    ...compactionLimits(replica, nowMs),
     ...resources,
     deleteRetentionMs: settings.deleteRetentionMs,
     producers: producerFacts,
-    // A tombstone may be removed only after every attached follower has it: a follower may still have the record that the tombstone deletes.
+    // A tombstone may be removed only after every connected follower has it: a follower may still have the record that the tombstone deletes.
     mayRemoveTombstone: (offset) => offset < (leader()?.inSync.leastAttachedEnd ?? Infinity),
   });
 }

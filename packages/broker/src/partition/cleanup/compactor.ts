@@ -7,6 +7,7 @@ import type { Partitions } from "../partitions.ts";
 
 /** After checking this many partitions, the compactor yields to the event loop. */
 const CHECKED_AT_ONCE = 200;
+/** Length of the random salt for hashing record keys during a compaction. */
 const SECRET_BYTES = 8;
 /** A pause between two rounds is divided into steps of this length, so that a change of log.cleaner.backoff.ms takes effect soon. */
 const PAUSE_STEP_MS = 5_000;
@@ -21,7 +22,7 @@ export interface CompactorOptions {
   readonly partitions: Partitions;
 }
 
-/** What compaction has done since the start of the broker. */
+/** Statistics of compaction since the broker started. */
 export interface CompactionCounts {
   readonly compactions: number;
   readonly readBytes: number;
@@ -35,13 +36,14 @@ export class Compactor {
   readonly #options: CompactorOptions;
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
+  /** Throttles the I/O of the running compaction; null if none is running. */
   #pace: Pace | null = null;
   #stopped = false;
   #counts: CompactionCounts = { compactions: 0, readBytes: 0, freedBytes: 0, maxDirtyRatio: 0 };
 
   constructor(options: CompactorOptions) {
     this.#options = options;
-    this.#arm();
+    this.#scheduleRound();
   }
 
   get counts(): CompactionCounts {
@@ -62,12 +64,12 @@ export class Compactor {
 
   /** Schedules the next round.
    * @param pausedMs how much of the pause between two rounds has already passed */
-  #arm(pausedMs = 0): void {
+  #scheduleRound(pausedMs = 0): void {
     if (this.#stopped) return;
     const leftMs = Math.max(0, this.#settings.logCleanerBackoffMs - pausedMs);
     this.#timer = this.#options.clock.after(Math.min(leftMs, PAUSE_STEP_MS), () => {
-      if (leftMs > PAUSE_STEP_MS) this.#arm(pausedMs + PAUSE_STEP_MS);
-      else this.#running = this.#round().finally(() => this.#arm());
+      if (leftMs > PAUSE_STEP_MS) this.#scheduleRound(pausedMs + PAUSE_STEP_MS);
+      else this.#running = this.#round().finally(() => this.#scheduleRound());
     });
   }
 

@@ -11,14 +11,15 @@ export async function deleteUpTo(log: Log, offset: number): Promise<void> {
 }
 
 /** Raises the log start offset of a partition to `before` (-1 means the high watermark) at all its replicas.
- * @param stillLeading throws when the leadership is over
+ * @param requireLeading throws if this replica is no longer the leader
+ * @returns the new log start offset
  * @throws ProtocolError POLICY_VIOLATION for a compacted topic; OFFSET_OUT_OF_RANGE above the high watermark; REQUEST_TIMED_OUT when another replica may
  * still return the records */
 export async function deleteRecords(
   { replica, deletions }: Leader,
   before: number,
   timeoutMs: number,
-  stillLeading: () => void,
+  requireLeading: () => void,
 ): Promise<number> {
   const { log, producers, name, highWatermark, environment, settings } = replica;
   if (!settings.cleanupPolicy.includes("delete"))
@@ -31,19 +32,21 @@ export async function deleteRecords(
   if (offset < 0 || offset > highWatermark) {
     throw new ProtocolError(
       "OFFSET_OUT_OF_RANGE",
-      `Cannot delete the records of ${name} below ${before}: the offset must be from ${log.startOffset} to ${highWatermark}, its high watermark, or -1 for that`,
+      `Cannot delete the records of ${name} below ${before}: the offset must be from ${log.startOffset} to ${highWatermark}, its high watermark, or -1, which stands for the high watermark`,
     );
   }
   if (offset > log.startOffset) {
+    // The producers' state does not match the log while the log is being truncated, or after it has failed.
     if (!producers.matchesLog) throw takesNoWrites(`delete records of ${name}`, log.failure);
     // The producers' state must be saved before their batches are deleted.
     await producers.save();
-    stillLeading();
+    requireLeading();
     await deletions.deleteAtFollowers(offset);
-    stillLeading();
+    requireLeading();
     await deleteUpTo(log, offset);
+    // The log start offset has moved, so waiting deletions may be complete now.
     deletions.review();
-    stillLeading();
+    requireLeading();
   }
   // The timeout limits only the wait for other replicas. The leader has deleted its records by now, however long that took.
   const refusal = await deletions.whenDeletedEverywhere(offset, deadlineMs - environment.clock.monotonicMs());

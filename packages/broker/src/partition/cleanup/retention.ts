@@ -27,7 +27,7 @@ export class Retention {
     this.#partitions = partitions;
     this.#intervalMs = intervalMs;
     this.#logger = logger;
-    this.#arm();
+    this.#scheduleSweep();
   }
 
   async stop(): Promise<void> {
@@ -36,7 +36,7 @@ export class Retention {
     await this.#running;
   }
 
-  #arm(): void {
+  #scheduleSweep(): void {
     if (!this.#stopped) this.#timer = this.#clock.after(this.#intervalMs, () => this.#sweep(this.#partitions.all().toReversed()));
   }
 
@@ -44,14 +44,14 @@ export class Retention {
    * @param left the partitions still to check; they are taken from the end of the list */
   #sweep(left: Partition[]): void {
     const batch = left.splice(-PARTITIONS_PER_BATCH);
-    this.#running = Promise.all(batch.map((partition) => this.#slots.run(() => this.#retain(partition)))).then(() => {
+    this.#running = Promise.all(batch.map((partition) => this.#slots.run(() => this.#applyRetention(partition)))).then(() => {
       if (this.#stopped) return;
-      if (left.length === 0) this.#arm();
+      if (left.length === 0) this.#scheduleSweep();
       else this.#timer = this.#clock.after(PAUSE_MS, () => this.#sweep(left));
     });
   }
 
-  async #retain(partition: Partition): Promise<void> {
+  async #applyRetention(partition: Partition): Promise<void> {
     if (this.#stopped) return;
     try {
       const deleted = await partition.applyRetention(this.#clock.wallMs());

@@ -7,11 +7,12 @@ import { ResponseErrors } from "../response-errors.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
 type Cursor = NonNullable<kafka.DescribeTopicPartitionsRequest["cursor"]>;
-type Answer = kafka.DescribeTopicPartitionsResponse["topics"][number];
+type ResponseTopic = kafka.DescribeTopicPartitionsResponse["topics"][number];
 
 /** The default of Kafka's max.request.partition.size.limit. */
 const PARTITIONS_MAX = 2000;
 
+/** Handles Kafka's DescribeTopicPartitions request (KIP-966), which returns topic metadata in pages. */
 export const describeTopicPartitions = defineApi<kafka.DescribeTopicPartitionsRequest, kafka.DescribeTopicPartitionsResponse>({
   api: kafka.apis.describeTopicPartitions,
   versions: [0, 0],
@@ -29,14 +30,14 @@ async function handle(
   // How many more partitions fit on this page.
   let room = Math.max(1, Math.min(body.responsePartitionLimit, PARTITIONS_MAX));
   const maySee = (name: string): boolean => mayList(broker.parts, context, needs.metadata, "topic", name);
-  const asked = body.topics.length > 0 ? body.topics.map(({ name }) => name) : [...image.topics()].map(({ name }) => name).filter(maySee);
-  const names = [...new Set(asked)].filter((name) => from === null || name >= from.topicName).sort(byName);
-  const partitionsOf = (name: string): number => (maySee(name) ? (image.topicByName(name)?.partitions.length ?? 0) : 0);
-  const namesOnPage = names.slice(0, countTopicsOnPage(names, room, partitionsOf, from));
+  const requested = body.topics.length > 0 ? body.topics.map(({ name }) => name) : [...image.topics()].map(({ name }) => name).filter(maySee);
+  const names = [...new Set(requested)].filter((name) => from === null || name >= from.topicName).sort(byName);
+  const partitionCountOf = (name: string): number => (maySee(name) ? (image.topicByName(name)?.partitions.length ?? 0) : 0);
+  const namesOnPage = names.slice(0, countTopicsOnPage(names, room, partitionCountOf, from));
   const call = { names: namesOnPage, topicIds: [], allTopics: false, allowAutoCreation: false };
   const described =
     namesOnPage.length === 0 ? [] : (await broker.operations.call("metadata", withTimeout(broker.parts, context), call)).topics;
-  const topics: Answer[] = [];
+  const topics: ResponseTopic[] = [];
   for (const topic of described) {
     const first = from !== null && topic.name === from.topicName ? Math.max(0, from.partitionIndex) : 0;
     if (room === 0) return { topics, nextCursor: { topicName: topic.name, partitionIndex: first } };
@@ -48,7 +49,7 @@ async function handle(
       name: topic.name,
       topicId: topic.topicId.length === 0 ? NO_TOPIC_ID : uuidFromBytes(topic.topicId),
       isInternal: isInternalTopic(topic.name),
-      partitions: page.map(partition),
+      partitions: page.map(toResponsePartition),
       ...(errorCode === 0 ? { topicAuthorizedOperations: broker.parts.access.authorizedOperations(context, "topic", topic.name) } : {}),
     });
     const next = first + page.length;
@@ -59,12 +60,12 @@ async function handle(
 }
 
 /** The number of topics that have partitions on this page. Only these are described. */
-function countTopicsOnPage(names: readonly string[], room: number, partitionsOf: (name: string) => number, from: Cursor | null): number {
+function countTopicsOnPage(names: readonly string[], room: number, partitionCountOf: (name: string) => number, from: Cursor | null): number {
   let left = room;
   const end = names.findIndex((name) => {
     if (left <= 0) return true;
     const skipped = from?.topicName === name ? Math.max(0, from.partitionIndex) : 0;
-    left -= Math.max(0, partitionsOf(name) - skipped);
+    left -= Math.max(0, partitionCountOf(name) - skipped);
     return false;
   });
   return end < 0 ? names.length : end;
@@ -75,7 +76,7 @@ function byName(one: string, other: string): number {
   return one < other ? -1 : one > other ? 1 : 0;
 }
 
-function partition({
+function toResponsePartition({
   partition: index,
   leader,
   leaderEpoch,
@@ -83,7 +84,7 @@ function partition({
   isr,
   elr,
   offline,
-}: pb.PartitionMetadata): Answer["partitions"][number] {
+}: pb.PartitionMetadata): ResponseTopic["partitions"][number] {
   return {
     errorCode: leader === -1 ? errors.LEADER_NOT_AVAILABLE.code : 0,
     partitionIndex: index,

@@ -11,6 +11,7 @@ import { PartitionResults } from "./partition-results.ts";
 const PREFERRED = 0;
 const UNCLEAN = 1;
 
+/** Handles Kafka's ElectLeaders request: validates the partitions, and has the controllers run a preferred or an unclean election for them. */
 export const electLeaders = defineApi<kafka.ElectLeadersRequest, kafka.ElectLeadersResponse>({
   api: kafka.apis.electLeaders,
   versions: [0, 2],
@@ -30,17 +31,18 @@ async function handle(
     if (electionType !== PREFERRED && electionType !== UNCLEAN)
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `Cannot hold an election of type ${electionType}: ${PREFERRED} is preferred, ${UNCLEAN} unclean`,
+        `Cannot hold an election of type ${electionType}: the type must be ${PREFERRED} (preferred) or ${UNCLEAN} (unclean)`,
       );
     const partitions = withCheapErrors(count, () =>
-      topicPartitions?.flatMap(({ topic, partitions: asked }) =>
-        asked.flatMap((partition): pb.TopicPartition[] => {
+      topicPartitions?.flatMap(({ topic, partitions: indexes }) =>
+        indexes.flatMap((partition): pb.TopicPartition[] => {
           const topicId = partitionResults.topicIdOf(topic, partition);
           return topicId === null ? [] : [{ topicId, partition }];
         }),
       ),
     );
-    // To the operation, an empty list means all partitions, as null does in the request. So it is skipped if the request names no valid partition.
+    // `partitions` is undefined if the request is for all partitions, and empty if it names no valid one. In the second case the operation must not be
+    // called, because it treats an empty list as all partitions.
     if (partitions?.length !== 0) {
       const call = { partitions: partitions ?? [], unclean: electionType === UNCLEAN };
       partitionResults.add((await broker.operations.call("electLeaders", withTimeout(broker.parts, context, timeoutMs), call)).partitions);

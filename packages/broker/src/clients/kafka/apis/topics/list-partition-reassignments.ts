@@ -5,8 +5,9 @@ import { clusterRefusalOf } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 
-type Answer = kafka.ListPartitionReassignmentsResponse["topics"][number];
+type ResponseTopic = kafka.ListPartitionReassignmentsResponse["topics"][number];
 
+/** Handles Kafka's ListPartitionReassignments request from this broker's copy of the cluster metadata. */
 export const listPartitionReassignments = defineApi<kafka.ListPartitionReassignmentsRequest, kafka.ListPartitionReassignmentsResponse>({
   api: kafka.apis.listPartitionReassignments,
   versions: [0, 0],
@@ -23,12 +24,12 @@ async function handle(
   const refusal = clusterRefusalOf(parts, context, needs.listReassignments);
   if (refusal !== null)
     return { ...new ResponseErrors(broker, kafka.apis.listPartitionReassignments, version).fromError(refusal), topics: [] };
-  // A reassignment that was just begun through another broker must be in the list.
+  // A reassignment that was just begun through another broker must be in the list, so wait until the local metadata is up to date.
   await parts.link.caughtUp();
   const topics =
     body.topics === null
       ? [...image.topics()].map((topic) => reassignmentsOf(topic, null))
-      : [...wantedOf(body.topics)].flatMap(([name, wanted]) => {
+      : [...requestedPartitions(body.topics)].flatMap(([name, wanted]) => {
           const topic = image.topicByName(name);
           return topic === undefined ? [] : [reassignmentsOf(topic, wanted)];
         });
@@ -36,7 +37,7 @@ async function handle(
 }
 
 /** The requested partitions by topic name, without duplicates. */
-function wantedOf(topics: NonNullable<kafka.ListPartitionReassignmentsRequest["topics"]>): Map<string, Set<number>> {
+function requestedPartitions(topics: NonNullable<kafka.ListPartitionReassignmentsRequest["topics"]>): Map<string, Set<number>> {
   const wanted = new Map<string, Set<number>>();
   for (const { name, partitionIndexes } of topics) {
     const partitions = wanted.get(name) ?? new Set();
@@ -46,7 +47,8 @@ function wantedOf(topics: NonNullable<kafka.ListPartitionReassignmentsRequest["t
   return wanted;
 }
 
-function reassignmentsOf({ name, partitions }: Topic, wanted: ReadonlySet<number> | null): Answer {
+/** @param wanted the partitions to consider; null for all */
+function reassignmentsOf({ name, partitions }: Topic, wanted: ReadonlySet<number> | null): ResponseTopic {
   const moving = partitions.filter(
     ({ partition, adding, removing }) => adding.length + removing.length > 0 && (wanted === null || wanted.has(partition)),
   );

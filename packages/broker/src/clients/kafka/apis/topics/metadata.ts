@@ -17,6 +17,7 @@ const PARTITION_BYTES = 32;
 /** A replica is listed twice: among all replicas and among those in sync. */
 const REPLICA_BYTES = 8;
 
+/** Handles Kafka's Metadata request: calls the protocol-independent `metadata` operation and converts its result to Kafka's response. */
 export const metadata = defineApi({ api: kafka.apis.metadata, versions: [0, 13], handle });
 
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.MetadataRequest>): Promise<kafka.MetadataResponse> {
@@ -24,15 +25,15 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.MetadataRe
   const { operations, parts, metrics } = broker;
   checkItemCount("Metadata", body.topics ?? []);
   const call = metadataCallOf(version, body);
-  const reservation = request.pending.reserveMemory(answerBytes(parts, call));
+  const reservation = request.pending.reserveMemory(estimateResponseBytes(parts, call));
   if (reservation !== null) await reservation;
   const answer = await operations.call("metadata", withTimeout(parts, context, CREATE_TIMEOUT_MS), call);
   // Clients consider the cluster down when a response contains no brokers. If the list would be empty, this broker lists itself.
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(parts, context);
-  const leaders = new Leaders(parts, brokers);
+  const leaders = new LeaderAvailability(parts, brokers);
   return {
     throttleTimeMs: 0,
-    brokers: [...brokers, ...justFenced(parts, context)].map(({ nodeId, host, port, rack }) => ({
+    brokers: [...brokers, ...recentlyFencedBrokers(parts, context)].map(({ nodeId, host, port, rack }) => ({
       nodeId,
       host,
       port,
@@ -67,8 +68,7 @@ function metadataCallOf(version: number, { topics, allowAutoTopicCreation }: kaf
   return { names, topicIds, allTopics, allowAutoCreation: allowAutoTopicCreation };
 }
 
-/** Estimates the size of the response. */
-function answerBytes({ image }: BrokerParts, { allTopics, names, topicIds }: pb.MetadataCall): number {
+function estimateResponseBytes({ image }: BrokerParts, { allTopics, names, topicIds }: pb.MetadataCall): number {
   const bytesOf = (topic: Topic | undefined): number => {
     const replicas = topic?.partitions[0]?.replicas.length ?? 0;
     return TOPIC_BYTES + (topic?.name.length ?? 0) + (topic?.partitions.length ?? 0) * (PARTITION_BYTES + replicas * REPLICA_BYTES);
@@ -95,16 +95,16 @@ function errorForClient(error: ErrorName): ErrorName {
   return temporaryErrors.has(error) ? "LEADER_NOT_AVAILABLE" : error;
 }
 
-function describe(topic: pb.TopicMetadata, version: number, leaders: Leaders): Topics[number] {
+function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvailability): Topics[number] {
   const idField = topic.topicId.length > 0 ? { topicId: uuidFromBytes(topic.topicId) } : {};
   return {
-    errorCode: code(version, errorForClient(errorName(topic.errorCode))),
-    // A topic that was asked for by an unknown id has no name; only newer versions can send null for it.
+    errorCode: metadataErrorCode(version, errorForClient(errorName(topic.errorCode))),
+    // A topic that was asked for by an unknown id has no name; only versions 12 and later can send null for it.
     name: topic.name === "" && version >= 12 ? null : topic.name,
     ...idField,
     isInternal: isInternalTopic(topic.name),
     partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr, offline }) => ({
-      errorCode: code(version, leaders.error(leader)),
+      errorCode: metadataErrorCode(version, leaders.error(leader)),
       partitionIndex: partition,
       leaderId: leaders.error(leader) === "NONE" ? leader : NO_LEADER,
       leaderEpoch,
@@ -118,7 +118,7 @@ function describe(topic: pb.TopicMetadata, version: number, leaders: Leaders): T
 type Topics = kafka.MetadataResponse["topics"];
 
 /** Decides which leaders a response contains. As in Kafka, a leader that the client cannot reach is left out. */
-class Leaders {
+class LeaderAvailability {
   readonly #parts: BrokerParts;
   readonly #listed: ReadonlySet<number>;
 
@@ -137,7 +137,7 @@ class Leaders {
 
 /** Brokers that were fenced a moment ago, which stay in the list for a while. When a broker is no longer listed, librdkafka drops the records that
  * are queued for it. So librdkafka must learn the new leaders first. */
-function justFenced(parts: BrokerParts, context: RequestContext): pb.BrokerEndpoint[] {
+function recentlyFencedBrokers(parts: BrokerParts, context: RequestContext): pb.BrokerEndpoint[] {
   return [...parts.image.brokers.values()].flatMap((broker) => {
     const { nodeId, fenced, rack } = broker;
     const address = fenced && nodeId !== parts.nodeId && parts.lostBrokers.wasJustFenced(nodeId) ? addressOf(parts, context, broker) : null;
@@ -151,6 +151,6 @@ function ownEndpoint(parts: BrokerParts, context: RequestContext): pb.BrokerEndp
   return own === undefined || address === null ? [] : [{ nodeId: own.nodeId, ...address, rack: own.rack }];
 }
 
-function code(version: number, error: ErrorName): number {
+function metadataErrorCode(version: number, error: ErrorName): number {
   return wireCode("Metadata", version, error);
 }

@@ -10,7 +10,8 @@ export interface PartitionResult extends ErrorFields {
   readonly partition: number;
 }
 
-/** Collects the results of a request about partitions, which clients identify by topic name. */
+/** Collects the per-partition results of an admin request, such as ElectLeaders. Kafka's clients identify topics by name and the controllers by id, so
+ * this class also translates between the two. */
 export class PartitionResults {
   readonly #broker: KafkaParts;
   readonly #responseErrors: ResponseErrors;
@@ -27,7 +28,7 @@ export class PartitionResults {
   topicIdOf(topic: string, partition: number): Uint8Array | null {
     const found = this.#broker.parts.image.topicByName(topic);
     if (found?.partitions[partition] === undefined) {
-      const text = `There is no partition ${partition} of a topic "${topic}"`;
+      const text = `There is no partition ${partition} of topic "${topic}"`;
       this.refuse(topic, partition, new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", text));
       return null;
     }
@@ -40,6 +41,7 @@ export class PartitionResults {
     this.#results.push({ topic, partition, ...this.#responseErrors.fromError(error) });
   }
 
+  /** Records the results that the controllers have returned. */
   add(partitions: readonly pb.PartitionOutcome[]): void {
     for (const outcome of partitions) {
       // A topic that was deleted meanwhile has no name, so the response cannot contain it.

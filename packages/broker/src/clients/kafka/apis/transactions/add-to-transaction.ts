@@ -6,7 +6,7 @@ import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
-/** Versions 4 and later are not supported, because only Kafka's brokers send them. */
+/** Handles Kafka's AddPartitionsToTxn request. Versions 4 and later are not supported, because only Kafka's brokers send them. */
 export const addPartitionsToTxn = defineApi({
   api: kafka.apis.addPartitionsToTxn,
   versions: [0, 3],
@@ -24,9 +24,9 @@ export const addPartitionsToTxn = defineApi({
     const areAllValid = body.topics.every(({ name, partitions }) => partitions.every((partition) => errorOf(name, partition) === null));
     let error: ErrorName = areAllValid ? "NONE" : "OPERATION_NOT_ATTEMPTED";
     if (areAllValid) {
-      const partitions = body.topics.map(({ name, partitions: some }) => ({
+      const partitions = body.topics.map(({ name, partitions: indexes }) => ({
         topicId: parts.image.topicByName(name)?.idBytes ?? new Uint8Array(16),
-        partitions: [...some],
+        partitions: [...indexes],
       }));
       const producer = { transactionalId, producerId, producerEpoch };
       await operations
@@ -46,6 +46,7 @@ export const addPartitionsToTxn = defineApi({
   },
 });
 
+/** Handles Kafka's AddOffsetsToTxn request, which adds a consumer group to the producer's transaction. */
 export const addOffsetsToTxn = defineApi({
   api: kafka.apis.addOffsetsToTxn,
   versions: [0, 4],

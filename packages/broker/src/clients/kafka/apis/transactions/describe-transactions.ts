@@ -9,11 +9,11 @@ import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
-/** Kafka's names of the states, by number. */
+/** Kafka's names of the transaction states, indexed by `pb.TransactionState`. */
 const stateNames: readonly string[] = ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
-const unfinished: readonly string[] = ["Ongoing", "PrepareCommit", "PrepareAbort"];
+const unfinishedStates: readonly string[] = ["Ongoing", "PrepareCommit", "PrepareAbort"];
 /** States that Kafka has and Ottla never uses. They are still valid in a filter. */
-const otherStates: readonly string[] = ["Dead", "PrepareEpochFence"];
+const kafkaOnlyStates: readonly string[] = ["Dead", "PrepareEpochFence"];
 
 /** Lists the transactions that this broker coordinates. Clients ask every broker and merge the lists. */
 export const listTransactions = defineApi({
@@ -21,11 +21,11 @@ export const listTransactions = defineApi({
   versions: [0, 2],
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = body;
-    const isOwn = coordinates(parts, context);
+    const isCoordinatedHere = coordinates(parts, context);
     try {
       const pattern = transactionalIdPattern === null || transactionalIdPattern === "" ? null : compile(transactionalIdPattern);
       // `durationFilter` selects the transactions that have been open for at least so many milliseconds. A negative value selects all.
-      const onlyUnfinished = durationFilter >= 0 || (stateFilters.length > 0 && stateFilters.every((state) => unfinished.includes(state)));
+      const onlyUnfinished = durationFilter >= 0 || (stateFilters.length > 0 && stateFilters.every((state) => unfinishedStates.includes(state)));
       const { transactions } = await operations.call("describeTransactions", transactionContext(parts, context), {
         transactionalIds: [],
         onlyUnfinished,
@@ -37,24 +37,26 @@ export const listTransactions = defineApi({
           (producerIdFilters.length === 0 || producerIdFilters.includes(producerId)) &&
           (durationFilter < 0 || (state === pb.TransactionState.ONGOING && startedMs <= beganBeforeMs)) &&
           (pattern === null || pattern.matches(transactionalId)) &&
-          isOwn(transactionalId),
+          isCoordinatedHere(transactionalId),
       );
       return {
         errorCode: 0,
-        unknownStateFilters: stateFilters.filter((state) => !stateNames.includes(state) && !otherStates.includes(state)),
+        unknownStateFilters: stateFilters.filter((state) => !stateNames.includes(state) && !kafkaOnlyStates.includes(state)),
         transactionStates: wanted.map(({ transactionalId, producerId, state }) => {
           return { transactionalId, producerId, transactionState: stateNames[state] ?? "" };
         }),
       };
     } catch (cause) {
       const reason = transactionError(cause);
-      // The request names no transaction whose coordinator the client could look for. On COORDINATOR_LOAD_IN_PROGRESS clients retry with this broker.
+      // NOT_COORDINATOR would not help the client, because the request names no transaction whose coordinator it could look up. On
+      // COORDINATOR_LOAD_IN_PROGRESS it retries with this broker.
       const error = reason === "NOT_COORDINATOR" ? "COORDINATOR_LOAD_IN_PROGRESS" : reason;
       return { errorCode: countedCode(metrics, "ListTransactions", version, error), unknownStateFilters: [], transactionStates: [] };
     }
   },
 });
 
+/** Handles Kafka's DescribeTransactions request. Each transactional id gets its own result or error. */
 export const describeTransactions = defineApi({
   api: kafka.apis.describeTransactions,
   versions: [0, 0],
@@ -102,9 +104,9 @@ export const describeTransactions = defineApi({
             transactionStartTimeMs: startedMs === 0 ? -1 : startedMs,
             producerId,
             producerEpoch,
-            topics: partitions.flatMap(({ topicId, partitions: some }) => {
+            topics: partitions.flatMap(({ topicId, partitions: indexes }) => {
               const topic = parts.image.topic(uuidFromBytes(topicId))?.name;
-              return topic === undefined ? [] : [{ topic, partitions: some }];
+              return topic === undefined ? [] : [{ topic, partitions: indexes }];
             }),
           };
         }),

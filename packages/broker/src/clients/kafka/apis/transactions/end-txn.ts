@@ -4,8 +4,9 @@ import { countedCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
 /** First version whose response contains the producer's next epoch (KIP-890). */
-const FIRST_WITH_EPOCH = 5;
+const FIRST_VERSION_WITH_EPOCH = 5;
 
+/** Handles Kafka's EndTxn request, which commits or aborts a producer's transaction. */
 export const endTxn = defineApi({
   api: kafka.apis.endTxn,
   versions: [0, 5],
@@ -13,12 +14,12 @@ export const endTxn = defineApi({
     const { transactionalId, producerId, producerEpoch, committed: commit } = body;
     const producer = { transactionalId, producerId, producerEpoch };
     try {
-      const next = await operations.call("endTransaction", transactionContext(parts, context), {
+      const nextIdAndEpoch = await operations.call("endTransaction", transactionContext(parts, context), {
         producer,
         commit,
-        raiseEpoch: version >= FIRST_WITH_EPOCH,
+        raiseEpoch: version >= FIRST_VERSION_WITH_EPOCH,
       });
-      return { errorCode: 0, ...next };
+      return { errorCode: 0, ...nextIdAndEpoch };
     } catch (cause) {
       return { errorCode: countedCode(metrics, "EndTxn", version, transactionError(cause)) };
     }

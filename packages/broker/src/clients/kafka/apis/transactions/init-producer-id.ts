@@ -4,6 +4,7 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
+/** Handles Kafka's InitProducerId request, which gives an idempotent or a transactional producer its id and epoch. */
 export const initProducerId = defineApi<kafka.InitProducerIdRequest, kafka.InitProducerIdResponse>({
   api: kafka.apis.initProducerId,
   versions: [0, 5],
@@ -16,21 +17,22 @@ async function handle(broker: KafkaParts, request: Request): Promise<kafka.InitP
   const { metrics, clientWarnings } = broker;
   const { version, body, context } = request;
   try {
+    // A new producer sends -1 for both id and epoch. One that re-initializes (KIP-360) sends its current values for both.
     if (body.producerId < 0 !== body.producerEpoch < 0)
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `A producer that continues must send both its id and its epoch, not id ${body.producerId} and epoch ${body.producerEpoch}`,
+        `A producer that re-initializes must send both its id and its epoch, not id ${body.producerId} and epoch ${body.producerEpoch}`,
       );
     return {
       errorCode: 0,
-      ...(await (body.transactionalId === null ? idempotent(broker, context) : transactional(broker, request, body.transactionalId))),
+      ...(await (body.transactionalId === null ? initIdempotent(broker, context) : initTransactional(broker, request, body.transactionalId))),
     };
   } catch (error) {
-    // `idempotent` has chosen a code on which every producer retries. For a transactional producer `transactionError` chooses the code.
+    // An idempotent producer's error is sent unchanged, because `initIdempotent` has already chosen its code. Others are mapped by `transactionError`.
     const name = body.transactionalId === null && error instanceof ProtocolError ? error.error : transactionError(error);
     const errorCode = wireCode(kafka.apis.initProducerId.name, version, name);
     metrics.failed("InitProducerId", errorCode);
-    // The response has no field for the message, so it is logged here. Missing rights are logged when they are checked.
+    // The response has no field for the message, so it is logged here. Authorization failures are already logged by the ACL check.
     if (error instanceof ProtocolError && !error.retriable && !error.error.endsWith("AUTHORIZATION_FAILED"))
       clientWarnings.warn("transactional id", { peer: context.peer, clientId: context.clientId }, error.message);
     return { errorCode, producerId: -1, producerEpoch: -1 };
@@ -38,7 +40,7 @@ async function handle(broker: KafkaParts, request: Request): Promise<kafka.InitP
 }
 
 /** Gives an idempotent producer a new id, even if it already has one. */
-async function idempotent({ operations }: KafkaParts, context: RequestContext): Promise<{ producerId: number; producerEpoch: number }> {
+async function initIdempotent({ operations }: KafkaParts, context: RequestContext): Promise<{ producerId: number; producerEpoch: number }> {
   try {
     return await operations.call("initProducerId", context, { transactionalId: "", transactionTimeoutMs: 0 });
   } catch (cause) {
@@ -49,7 +51,7 @@ async function idempotent({ operations }: KafkaParts, context: RequestContext): 
   }
 }
 
-function transactional(
+function initTransactional(
   { operations, parts }: KafkaParts,
   { context, body }: Request,
   transactionalId: string,

@@ -2,7 +2,7 @@ import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
 import { groupContext, groupError } from "../groups/group-errors.ts";
 
-/** The longest wait for the end of a producer's last transaction. */
+/** Timeout of a relayed request. It includes the time that the request may wait for the producer's previous transaction to finish. */
 const TIMEOUT_MS = 15_000;
 
 /** The context for relaying a request of a transactional producer to the controllers. */
@@ -10,9 +10,9 @@ export function transactionContext(parts: BrokerParts, context: RequestContext):
   return groupContext(parts, context, TIMEOUT_MS);
 }
 
-/** The error for a request that the controllers refused or did not answer. Producers retry after CONCURRENT_TRANSACTIONS, and look for the
- * coordinator again after every other retriable error. Kafka has no code for a limit that the cluster has reached (POLICY_VIOLATION), so the producer
- * gets INVALID_REQUEST, after which it stops.
+/** The error code for a request that the controllers refused or did not answer. Producers retry after CONCURRENT_TRANSACTIONS, and look for the
+ * coordinator again after every other retriable error. The controllers return POLICY_VIOLATION when a limit of the cluster is reached. Kafka's
+ * transaction APIs have no code for that, so the producer gets INVALID_REQUEST, after which it stops.
  * @throws the error itself when it is not a ProtocolError */
 export function transactionError(error: unknown): ErrorName {
   const name = error instanceof ProtocolError ? error.error : null;

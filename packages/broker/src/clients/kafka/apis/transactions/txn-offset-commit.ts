@@ -4,17 +4,18 @@ import { memberOf } from "../groups/group-errors.ts";
 import { commitTopics } from "../groups/offset-commit.ts";
 import { transactionContext } from "./transaction-error.ts";
 
-const FIRST_THAT_ADDS_GROUPS = 5;
+/** From this version on, the request itself adds the group to the transaction (KIP-890). */
+const FIRST_VERSION_THAT_ADDS_GROUP = 5;
 
-/** Commits offsets as part of a transaction. They take effect when the transaction is committed. */
+/** Handles Kafka's TxnOffsetCommit request: commits offsets as part of a transaction. They take effect when the transaction is committed. */
 export const txnOffsetCommit = defineApi({
   api: kafka.apis.txnOffsetCommit,
   versions: [0, 5],
   async handle(broker, { version, context, body }) {
     const { transactionalId, producerId, producerEpoch, groupId: group, generationId, memberId, groupInstanceId } = body;
     const producer = { transactionalId, producerId, producerEpoch };
-    const relayed = transactionContext(broker.parts, context);
-    const topics = await commitTopics(broker, relayed, body.topics, {
+    const relayContext = transactionContext(broker.parts, context);
+    const topics = await commitTopics(broker, relayContext, body.topics, {
       api: "TxnOffsetCommit",
       version,
       group,
@@ -26,9 +27,9 @@ export const txnOffsetCommit = defineApi({
       // In older versions the producer has already added the group with AddOffsetsToTxn. If the group is in no open transaction, this request has arrived
       // after its transaction has ended. It must not begin a new transaction, because the producer would never end it.
       check: async () => {
-        if (version >= FIRST_THAT_ADDS_GROUPS) return;
+        if (version >= FIRST_VERSION_THAT_ADDS_GROUP) return;
         try {
-          await broker.operations.call("joinTransaction", relayed, { producer, partitions: [], group, onlyCheck: true });
+          await broker.operations.call("joinTransaction", relayContext, { producer, partitions: [], group, onlyCheck: true });
         } catch (cause) {
           if (!(cause instanceof ProtocolError) || cause.error !== "INVALID_TXN_STATE") throw cause;
           throw new ProtocolError("TRANSACTION_ABORTABLE", cause.message, { cause });

@@ -9,16 +9,17 @@ import { topicIdOf } from "../topic-names.ts";
 import { countedCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
-const COMMIT_WITHIN_MS = 10_000;
+/** Timeout for replicating an abort marker to the in-sync replicas. */
+const MARKER_TIMEOUT_MS = 10_000;
 
 /** Aborts the transactions that `kafka-transactions abort` names by producer and partition. Kafka's brokers use this API among themselves; Ottla's brokers
  * get the markers through the metadata instead. */
 export const writeTxnMarkers = defineApi({
   api: kafka.apis.writeTxnMarkers,
   versions: [1, 1],
-  async handle(broker, { version, context: asked, body: { markers } }) {
+  async handle(broker, { version, context: clientContext, body: { markers } }) {
     checkItemCount("WriteTxnMarkers", markers, ({ topics }) => topics.flatMap(({ partitionIndexes }) => partitionIndexes));
-    const context = transactionContext(broker.parts, asked);
+    const context = transactionContext(broker.parts, clientContext);
     const refusal = clusterRefusalOf(broker.parts, context, needs.abortTransaction);
     const answers = [];
     for (const { producerId, producerEpoch, transactionResult, coordinatorEpoch, topics } of markers) {
@@ -26,8 +27,8 @@ export const writeTxnMarkers = defineApi({
       for (const { name, partitionIndexes } of topics) {
         const partitions = [];
         for (const partitionIndex of partitionIndexes) {
-          // A commit (`transactionResult` is true) is refused. `coordinatorEpoch` is what DescribeProducers put into that field: the number of the
-          // producer's last ended transaction. The open transaction has the next number.
+          // A commit (`transactionResult` is true) is refused. `coordinatorEpoch` is not an epoch here: Ottla numbers each producer's transactions,
+          // DescribeProducers returns the number of the last ended one in that field, and the tool sends it back. The open one has the next number.
           const error =
             refusal?.error ??
             (transactionResult
@@ -43,25 +44,27 @@ export const writeTxnMarkers = defineApi({
   },
 });
 
+/** Aborts a producer's open transaction in one partition, and returns the error code for the response. */
 async function abort(
   { operations, parts }: KafkaParts,
   context: RequestContext,
   topic: string,
   index: number,
-  named: Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number">,
+  producer: Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number">,
 ): Promise<ErrorName> {
   try {
     const topicId = topicIdOf(parts, topic);
     const partition = findPartition(parts, topicId, index);
+    // -1: the request has no leader epoch to check.
     const leader = partition.requireLeader(-1);
     // True if the controllers know an open transaction of this producer, and have aborted it.
-    if (await operations.call("abortTransactionOf", context, named)) return "NONE";
+    if (await operations.call("abortTransactionOf", context, producer)) return "NONE";
     // -1: the producer has no open transaction in this partition either.
-    if (partition.producers.openSince(named.producerId) < 0) return "NONE";
+    if (partition.producers.openSince(producer.producerId) < 0) return "NONE";
     // The controllers do not know this transaction, so only this partition needs an end marker.
     const partitions = [{ topicId: uuidToBytes(topicId), partitions: [index] }];
-    const marker = { ...named, number: named.number + 1, committed: false, transactionalId: "", partitions };
-    const error = await leader.endTransaction(marker, COMMIT_WITHIN_MS, parts.clock.wallMs());
+    const marker = { ...producer, number: producer.number + 1, committed: false, transactionalId: "", partitions };
+    const error = await leader.endTransaction(marker, MARKER_TIMEOUT_MS, parts.clock.wallMs());
     return error === null ? "NONE" : error.error;
   } catch (cause) {
     return transactionError(cause);
