@@ -5,7 +5,7 @@ import { type Addresses, type AnswerMessage, type CallMessage, type Started, STA
 
 /** The bundle that the thread runs. The path is the same from `src` and from `dist`. */
 const file = fileURLToPath(new URL("../dist/thread.cjs", import.meta.url));
-/** The limit on the start of a cluster. It is generous, because the machine may run many test files at once. */
+/** The timeout for starting a cluster. It is generous, because the machine may run many test files at once. */
 const START_TIMEOUT_MS = 60_000;
 
 type Args<N extends CallName> = Parameters<Calls[N]>;
@@ -30,7 +30,7 @@ export class BrokersThread {
     const { NODE_OPTIONS: _options, NODE_V8_COVERAGE: _coverage, ...env } = process.env;
     this.#worker = new Worker(file, { workerData: { ...options, started: this.#started } satisfies ThreadData, execArgv: [], env });
     this.#worker.unref();
-    this.#worker.on("message", (answer: AnswerMessage) => this.#answered(answer));
+    this.#worker.on("message", (answer: AnswerMessage) => this.#onAnswer(answer));
     this.#worker.on("error", (error) => this.#end(`The brokers have failed: ${error instanceof Error ? error.message : String(error)}`));
     this.#worker.on("exit", () => this.#end("The cluster is closed"));
   }
@@ -48,7 +48,8 @@ export class BrokersThread {
     return outcome;
   }
 
-  /** @throws Error with the message from the brokers' thread and the stack of the caller */
+  /** Calls a method of {@link Calls} in the brokers' thread.
+   * @throws Error with the message from the brokers' thread and the stack of the caller */
   call<N extends CallName>(name: N, ...args: Args<N>): Promise<Result<N>> {
     const failure = new Error();
     // Test runners show the top frame of the stack, so the frames of this package are removed.
@@ -80,7 +81,7 @@ export class BrokersThread {
     await this.#worker.terminate();
   }
 
-  #answered(answer: AnswerMessage): void {
+  #onAnswer(answer: AnswerMessage): void {
     const pending = this.#pending.get(answer.id);
     this.#pending.delete(answer.id);
     if (this.#pending.size === 0) this.#worker.unref();

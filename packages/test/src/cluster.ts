@@ -8,15 +8,15 @@ import { TestBroker } from "./test-broker.ts";
 import { BrokersThread } from "./brokers-thread.ts";
 
 /** The default timeout of a call outside of a test, where no runner gives a time limit. Just below the 5 s of Jest and Vitest. */
-const WAIT_MS = 4500;
+const DEFAULT_TIMEOUT_MS = 4500;
 
 export interface WaitOptions {
   /** How long to wait at most. By default until shortly before the test itself would time out. */
   readonly timeoutMs?: number;
 }
 
-/** A fault for a request: an error by Kafka's name, in which case the request is not carried out; an answer that comes late or `never`; or a connection that breaks,
- * before the request is carried out (`lost-request`) or after (`lost-answer`). */
+/** A fault for a request: an error by Kafka's name, in which case the request is not carried out; an answer that comes late or `never`; or a connection that
+ * breaks, before the request is carried out (`lost-request`) or after (`lost-answer`). */
 export type Outcome = ErrorName | "never" | "lost-request" | "lost-answer" | { readonly lateMs: number };
 
 export interface AnswerOptions {
@@ -48,17 +48,18 @@ export class Cluster implements AsyncDisposable {
     threadOptions(options);
   }
 
-  /** For `@ottla/client`, such as `["127.0.0.1:10242"]`. */
+  /** The bootstrap addresses for `@ottla/client`, such as `["127.0.0.1:10242"]`. */
   get bootstrap(): string[] {
     return [...this.#brokers.addresses.bootstrap];
   }
 
-  /** For Kafka's clients: `new Kafka({ brokers: cluster.kafkaBootstrap })`. */
+  /** The bootstrap addresses for Kafka's clients: `new Kafka({ brokers: cluster.kafkaBootstrap })`. */
   get kafkaBootstrap(): string[] {
     return [...this.#brokers.addresses.kafkaBootstrap];
   }
 
-  /** How a user of the option `users` logs in. For kafkajs: `{ ssl: { ca }, sasl: { mechanism: "plain", username: user, password } }`; for `@ottla/client`:
+  /** The credentials of a user from the option `users`. For kafkajs: `{ ssl: { ca }, sasl: { mechanism: "plain", username: user, password } }`; for
+   * `@ottla/client`:
    * `{ tls: { ca }, user, password }`.
    * @throws Error for an unknown user */
   login(user: string): Login {
@@ -69,7 +70,7 @@ export class Cluster implements AsyncDisposable {
     return { user, password, ca: logins.ca };
   }
 
-  /** Resolves once the cluster serves. Calling it is optional: every other method waits for the start. */
+  /** Resolves once the cluster accepts requests. Calling it is optional: every other method waits for the start. */
   async start(): Promise<this> {
     // Any call will do, because the thread answers only after the cluster has started.
     await this.#brokers.call("controller");
@@ -83,13 +84,13 @@ export class Cluster implements AsyncDisposable {
   /** Writes records. Resolves once every in-sync replica has them. */
   send(topic: string, records: RecordToSend | readonly RecordToSend[], options: WaitOptions = {}): Promise<RecordMetadata[]> {
     const all = Array.isArray(records) ? (records as readonly RecordToSend[]) : [records as RecordToSend];
-    return this.#brokers.call("send", topic, all.map(outgoing), this.#waitMs(options));
+    return this.#brokers.call("send", topic, all.map(outgoing), this.#timeoutMs(options));
   }
 
   /** Waits until a topic has at least `count` records, and returns all its records, the oldest first. Without a count it does not wait.
    * @throws Error on timeout, listing the records that did arrive */
   async received<V = unknown>(topic: string, count = 0, options: WaitOptions = {}): Promise<ReceivedRecord<V>[]> {
-    const records = await this.#brokers.call("received", topic, count, this.#waitMs(options));
+    const records = await this.#brokers.call("received", topic, count, this.#timeoutMs(options));
     return records.map((record) => readable<V>(record));
   }
 
@@ -97,16 +98,16 @@ export class Cluster implements AsyncDisposable {
    * the latest offset.
    * @param options.members how many members the group must have; 1 by default */
   ready(group: string, options: WaitOptions & { readonly members?: number } = {}): Promise<void> {
-    return this.#brokers.call("ready", group, options.members ?? 1, this.#waitMs(options));
+    return this.#brokers.call("ready", group, options.members ?? 1, this.#timeoutMs(options));
   }
 
   /** Waits until a consumer group has committed all records of its topics, or a share group has finished all its records, including those scheduled for
    * later. */
   caughtUp(group: string, options: WaitOptions = {}): Promise<void> {
-    return this.#brokers.call("caughtUp", group, this.#waitMs(options));
+    return this.#brokers.call("caughtUp", group, this.#timeoutMs(options));
   }
 
-  /** Writes the records of a file that `ottla capture` has made, with their partitions, order and times.
+  /** Writes the records of a file that `ottla capture` has created, with their partitions, order and times.
    * @returns the number of records */
   load(path: string): Promise<number> {
     return this.#brokers.call("load", resolve(path));
@@ -120,17 +121,17 @@ export class Cluster implements AsyncDisposable {
     );
   }
 
-  /** The leader of a partition: `await cluster.leaderOf("orders").kill()`. It is looked up at the first action on the result. With several brokers it is never the
-   * {@link coordinator}. */
+  /** The leader of a partition: `await cluster.leaderOf("orders").kill()`. It is looked up at the first action on the result. With several brokers it is
+   * never the {@link coordinator}. */
   leaderOf(topic: string, partition = 0): TestBroker {
     return new TestBroker(
       () => this.#brokers,
-      () => this.#brokers.call("leaderOf", topic, partition, this.#waitMs({})),
+      () => this.#brokers.call("leaderOf", topic, partition, this.#timeoutMs({})),
     );
   }
 
-  /** The group coordinator for Kafka's clients: the broker with the highest id, as long as it runs. Kill it to see how a service copes with that; kafkajs takes about
-   * half a minute. */
+  /** The group coordinator for Kafka's clients: the broker with the highest id, as long as it runs. Kill it to see how a service copes with that; kafkajs
+   * takes about half a minute. */
   coordinator(): TestBroker {
     return new TestBroker(
       () => this.#brokers,
@@ -138,7 +139,7 @@ export class Cluster implements AsyncDisposable {
     );
   }
 
-  /** The broker that leads the controllers. It is looked up at the first action on the result. */
+  /** The broker that is the active controller. It is looked up at the first action on the result. */
   controller(): TestBroker {
     return new TestBroker(
       () => this.#brokers,
@@ -181,7 +182,7 @@ export class Cluster implements AsyncDisposable {
     return this.close();
   }
 
-  /** Makes the time that the running test has left the default timeout of calls.
+  /** Uses the remaining time of the running test as the default timeout of calls.
    * @internal
    * @param leftMs returns the time that the running test has left */
   waitUntil(leftMs: (() => number) | null): void {
@@ -193,8 +194,8 @@ export class Cluster implements AsyncDisposable {
     return this.#thread;
   }
 
-  #waitMs({ timeoutMs }: WaitOptions): number {
-    return timeoutMs ?? this.#testTimeLeftMs?.() ?? WAIT_MS;
+  #timeoutMs({ timeoutMs }: WaitOptions): number {
+    return timeoutMs ?? this.#testTimeLeftMs?.() ?? DEFAULT_TIMEOUT_MS;
   }
 }
 

@@ -8,11 +8,12 @@ export type TopicOptions = Pick<NewTopic, "name" | "partitions" | "replicationFa
 export interface ClusterOptions {
   /** How many brokers the cluster has, from 1 to 9. 1 by default; with 3 the cluster survives the loss of one. */
   readonly brokers?: number;
-  /** Topics to begin with; others are created when they are first used. A topic has as many partitions as there are brokers, unless `partitions` says otherwise. */
+  /** Topics to create at the start; others are created when they are first used. A topic has as many partitions as there are brokers, unless `partitions`
+   * says otherwise. */
   readonly topics?: readonly (string | TopicOptions)[];
   /** Settings of the brokers by their dotted names, such as `{ "auto.create.topics.enable": false }`. */
   readonly settings?: Settings;
-  /** Users with their rights: `{ billing: { read: ["orders"], write: ["invoices"], groups: ["billing"] } }`. With this option the brokers encrypt all
+  /** Users with their permissions: `{ billing: { read: ["orders"], write: ["invoices"], groups: ["billing"] } }`. With this option the brokers encrypt all
    * connections and require a password, which {@link Cluster.login} returns. */
   readonly users?: Users;
 }
@@ -20,12 +21,13 @@ export interface ClusterOptions {
 const BROKERS_MAX = 9;
 const optionNames = ["brokers", "topics", "settings", "users"];
 
-/** @throws TypeError or RangeError naming the option that is wrong */
+/** Validates the options, and fills in their defaults for the thread in which the brokers run.
+ * @throws TypeError or RangeError naming the option that is wrong */
 export function threadOptions(options: ClusterOptions): Omit<ThreadData, "started"> {
   const { brokers = 1, topics = [], settings = {}, users = null } = options;
   const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
-  if (unknown !== undefined) throw new TypeError(`A test cluster has no option ${unknown}; it has ${optionNames.join(", ")}`);
+  if (unknown !== undefined) throw new TypeError(`A test cluster has no option ${unknown}; the options are ${optionNames.join(", ")}`);
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > BROKERS_MAX)
-    throw new RangeError(`Cannot start a cluster with brokers: ${String(brokers)}; it has 1 to ${BROKERS_MAX}`);
+    throw new RangeError(`Cannot start a cluster with brokers: ${String(brokers)}; the number must be from 1 to ${BROKERS_MAX}`);
   return { brokers, settings, users, topics: topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic)) };
 }

@@ -38,12 +38,12 @@ export function readable<V>({ key, value, headers, ...metadata }: PlainRecord): 
   return {
     ...metadata,
     key: textOf(key),
-    value: contentOf(value) as V,
+    value: decodeValue(value) as V,
     headers: Object.fromEntries(headers.map(([name, content]) => [name, textOf(content) ?? ""])),
   };
 }
 
-function contentOf(bytes: Uint8Array | null): unknown {
+function decodeValue(bytes: Uint8Array | null): unknown {
   const text = textOf(bytes);
   if (bytes === null || text === null) return null;
   // Bytes that are not valid UTF-8 do not survive the round trip through a string.

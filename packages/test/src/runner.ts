@@ -9,7 +9,7 @@ export interface Runner {
 }
 
 /** The timeout of the hook that starts a cluster. It is longer than a test's, because the machine may be starting many clusters at once. */
-const START_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 /** The limit on waits in a test whose timeout is unknown or infinite. */
 const FALLBACK_LIMIT_MS = 10_000;
 const JEST_DEFAULT_TIMEOUT_MS = 5000;
@@ -36,8 +36,8 @@ interface VitestHooks {
 
 function ofVitest({ beforeAll, beforeEach, afterAll }: VitestHooks): Runner {
   return {
-    beforeAll: (run) => beforeAll(run, START_MS),
-    beforeEach: (run) => beforeEach(({ task }) => run(() => limited(task.timeout))),
+    beforeAll: (run) => beforeAll(run, START_TIMEOUT_MS),
+    beforeEach: (run) => beforeEach(({ task }) => run(() => finiteTimeoutMs(task.timeout))),
     afterAll: (run) => afterAll(run),
   };
 }
@@ -55,10 +55,10 @@ interface JestState {
 
 function ofJest({ beforeAll, beforeEach, afterAll }: JestHooks): Runner {
   return {
-    beforeAll: (run) => beforeAll(run, START_MS),
+    beforeAll: (run) => beforeAll(run, START_TIMEOUT_MS),
     beforeEach: (run) =>
       beforeEach(() => {
-        const limitMs = limited(jestLimitMs());
+        const limitMs = finiteTimeoutMs(jestLimitMs());
         return run(() => limitMs);
       }),
     afterAll: (run) => afterAll(run),
@@ -87,13 +87,13 @@ function ofMocha({ before, beforeEach, after }: MochaHooks): Runner {
   return {
     beforeAll: (run) =>
       before(function () {
-        this.timeout(START_MS);
+        this.timeout(START_TIMEOUT_MS);
         return run();
       }),
     beforeEach: (run) =>
       beforeEach(function () {
         const test = this.currentTest;
-        return run(() => limited(test?.timeout() ?? 0));
+        return run(() => finiteTimeoutMs(test?.timeout() ?? 0));
       }),
     afterAll: (run) => after(run),
   };
@@ -109,7 +109,7 @@ function ofNode({ before, beforeEach, after }: NodeHooks): Runner {
   return { beforeAll: before, beforeEach: (run) => beforeEach(() => run(() => FALLBACK_LIMIT_MS)), afterAll: after };
 }
 
-/** Runners use 0 or Infinity for no timeout. */
-function limited(ms: number): number {
+/** Replaces 0 and Infinity, which runners use for no timeout, with the fallback limit. */
+function finiteTimeoutMs(ms: number): number {
   return ms > 0 && Number.isFinite(ms) ? ms : FALLBACK_LIMIT_MS;
 }

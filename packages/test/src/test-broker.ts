@@ -13,7 +13,7 @@ export class TestBroker {
     this.#find = find;
   }
 
-  /** Its node id. */
+  /** The broker's node id. */
   get id(): Promise<number> {
     this.#nodeId ??= this.#find();
     return this.#nodeId;
@@ -54,12 +54,12 @@ export class TestBroker {
     return this.#act("reconnect");
   }
 
-  /** Delays each message between this broker and its clients; 0 ends that. */
+  /** Delays each message between this broker and its clients; 0 removes the delay. */
   slowDown(delayMs: number): Promise<void> {
     return this.#act("slowDown", delayMs);
   }
 
-  /** Leaves no free space on its disk. */
+  /** Fills the broker's disk, so that no free space is left. */
   fillDisk(): Promise<void> {
     return this.#act("fillDisk");
   }

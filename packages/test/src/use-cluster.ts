@@ -5,8 +5,8 @@ import { findRunner } from "./runner.ts";
 // Bound when the module loads, because a test may replace `performance.now` with fake timers.
 const nowMs = performance.now.bind(performance);
 
-/** Waits end this fraction of the test's timeout early, so that the test fails with their error and not with the runner's timeout. */
-const RESERVE = 0.1;
+/** The cluster's calls time out earlier than the test, by this fraction of the test's timeout, so that the test fails with their more helpful error. */
+const TIMEOUT_MARGIN = 0.1;
 
 /** Creates a cluster for the calling test file or `describe` block. It starts before the first test, is emptied before each test, and is closed after the
  * last. Works in Vitest, Jest, Mocha and `node:test`. */
@@ -17,7 +17,7 @@ export function useCluster(options: ClusterOptions = {}): Cluster {
   runner.beforeEach(async (limitMs) => {
     const startMs = nowMs();
     await cluster.reset();
-    cluster.waitUntil(() => Math.max(0, startMs + limitMs() * (1 - RESERVE) - nowMs()));
+    cluster.waitUntil(() => Math.max(0, startMs + limitMs() * (1 - TIMEOUT_MARGIN) - nowMs()));
   });
   runner.afterAll(() => cluster.release());
   return cluster;

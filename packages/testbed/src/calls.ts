@@ -9,7 +9,7 @@ import { reset } from "./asked/reset.ts";
 import type { FaultyRequests } from "./brokers/answer-faults.ts";
 import type { BrokerCluster } from "./brokers/broker-cluster.ts";
 
-/** What can be done to a broker, with the argument that it takes. */
+/** The actions that a test can apply to a broker, each with the type of its argument. */
 export interface BrokerActions {
   kill: undefined;
   stop: undefined;
@@ -28,15 +28,15 @@ export type BrokerAction = keyof BrokerActions;
 /** The methods that a test calls, by message, in the thread in which its brokers run. */
 export class Calls {
   readonly #cluster: BrokerCluster;
-  readonly #passed: PassedTime;
+  readonly #passedTime: PassedTime;
   readonly #loader: Loader;
-  readonly #closed: () => void;
+  readonly #onClosed: () => void;
 
-  /** @param closed called when the cluster has closed some time after {@link release} */
-  constructor(cluster: BrokerCluster, closed: () => void) {
-    this.#closed = closed;
+  /** @param onClosed called when the cluster has closed some time after {@link release} */
+  constructor(cluster: BrokerCluster, onClosed: () => void) {
+    this.#onClosed = onClosed;
     this.#cluster = cluster;
-    this.#passed = new PassedTime(cluster);
+    this.#passedTime = new PassedTime(cluster);
     this.#loader = new Loader(cluster);
   }
 
@@ -74,7 +74,7 @@ export class Calls {
     return this.#cluster.coordinator.nodeId;
   }
 
-  /** Returns the node id of the broker that leads the controllers. */
+  /** Returns the node id of the active controller. */
   async controller(): Promise<number> {
     return (await this.#cluster.ottla.admin().describeCluster()).controllerId;
   }
@@ -89,7 +89,7 @@ export class Calls {
   async answer({ topic, ...requests }: Omit<FaultyRequests, "topic"> & { readonly topic: string | null }): Promise<void> {
     const { api, fault } = requests;
     const names = Object.values(kafka.apis).map(({ name }) => name);
-    if (!names.includes(api)) throw new Error(`Kafka has no API "${api}"; it has ${names.join(", ")}`);
+    if (!names.includes(api)) throw new Error(`Kafka has no API "${api}"; its APIs are ${names.join(", ")}`);
     if (fault.kind === "error" && !Object.hasOwn(errors, fault.error))
       throw new Error(`Kafka has no error "${fault.error}"; docs/formats/errors.md lists them, such as NOT_LEADER_OR_FOLLOWER`);
     const [described] = topic === null ? [] : await this.#cluster.ottla.admin().describeTopics([topic]);
@@ -100,11 +100,11 @@ export class Calls {
   }
 
   passTime(ms: number): Promise<void> {
-    return this.#passed.pass(ms);
+    return this.#passedTime.pass(ms);
   }
 
   async reset(): Promise<void> {
-    this.#passed.clear();
+    this.#passedTime.clear();
     await reset(this.#cluster);
     await this.#loader.restoreRetention();
   }
@@ -112,7 +112,7 @@ export class Calls {
   /** As {@link close}, but the brokers keep running until all clients have disconnected.
    * @returns true if no client was connected, so that the cluster is already closed */
   release(): Promise<boolean> {
-    return this.#cluster.release(this.#closed);
+    return this.#cluster.release(this.#onClosed);
   }
 
   async close(): Promise<void> {

@@ -5,8 +5,8 @@ import { namesOf } from "../program/versions.ts";
 import type { Layout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
 
-/** If a step has several stores, the name of each is that of the step with one of these endings. */
-const STORE_ENDINGS = /-(times|alarms|subscriptions|records|ends|left|right|former|values)$/;
+/** If a step has several stores, each is named after the step, with one of these suffixes. */
+const STORE_SUFFIXES = /-(times|alarms|subscriptions|records|ends|left|right|former|values)$/;
 
 /** The timeout of each request that checks for removed records at startup. */
 const LOOKUP_TIMEOUT_MS = 5_000;
@@ -17,13 +17,13 @@ export function warnUser(logger: Logger, program: string, details: object, text:
   else logger.warn({ program, ...details }, text);
 }
 
-/** Warns of topics that a program both reads and writes, if records may come back to it for ever. */
+/** Warns of topics that a program both reads and writes, because their records may loop forever. */
 export function warnOfLoops({ loopTopics, stages }: Plan, { id, onError }: Pick<RunSettings, "id" | "onError">, logger: Logger): void {
   for (const topic of loopTopics)
-    warnUser(logger, id, { topic }, `it writes to "${topic}", which it also reads: records go round until a step filters them out`);
+    warnUser(logger, id, { topic }, `the program writes to "${topic}", which it also reads: records loop until a step filters them out`);
   const topic = typeof onError === "object" ? onError.deadLetterTopic : "";
   if (stages.some(({ reads }) => reads.has(topic)))
-    warnUser(logger, id, { topic }, `records that fail go to "${topic}", which it also reads: it tries each of them until it succeeds`);
+    warnUser(logger, id, { topic }, `failed records go to "${topic}", which the program also reads: each is retried until it succeeds`);
 }
 
 export interface RemovedRecordsOptions {
@@ -34,7 +34,8 @@ export interface RemovedRecordsOptions {
   readonly id: string;
 }
 
-/** Warns of records that were removed before the program had read them, for example by the topic's retention while the program was stopped. They are missing in its results. */
+/** Warns of records that were removed before the program had read them, for example by the topic's retention while the program was stopped. They are missing
+ * in its results. */
 export async function warnOfRemovedRecords({ ottla, layout, logger, id }: RemovedRecordsOptions): Promise<void> {
   const admin = ottla.admin();
   const limits = { timeoutMs: LOOKUP_TIMEOUT_MS };
@@ -49,7 +50,7 @@ export async function warnOfRemovedRecords({ ottla, layout, logger, id }: Remove
     const from = inputs.find((each) => each.topic === topic && each.partition === partition)?.offset ?? to;
     if (from >= to) continue;
     const what = `the records of ${topic}-${partition} from offset ${from} to ${to - 1} were removed before the program "${id}" had read them`;
-    logger.error({ program: id, topic, partition, from, to }, `${what}; it goes on without them`);
+    logger.error({ program: id, topic, partition, from, to }, `${what}; the program continues without them`);
   }
 }
 
@@ -59,6 +60,7 @@ export function warnOfChangedSteps(recorded: ReadonlyMap<string, string>, plan: 
   const former = [...recorded.keys()].filter((name) => !name.startsWith("@"));
   const present = new Set(plan.stages.flatMap(({ stores }) => stores.map(({ name }) => name)));
   const stores = new Set([...former, ...present]);
+  // `remembers` lists the stores with computed state, such as aggregates.
   const added = stepsOf(
     namesOf(plan).remembers.filter((name) => !recorded.has(name)),
     stores,
@@ -70,17 +72,17 @@ export function warnOfChangedSteps(recorded: ReadonlyMap<string, string>, plan: 
   );
   const addedText = `${quoted(added)} ${added.length === 1 ? "is new and begins" : "are new and begin"} with the records that the program has not read yet. To compute everything from the first record on, give the program a new id`;
   const topics = quoted(removed.map((name) => `${id}-${name}`));
-  const removedText = `. ${quoted(removed)} ${removed.length === 1 ? "is" : "are"} no longer part of it; the topics whose names begin with ${topics} stay until somebody deletes them`;
+  const removedText = `. ${quoted(removed)} ${removed.length === 1 ? "is" : "are"} no longer part of the program; the topics whose names begin with ${topics} stay until you delete them`;
   warnUser(logger, id, { added, removed }, removed.length === 0 ? addedText : addedText + removedText);
 }
 
-/** Returns the names of the steps that these stores belong to. A user may name a step "monthly-values", so a suffix in {@link STORE_ENDINGS} is stripped only
+/** Returns the names of the steps that these stores belong to. A user may name a step "monthly-values", so a suffix in {@link STORE_SUFFIXES} is stripped only
  * if another store has the same base name.
  * @param all the stores of the program, removed ones included */
 function stepsOf(stores: readonly string[], all: ReadonlySet<string>): string[] {
-  const stepOf = (store: string): string => store.replace(STORE_ENDINGS, "");
-  const hasEnding = (store: string): boolean => [...all].some((other) => other !== store && stepOf(other) === stepOf(store));
-  return [...new Set(stores.map((store) => (hasEnding(store) ? stepOf(store) : store)))];
+  const stepOf = (store: string): string => store.replace(STORE_SUFFIXES, "");
+  const hasSuffix = (store: string): boolean => [...all].some((other) => other !== store && stepOf(other) === stepOf(store));
+  return [...new Set(stores.map((store) => (hasSuffix(store) ? stepOf(store) : store)))];
 }
 
 function quoted(names: readonly string[]): string {

@@ -8,7 +8,7 @@ import type { RunSettings } from "./options.ts";
 import type { RunningTask } from "./running-task.ts";
 import type { StepCounts } from "./step-counts.ts";
 
-/** Prefix of the keys of the statistics, in the {@link noteTopic}. */
+/** Prefix of the keys of the statistics, in the topic in which the processes of a program publish their progress ({@link noteTopic}). */
 const WORK_PREFIX = "@work/";
 const PUBLISH_INTERVAL_MS = 2_000;
 /** How long shutdown waits for the final statistics to be written. */
@@ -38,7 +38,7 @@ export interface WorkStatisticsOptions {
 export class WorkStatistics implements AsyncDisposable {
   readonly #options: WorkStatisticsOptions;
   readonly #producer: Producer;
-  readonly #ending = new AbortController();
+  readonly #stop = new AbortController();
   readonly #running: Promise<void>;
   #hasTopic = false;
   /** The write in flight; null if there is none. */
@@ -51,7 +51,7 @@ export class WorkStatistics implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#ending.abort(new Error("the program was closed"));
+    this.#stop.abort(new Error("the program was closed"));
     await this.#running;
     await this.#producer.close({ timeoutMs: CLOSE_TIMEOUT_MS });
     await this.#writing;
@@ -59,17 +59,17 @@ export class WorkStatistics implements AsyncDisposable {
 
   async #run(): Promise<void> {
     const { clock, state } = this.#options;
-    const { signal } = this.#ending;
+    const { signal } = this.#stop;
     const sizes = new StoreSizes(state);
-    let former = JSON.stringify([this.#steps(), []]);
+    let previous = JSON.stringify([this.#steps(), []]);
     /** How many more times to write the current statistics. Each change is written twice: two equal records tell readers that the work has stopped. */
     let writesLeft = 0;
     while (!signal.aborted) {
       await delay(clock, PUBLISH_INTERVAL_MS, signal).catch(() => {});
       const [steps, stores] = [this.#steps(), this.#partitions()];
-      const present = JSON.stringify([steps, stores]);
-      if (present !== former) writesLeft = 2;
-      former = present;
+      const current = JSON.stringify([steps, stores]);
+      if (current !== previous) writesLeft = 2;
+      previous = current;
       if (writesLeft === 0) continue;
       const isMeasured = signal.aborted || (await sizes.measure(stores).catch(() => true)); // ignore read errors: the program detects damaged state on its own
       // Measuring large stores takes several rounds, and only a round that completes a measurement counts as one of the two writes.

@@ -35,7 +35,7 @@ export async function findDamage(
   for (const number of tables) {
     const name = `${String(number).padStart(6, "0")}.ldb`;
     const bytes = await readWhole(disk, path.join(directory, name));
-    if (bytes !== null && !(await isTableWhole(bytes, codecs))) return `the file ${name} is not as it was written`;
+    if (bytes !== null && !(await isTableWhole(bytes, codecs))) return `the file ${name} is corrupt`;
   }
   return null;
 }

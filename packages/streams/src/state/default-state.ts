@@ -17,15 +17,15 @@ export interface DefaultStateOptions {
   readonly onDamaged: (text: string) => void;
 }
 
-/** Opens the state of a program without the option `stateDirectory`: in the user's directory for application state, or, if that is not writable, as in many containers, in the
- * temporary directory. */
+/** Opens the state of a program without the option `stateDirectory`: in the user's directory for application state, or, if that is not writable, as in many
+ * containers, in the temporary directory. */
 export async function openDefaultState({ host, program, newName, onDamaged }: DefaultStateOptions): Promise<LevelState> {
   let failure: unknown;
-  for (const place of places(process.platform, process.env))
+  for (const root of places(process.platform, process.env))
     try {
-      await host.disk.makeDirectory(place, { isPrivate: true });
-      const directory = programDirectory(place, program);
-      await moveFormerStates(host, path.join(tmpdir(), NAME, program), directory).catch(() => {}); // a state that cannot be moved is restored from the cluster
+      await host.disk.makeDirectory(root, { isPrivate: true });
+      const directory = programDirectory(root, program);
+      await moveLegacyStates(host, path.join(tmpdir(), NAME, program), directory).catch(() => {}); // a state that cannot be moved is restored from the cluster
       return await LevelState.open(host, directory, newName, onDamaged);
     } catch (error) {
       failure = error;
@@ -41,11 +41,11 @@ export function places(platform: NodeJS.Platform, env: NodeJS.ProcessEnv): strin
   if (platform === "win32") return [...(local === "" ? [] : [path.join(local, NAME)]), temporary];
   if (platform !== "darwin" && path.isAbsolute(xdg)) return [path.join(xdg, NAME), temporary];
   const home = homeOf(env);
-  const below = platform === "darwin" ? ["Library", "Application Support"] : [".local", "state"];
-  return path.isAbsolute(home) ? [path.join(home, ...below, NAME), temporary] : [temporary];
+  const subdirectories = platform === "darwin" ? ["Library", "Application Support"] : [".local", "state"];
+  return path.isAbsolute(home) ? [path.join(home, ...subdirectories, NAME), temporary] : [temporary];
 }
 
-/** Under sudo, HOME may still be that of the user who called it. */
+/** The home directory; empty if there is none. Under sudo it is read from passwd, because HOME may still be that of the user who ran sudo. */
 function homeOf(env: NodeJS.ProcessEnv): string {
   try {
     return env["SUDO_UID"] === undefined ? homedir() : userInfo().homedir;
@@ -55,7 +55,7 @@ function homeOf(env: NodeJS.ProcessEnv): string {
 }
 
 /** Moves state directories out of the temporary directory, where earlier versions kept them: it is shared by all users, and systems delete old files there. */
-async function moveFormerStates({ disk, stores }: DefaultStateOptions["host"], from: string, to: string): Promise<void> {
+async function moveLegacyStates({ disk, stores }: DefaultStateOptions["host"], from: string, to: string): Promise<void> {
   if ((await disk.exists(to)) || !(await disk.exists(from))) return;
   await disk.makeDirectory(to);
   for (const name of await disk.list(from)) {

@@ -13,28 +13,28 @@ interface TableValues {
   readonly early: Map<string, number>;
 }
 
-/** Holds the contents of all global tables of a process in memory. */
+/** Holds the contents of all global tables in memory. As with Kafka Streams' GlobalKTable, each process has all partitions of such a table. */
 export class GlobalValues {
   readonly #tables = new Map<AnyTable, TableValues>();
 
   /** @param tables the tables that {@link applyEarly} updates */
   constructor(tables: Iterable<AnyTable> = []) {
-    for (const table of tables) this.#of(table);
+    for (const table of tables) this.#stateOf(table);
   }
 
   get<V, K>(table: GlobalTable<V, K>, key: K): V | null {
-    return (this.#of(table).values.get(encodedText(table.topic.key, key)) as V | undefined) ?? null;
+    return (this.#stateOf(table).values.get(encodedText(table.topic.key, key)) as V | undefined) ?? null;
   }
 
   /** @param value null deletes the key */
   set(table: AnyTable, key: Uint8Array, value: Uint8Array | null): void {
-    if (value === null) this.#of(table).values.delete(textOf(key));
-    else this.#of(table).values.set(textOf(key), table.topic.value.decode(value));
+    if (value === null) this.#stateOf(table).values.delete(textOf(key));
+    else this.#stateOf(table).values.set(textOf(key), table.topic.value.decode(value));
   }
 
   /** Applies a record that was read for a table. */
   read(table: AnyTable, { partition, offset, key, value }: ReadRecord): void {
-    const { positions, early } = this.#of(table);
+    const { positions, early } = this.#stateOf(table);
     positions.set(partition, offset + 1);
     if (key === null) return;
     const earlyOffset = early.get(textOf(key));
@@ -44,8 +44,8 @@ export class GlobalValues {
     this.set(table, key, value);
   }
 
-  /** Applies a record that a task is about to process. A program may read one topic as a stream and as a global table, and the table may be behind; this way a record always finds
-   * its own value in the table. */
+  /** Applies a record that a task is about to process. A program may read one topic as a stream and as a global table, and the table may be behind; this way
+   * a record always finds its own value in the table. */
   applyEarly(topic: string, record: ReadRecord): void {
     for (const [table, { positions, early }] of this.#tables) {
       if (table.topic.name !== topic) continue;
@@ -56,7 +56,7 @@ export class GlobalValues {
     }
   }
 
-  #of(table: AnyTable): TableValues {
+  #stateOf(table: AnyTable): TableValues {
     let state = this.#tables.get(table);
     if (state === undefined) this.#tables.set(table, (state = { values: new Map(), positions: new Map(), early: new Map() }));
     return state;

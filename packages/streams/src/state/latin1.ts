@@ -4,7 +4,7 @@ import { type Codec, encoded } from "@ottla/client";
 const SHORT_TEXT = 128;
 const NOT_ASCII = /[^\0-\x7f]/;
 /** V8 copies substrings of up to 12 characters. A longer one refers to the whole string and keeps that in memory. */
-const MAX_COPIED = 12;
+const MAX_COPIED_LENGTH = 12;
 
 /** Converts bytes to a latin1 string, one character for each byte, which can serve as a Map key or be embedded in JSON. */
 export function textOf(bytes: Uint8Array): string {
@@ -27,7 +27,7 @@ interface Encode<T> {
   readonly latin1?: (value: T) => string;
 }
 
-/** Makes an `encode` from a function that returns the encoded bytes as a latin1 string. Keys are looked up by that string, so a lookup allocates no bytes. */
+/** Creates an `encode` from a function that returns the encoded bytes as a latin1 string. Keys are looked up by that string, so a lookup allocates no bytes. */
 export function writesLatin1<T>(latin1: (value: T) => string): (value: T) => Uint8Array {
   return Object.assign((value: T) => bytesOf(latin1(value)), { latin1 }) satisfies Encode<T>;
 }
@@ -45,7 +45,7 @@ export function encodedText<T>(codec: Codec<T>, value: T): string {
  * `line.split(",")[0]`, which would keep the whole line in memory. */
 export function keptText<T>(codec: Codec<T>, value: T): string {
   const text = encodedText(codec, value);
-  return text === value && text.length > MAX_COPIED ? textOf(bytesOf(text)) : text;
+  return text === value && text.length > MAX_COPIED_LENGTH ? textOf(bytesOf(text)) : text;
 }
 
 /** Whether each character of the text is one byte in UTF-8. */

@@ -6,6 +6,7 @@ const FOOTER_BYTES = 48;
 const MAGIC = 0xdb4775248b80fb57n;
 /** The trailer after each block: its compression type, and a checksum of block and type. */
 const TRAILER_BYTES = 5;
+/** The compression type of a block that is compressed with Snappy. */
 const SNAPPY = 1;
 /** The limit for a decompressed index block; far larger than any that LevelDB writes. */
 const MAX_INDEX_BYTES = 64 << 20;
@@ -23,14 +24,14 @@ const [COMPARATOR, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 5, 6, 7];
 export async function isTableWhole(bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
   const table = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC) return false;
-  const footer = new Fields(table.subarray(table.length - FOOTER_BYTES));
+  const footer = new FieldReader(table.subarray(table.length - FOOTER_BYTES));
   // The footer points to the metaindex block and to the index block. The values in these two are the handles of all other blocks.
-  for (let index = 0; index < 2; index++) {
+  for (let handleCount = 0; handleCount < 2; handleCount++) {
     const block = blockAt(table, footer);
     if (block === null) return false;
     try {
       const index = block.isCompressed ? await codecs.decompress("snappy", block.content, MAX_INDEX_BYTES) : block.content;
-      for (const handle of valuesIn(Buffer.from(index))) if (blockAt(table, new Fields(handle)) === null) return false;
+      for (const handle of valuesIn(Buffer.from(index))) if (blockAt(table, new FieldReader(handle)) === null) return false;
     } catch (error) {
       return error instanceof CodecUnavailableError; // without the codec the index is unreadable, so the other blocks cannot be found and are assumed intact
     }
@@ -43,7 +44,7 @@ export async function isTableWhole(bytes: Uint8Array, codecs: Codecs): Promise<b
  * @see https://github.com/google/leveldb/blob/main/db/version_edit.cc */
 export function tablesOf(manifest: Uint8Array): Set<number> {
   const tables = new Set<number>();
-  const fields = new Fields(contentOf(Buffer.from(manifest.buffer, manifest.byteOffset, manifest.length)));
+  const fields = new FieldReader(joinFragments(Buffer.from(manifest.buffer, manifest.byteOffset, manifest.length)));
   while (!fields.isAtEnd) {
     const tag = fields.number();
     if (tag === COMPARATOR) fields.skip("bytes");
@@ -60,8 +61,8 @@ export function tablesOf(manifest: Uint8Array): Set<number> {
   return tables;
 }
 
-/** Joins the fragments of a manifest. */
-function contentOf(log: Buffer): Buffer {
+/** Returns the payload of a manifest, without the fragment headers and the padding. */
+function joinFragments(log: Buffer): Buffer {
   const pieces: Buffer[] = [];
   for (let at = 0; at + LOG_HEADER_BYTES <= log.length;) {
     const restBytes = LOG_BLOCK_BYTES - (at % LOG_BLOCK_BYTES);
@@ -80,9 +81,10 @@ interface Block {
   readonly isCompressed: boolean;
 }
 
-/** @param handle the position and the length of the block
+/** Reads a block of a table file.
+ * @param handle the position and the length of the block
  * @returns null if it does not match its checksum */
-function blockAt(table: Buffer, handle: Fields): Block | null {
+function blockAt(table: Buffer, handle: FieldReader): Block | null {
   const from = handle.number();
   const until = from + handle.number();
   // The comparison is negated so that NaN, from a truncated handle, fails it too.
@@ -97,7 +99,7 @@ function blockAt(table: Buffer, handle: Fields): Block | null {
 function* valuesIn(block: Buffer): Generator<Buffer> {
   // The entries are followed by the block's restart points, 4 bytes each, and by their count in the last 4 bytes.
   const end = block.length - 4 * (1 + block.readUInt32LE(block.length - 4));
-  for (const fields = new Fields(block); fields.at < end;) {
+  for (const fields = new FieldReader(block); fields.at < end;) {
     fields.skip("number"); // how much of its key an entry shares with the one before
     const keyBytes = fields.number();
     const valueBytes = fields.number();
@@ -107,7 +109,7 @@ function* valuesIn(block: Buffer): Generator<Buffer> {
 }
 
 /** A sequential reader for LevelDB's encodings: varints and length-prefixed bytes. */
-class Fields {
+class FieldReader {
   at = 0;
   readonly #from: Buffer;
 
@@ -119,7 +121,8 @@ class Fields {
     return !(this.at < this.#from.length);
   }
 
-  /** @returns NaN at the end */
+  /** Reads a varint.
+   * @returns NaN at the end of the buffer */
   number(): number {
     let number = 0;
     for (let factor = 1; ; factor *= 128) {

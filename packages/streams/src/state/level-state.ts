@@ -6,10 +6,11 @@ import { RESTORED, type RestoredFile, RestoredValues } from "./restored-values.t
 import { idOf, type StorePartition, type StorePartitionWrites, type Position, type State } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
 
-/** The most processes of one program on one machine. */
+/** The maximum number of processes of one program on one machine. */
 const MAX_PROCESSES = 100;
 /** Number of entries that {@link LevelState.clear} deletes in one batch. */
 const CLEAR_BATCH_SIZE = 1_000;
+/** The key under which the name of the process is stored. */
 const NAME_KEY = Buffer.from("@name");
 /** A restored partition gets a separate file for its large values if its changelog's end offset is at least this. */
 const SEPARATE_FILE_RECORDS = 1_000;
@@ -22,8 +23,8 @@ const UNUSABLE: Position = { changelog: "", offset: 0, writtenMs: 0 };
 
 /** A changelog position as it is stored in LevelDB, in JSON. */
 interface StoredPosition extends Position {
-  /** The file of large values with checksums, and the real position, for a partition that has such a file. The outer position is then {@link UNUSABLE}, so that earlier versions, which do not know the file,
-   * restore the partition. */
+  /** Set if the partition has a file of large values with checksums: describes that file and holds the real position. The outer position is then
+   * {@link UNUSABLE}, so that earlier versions, which cannot read the file, restore the partition again. */
   readonly checked?: RestoredPartition;
   /** Like `checked`, but for a file without checksums, which an earlier version wrote. */
   readonly restored?: RestoredPartition;
@@ -180,13 +181,13 @@ export class LevelState implements State {
     if (isComplete && restored.isEmpty) {
       this.#valueFiles.delete(id);
       await this.#explainFailure(this.#batch([this.#positionWrite(id, position)]));
-      await this.#remove(restored);
+      await this.#removeValueFile(restored);
     }
     if (restored.isSynced || (restored.grownBytes < SYNC_EVERY_BYTES && !isComplete)) return;
     await restored.saved;
     restored.saved = this.#explainFailure(restored.sync().then(() => this.#batch([this.#positionWrite(id, position)])));
     if (isComplete) await restored.saved;
-    else restored.saved.catch(() => {}); // the next sync awaits `saved` and throws the error
+    else restored.saved.catch(() => {}); // the next sync awaits `positionSaved` and throws the error
   }
 
   async clear(part: StorePartition): Promise<void> {
@@ -197,7 +198,7 @@ export class LevelState implements State {
     await restored?.saved.catch(() => {});
     // If the process dies before all entries are deleted, the next one finds this position and clears the partition again.
     await this.write([{ ...part, writes: [], position: UNUSABLE }]);
-    if (restored !== undefined) await this.#remove(restored);
+    if (restored !== undefined) await this.#removeValueFile(restored);
     let old: StoreOperation[] = [];
     for await (const [key] of this.#directory.store.scan({ from: prefix, until: endOf(prefix) })) {
       old.push({ type: "delete", key });
@@ -249,7 +250,7 @@ export class LevelState implements State {
     return damage;
   }
 
-  async #remove(restored: RestoredValues): Promise<void> {
+  async #removeValueFile(restored: RestoredValues): Promise<void> {
     await restored.close();
     await this.#host.disk.remove(restored.path);
   }
@@ -264,7 +265,7 @@ export class LevelState implements State {
       const restored = checked ?? unchecked;
       const values = restored && (await RestoredValues.open(disk, directory, restored.file, checked !== undefined));
       if (values) this.#valueFiles.set(id, values);
-      else if (restored) onDamaged(`the file ${RESTORED}${restored.file.id} is missing, or a part of it`);
+      else if (restored) onDamaged(`the file ${RESTORED}${restored.file.id} is missing or truncated`);
       this.#positions.set(id, restored && values ? restored.position : position);
     }
     const referencedFiles = new Set(Array.from(this.#valueFiles.values(), (values) => path.basename(values.path)));
@@ -286,12 +287,13 @@ export class LevelState implements State {
     return { type: "put", key: Buffer.from(POSITION_PREFIX + id), value: Buffer.from(JSON.stringify(stored)) };
   }
 
+  /** Awaits a write. If it fails, throws a {@link DamagedStateError} for corruption, and otherwise an error that tells the user what to do. */
   async #explainFailure<T>(change: Promise<T>): Promise<T> {
     try {
       return await change;
     } catch (cause) {
       if (cause instanceof DiskError && cause.code === "LEVEL_CORRUPTION") throw this.#asStateError(cause);
-      const why = `${(cause as Error).message}. Start the program again once there is a directory with space: what is missing in it is restored from the cluster`;
+      const why = `${(cause as Error).message}. Start the program again once the state directory exists and has free space: missing state is restored from the cluster`;
       throw new Error(`Cannot write the state in ${this.#directory.path}: ${why}`, { cause });
     }
   }
@@ -299,11 +301,12 @@ export class LevelState implements State {
   /** Writes a numbered batch. Batches are written one after the other, so that a killed process leaves no gap between the numbers. */
   #batch(operations: readonly StoreOperation[]): Promise<void> {
     const number = this.#nextBatch++;
-    const numbers: StoreOperation[] = [
+    // Each batch adds a marker key with its number, and deletes the oldest marker.
+    const markers: StoreOperation[] = [
       { type: "put", key: batchKey(number), value: Buffer.alloc(0) },
       { type: "delete", key: batchKey(number - NUMBERED_BATCHES) },
     ];
-    const written = this.#lastWrite.then(() => this.#directory.store.batch([...numbers, ...operations]));
+    const written = this.#lastWrite.then(() => this.#directory.store.batch([...markers, ...operations]));
     this.#lastWrite = written.catch(() => {}); // the caller gets the error
     return written;
   }

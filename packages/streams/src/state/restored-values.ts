@@ -26,9 +26,10 @@ export interface RestoredFile {
   readonly until: number;
 }
 
-/** A file with the large values of a restored store partition, in the order of the changelog. LevelDB has only pointers to them, because its compactions would write the values
- * themselves several times. Values that change after the restoration are stored in LevelDB as usual. */
+/** A file with the large values of a restored store partition, in the order of the changelog. LevelDB has only pointers to them, because its compactions
+ * would write the values themselves several times. Values that change after the restoration are stored in LevelDB as usual. */
 export class RestoredValues {
+  /** The changelog offset at which the restoration is complete. */
   readonly until: number;
   /** False for a file that an earlier version created. */
   readonly hasChecksums: boolean;
@@ -139,7 +140,7 @@ export class RestoredValues {
       this.#file.readSync(value, position) === value.length && (!this.hasChecksums || crc32c(value) === pointer.getUint32(20));
     if (isIntact) return value;
     throw new DamagedStateError(
-      new Error(`the value of ${value.length} bytes at ${position} in ${this.#file.path} is not as it was written`),
+      new Error(`the value of ${value.length} bytes at ${position} in ${this.#file.path} is corrupt`),
     );
   }
 
@@ -147,7 +148,7 @@ export class RestoredValues {
     return this.hasChecksums ? POINTER_BYTES : UNCHECKED_POINTER_BYTES;
   }
 
-  /** Makes sure that what was written before this call survives a power failure. */
+  /** Ensures that everything written before this call survives a power failure. */
   async sync(): Promise<void> {
     const size = this.#size;
     this.#syncedOrSyncing = size;

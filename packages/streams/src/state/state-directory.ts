@@ -20,7 +20,7 @@ export interface StateDirectory {
 }
 
 /** Locks a directory and opens its store. A damaged store is deleted and replaced by an empty one.
- * @param onDamaged called with what was wrong, after a damaged store was deleted
+ * @param onDamaged called with a description of the damage, after a damaged store was deleted
  * @returns null if the directory is in use, by another process or within this one */
 export async function openStateDirectory(
   host: StateDirectoryHost,
@@ -59,7 +59,7 @@ async function openGuard({ disk, stores }: StateDirectoryHost, directory: string
     return await openFree(stores, directory);
   } catch (error) {
     if (!isDamage(error)) throw error;
-    // The guard has no entries to lose. Its file LOCK must stay: otherwise a second process could create and lock another one.
+    // The guard has no entries to lose. Its LOCK file must stay: otherwise a second process could create and lock another one.
     for (const name of await disk.list(directory)) if (name !== "LOCK") await disk.remove(path.join(directory, name));
     return await openFree(stores, directory);
   }
@@ -83,7 +83,7 @@ async function openStore(
   }
   await store?.close();
   await host.stores.remove(directory);
-  onDamaged(damage ?? "changes are missing in it, as after a power failure");
+  onDamaged(damage ?? "some writes are missing, for example after a power failure");
   store = await openFree(host.stores, directory);
   return store && { store, next: NUMBERED_BATCHES };
 }

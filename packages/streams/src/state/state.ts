@@ -1,6 +1,6 @@
 import type { CommittedEntries, Write } from "./store.ts";
 
-/** One partition of a store. */
+/** One partition of a state store. */
 export interface StorePartition {
   readonly store: string;
   readonly partition: number;
@@ -28,7 +28,7 @@ export interface StorePartitionWrites extends StorePartition {
 
 /** The local copy of the stores of one process. It can always be restored from the changelogs in the cluster. */
 export interface State extends AsyncDisposable {
-  /** Identifies the process to its group. It is kept with the state, so that a restarted process has the same name. */
+  /** Identifies the process in the program's consumer group. It is kept with the state, so that a restarted process has the same name. */
   readonly name: string;
   /** Called when another running process has the same name, because the state directory was copied. */
   rename(name: string): Promise<void>;

@@ -6,6 +6,7 @@ export function timesOf(step: string): StoreDefinition<number, string> {
   return { name: `${step}-times`, meaning: TIMES, key: string(), value: json() };
 }
 
+/** The {@link StoreDefinition.meaning} by which stores of stream time are recognized. */
 export const TIMES = "times";
 
 /** The store keys of the stream time, and of the latest record timestamp, which is stored only while it is ahead of the stream time. */
@@ -16,8 +17,8 @@ export function latestIn(store: Pick<Store<number, string>, "get">): number {
   return Math.max(store.get(NOW) ?? 0, store.get(LATEST) ?? 0);
 }
 
-/** The stream time of one step: the latest timestamp that has reached it. For a step that reads an internal topic it is held back while other processes may still write earlier
- * records there. It is stored, so that records that were late remain late after a restart. */
+/** The stream time of one step: the latest timestamp that has reached it. For a step that reads an internal topic it is held back while other processes may
+ * still write earlier records there. It is stored, so that records that were late remain late after a restart. */
 export class StepTime {
   readonly #store: Store<number, string>;
   #now: number;
@@ -28,15 +29,15 @@ export class StepTime {
   /** See {@link holdAt}. */
   #limitMs = Infinity;
   readonly #settledMs: (latestMs: number) => number;
-  readonly #isShared: boolean;
+  readonly #readsOnlyInternalTopics: boolean;
 
   /** @param settledMs the stream time at which all results of records up to `latestMs` have been emitted
-   * @param isShared whether all records come from internal topics. Other processes then report the time up to which these topics are complete, so stream time
+   * @param readsOnlyInternalTopics if true, other processes report the time up to which the input topics are complete, so stream time
    * can advance without further records, until the last results have been emitted */
-  constructor(store: Store<number, string>, settledMs: (latestMs: number) => number = (latestMs) => latestMs, isShared = false) {
+  constructor(store: Store<number, string>, settledMs: (latestMs: number) => number = (latestMs) => latestMs, readsOnlyInternalTopics = false) {
     this.#store = store;
     this.#settledMs = settledMs;
-    this.#isShared = isShared;
+    this.#readsOnlyInternalTopics = readsOnlyInternalTopics;
     this.#now = store.get(NOW) ?? 0;
     this.#stored = this.#now;
     this.#latest = latestIn(store);
@@ -84,18 +85,19 @@ export class StepTime {
   }
 
   /** Reads a progress marker that the step has stored with {@link setDone}, such as the time up to which it has deleted windows. */
-  doneUntil(what: string): number {
-    return this.#store.get(what) ?? 0;
+  doneUntil(marker: string): number {
+    return this.#store.get(marker) ?? 0;
   }
 
-  setDone(what: string, until: number): void {
-    this.#store.set(what, until);
+  setDone(marker: string, until: number): void {
+    this.#store.set(marker, until);
   }
 
   #advance(): void {
-    // Stream time follows the latest record, up to the limit. If other processes report that limit, it may go on until all results are emitted.
-    const needsNoRecords = this.#isShared && this.#limitMs < Infinity && this.#latest > 0;
-    const now = Math.min(needsNoRecords ? this.#settledMs(this.#latest) : this.#latest, this.#limitMs);
+    // Stream time follows the latest record, up to the limit. If other processes report that limit, stream time may pass the latest record, until
+    // all results are emitted.
+    const advancesWithoutRecords = this.#readsOnlyInternalTopics && this.#limitMs < Infinity && this.#latest > 0;
+    const now = Math.min(advancesWithoutRecords ? this.#settledMs(this.#latest) : this.#latest, this.#limitMs);
     if (now > this.#now) this.#now = now;
   }
 }

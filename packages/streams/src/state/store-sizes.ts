@@ -11,8 +11,8 @@ export class StoreSizes {
   /** The size in bytes of each partition, as of its last complete scan. */
   readonly #partitionBytes = new Map<string, number>();
   /** The scan in progress: its partition, the first key not read yet, and the bytes counted so far. */
-  #reading: { readonly id: string; from: Uint8Array | null; bytes: number } | null = null;
-  /** The partitions that were read in this round. */
+  #currentScan: { readonly id: string; from: Uint8Array | null; bytes: number } | null = null;
+  /** The partitions that were scanned completely since `measure` last returned true. */
   readonly #scanned = new Set<string>();
 
   constructor(state: Pick<State, "committedEntries">, slice = ENTRIES_PER_SLICE) {
@@ -28,16 +28,16 @@ export class StoreSizes {
     for (const partition of partitions) {
       const id = idOf(partition);
       if (this.#scanned.has(id)) continue;
-      const reading = this.#reading?.id === id ? this.#reading : { id, from: null, bytes: 0 };
-      this.#reading = reading;
-      for await (const [key, value] of this.#state.committedEntries(partition).scan(reading.from, null)) {
+      const scan = this.#currentScan?.id === id ? this.#currentScan : { id, from: null, bytes: 0 };
+      this.#currentScan = scan;
+      for await (const [key, value] of this.#state.committedEntries(partition).scan(scan.from, null)) {
         if (left-- === 0) {
-          reading.from = key;
+          scan.from = key;
           return false;
         }
-        reading.bytes += key.length + value.length;
+        scan.bytes += key.length + value.length;
       }
-      this.#partitionBytes.set(id, reading.bytes);
+      this.#partitionBytes.set(id, scan.bytes);
       this.#scanned.add(id);
     }
     this.#scanned.clear();

@@ -9,7 +9,8 @@ export interface StoreDefinition<V = unknown, K = unknown> {
   readonly meaning: string;
   readonly key: Codec<K>;
   readonly value: Codec<V>;
-  /** Upstream stores whose complete history of changes this store needs. So this store cannot be added to a program that has already run with one of them. */
+  /** Upstream stores whose complete history of changes this store needs.
+   * This store therefore cannot be added to a program that has already run with one of them. */
   readonly follows?: readonly string[];
 }
 
@@ -112,7 +113,7 @@ export class Store<V = unknown, K = unknown> {
     return this.#changed.size;
   }
 
-  /** About how many bytes the changes take once they are written. */
+  /** The estimated size of the uncommitted changes once they are encoded. */
   get changedBytes(): number {
     return this.#changed.size * this.#valueBytes;
   }
@@ -143,7 +144,7 @@ export class Store<V = unknown, K = unknown> {
 
   #get(id: string): V | null {
     const changed = this.#changed.get(id);
-    // undefined: a map does not know the key. null: the key is known to have no value.
+    // undefined: the key is not in that map. null: the key is known to have no value.
     const cached = changed === undefined ? this.#recent.get(id) : changed;
     if (cached !== undefined) return cached;
     const older = this.#older.get(id);

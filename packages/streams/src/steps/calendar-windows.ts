@@ -14,6 +14,7 @@ export function calendarWindows<A, V, K>(windows: CalendarWindows): WindowShape<
     everyMs: 1,
     stores: [],
     open: (_, windows, next) => ({
+      // Adds the record to its window. Returns false if that window has closed.
       take(record, key) {
         const start = startOf(record.timestamp);
         if (start < windows.openFrom) return false;

@@ -5,15 +5,16 @@ import { synchronous } from "../program/synchronous.ts";
 import type { Lookup, TableParts } from "../program/table.ts";
 
 /** A table whose values are computed from those of another one, as by `map` and `filter`. It has no store: lookups compute the value again.
- * @param change computes the new value; returns null to exclude the key from the result */
+ * @param kind the name of the operation, such as `filter`
+ * @param transform computes the new value; returns null to exclude the key from the result */
 export function computedTable<V, W, K>(
   kind: string,
   table: TableParts<V, K>,
   values: Codec<W>,
-  change: (value: V, key: K) => W | null,
+  transform: (value: V, key: K) => W | null,
 ): TableParts<W, K> {
   const { name, keys, topicKeys = keys, changesTwice = false, former = [] } = table;
-  const changed = (value: V | null, key: K): W | null => (value === null ? null : synchronous(change(value, key), kind));
+  const transformed = (value: V | null, key: K): W | null => (value === null ? null : synchronous(transform(value, key), kind));
   const step = new Step({
     kind,
     inputs: [table.step],
@@ -21,14 +22,14 @@ export function computedTable<V, W, K>(
       take(record: StreamRecord<Change<V>, K>) {
         const { key, value } = record;
         if (key === null) return;
-        const [before, after] = [changed(value.before, key), changed(value.after, key)];
+        const [before, after] = [transformed(value.before, key), transformed(value.after, key)];
         if (before !== null || after !== null) forward(withValue(record, { before, after }));
       },
     }),
   });
   const lookup = (stores: Stores): Lookup<W, K> => {
-    const found = table.lookup(stores);
-    return { get: (key, atMs) => changed(found.get(key, atMs), key) };
+    const source = table.lookup(stores);
+    return { get: (key, atMs) => transformed(source.get(key, atMs), key) };
   };
   return {
     name,
@@ -42,8 +43,8 @@ export function computedTable<V, W, K>(
     store: null,
     ...inheritedWindows([table], lookup),
     async *scan(stores, fromMs, toMs) {
-      for await (const [key, before] of table.scan(stores, fromMs, toMs)) {
-        const value = changed(before, key);
+      for await (const [key, sourceValue] of table.scan(stores, fromMs, toMs)) {
+        const value = transformed(sourceValue, key);
         if (value !== null) yield [key, value] as const;
       }
     },
@@ -57,7 +58,7 @@ export function inheritedWindows<R, K>(
   lookup: TableParts<R, K>["lookup"],
 ): Pick<TableParts<R, K>, "groupKeys" | "windowsOf" | "windowed"> {
   const groupKeys = tables[0]?.groupKeys;
-  if (groupKeys === undefined) return {};
+  if (groupKeys === undefined) return {}; // only windowed tables have `groupKeys`
   return {
     groupKeys,
     windowed: tables.flatMap(({ windowed = [] }) => windowed),

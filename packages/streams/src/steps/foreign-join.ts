@@ -19,7 +19,9 @@ export interface ForeignJoinParts<V, W, R, K, N> {
   readonly other: TableParts<W, N>;
   /** Whether values without a match have a result too, as in a left join. */
   readonly isOuter: boolean;
+  /** Returns the foreign key of a row; null if it has none. */
   key(value: V, key: K): N | null;
+  /** Computes the result from a row and its match in the other table. */
   pair(value: V, match: W | null): R;
 }
 
@@ -41,6 +43,7 @@ interface Match {
  * holds its foreign key, and gets an answer at once and again whenever the other table's value changes. */
 export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>): TableParts<R, K> {
   const { kind, name, other } = options;
+  // A table with `changesTwice` may emit intermediate values that it never really had. Storing its values gives each change the right previous value.
   const table = options.table.changesTwice === true ? materialized(options.table, `${name}-values`) : options.table;
   const subscriptions: TopicUse = { name: `${name}-input`, key: other.keys, value: json<Subscription>(), isInternal: true };
   const answers: TopicUse = { name: `${name}-answers`, key: table.keys, value: json<Answer>(), isInternal: true };
@@ -52,9 +55,9 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
     value: json(),
     follows: storesBehind(table.step),
   };
-  const subscriptionWriter = writeTo(subscribing(joined, store), subscriptions);
-  const after = answering({ name, other, subscriptions, answers, after: subscriptionWriter });
-  const answerReader = new Step({ kind: "from", reads: answers, after, open: ({ forward }) => ({ take: forward }) });
+  const subscriptionWriter = writeTo(subscribeStep(joined, store), subscriptions);
+  const answerWriter = answering({ name, other, subscriptions, answers, after: subscriptionWriter });
+  const answerReader = new Step({ kind: "from", reads: answers, after: answerWriter, open: ({ forward }) => ({ take: forward }) });
   const step = new Step({
     kind,
     inputs: [table.step, answerReader],
@@ -87,7 +90,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
 }
 
 /** The step that subscribes each row of the table to its foreign key, and unsubscribes it from its previous foreign key. */
-function subscribing<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, store: StoreDefinition<Match, K>): Step {
+function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, store: StoreDefinition<Match, K>): Step {
   const { name, table, other } = options;
   const times = timesOf(name);
   const hasWindows = table.groupKeys !== undefined;
@@ -146,11 +149,11 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
     if (key === null) return;
     const storedMatch = this.#matches.get(key);
     // Input 0 has the changes of the table, and input 1 the answers.
-    if (input === 0) this.#change(record as StreamRecord<Change<V>, K>, key, storedMatch);
-    else this.#answer(record as StreamRecord<Answer, K>, key, storedMatch);
+    if (input === 0) this.#onRowChange(record as StreamRecord<Change<V>, K>, key, storedMatch);
+    else this.#onAnswer(record as StreamRecord<Answer, K>, key, storedMatch);
   }
 
-  #change(record: StreamRecord<Change<V>, K>, key: K, storedMatch: Match | null): void {
+  #onRowChange(record: StreamRecord<Change<V>, K>, key: K, storedMatch: Match | null): void {
     const { before, after } = record.value;
     const foreign = foreignKeyOf(this.#options, after, key);
     const { table, isOuter } = this.#options;
@@ -172,7 +175,7 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
     this.#emit(record, resultOf(this.#options, storedMatch, before), resultOf(this.#options, match, after));
   }
 
-  #answer(record: StreamRecord<Answer, K>, key: K, storedMatch: Match | null): void {
+  #onAnswer(record: StreamRecord<Answer, K>, key: K, storedMatch: Match | null): void {
     const { foreign, value } = record.value;
     const waiting = storedMatch?.waiting;
     const present = this.#values.get(key) ?? (waiting === undefined ? null : this.#options.table.values.decode(bytesOf(waiting)));

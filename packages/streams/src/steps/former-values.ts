@@ -14,6 +14,7 @@ const RETENTION_MS = 86_400_000;
  * delays their deletion by at most this long. */
 const MAX_TRANSIT_MS = 3_600_000;
 
+/** A page is full when it has `PAGE_VALUES` values, or `PAGE_CHARACTERS` characters in them. */
 const PAGE_VALUES = 32;
 const PAGE_CHARACTERS = 100_000;
 
@@ -24,7 +25,8 @@ interface Former {
   readonly value: string | null;
 }
 
-/** Former values of one key, the earliest first. Page 0 has the latest values. When it is full, it is stored under the number `next`, and page 0 starts empty again. */
+/** Former values of one key, the earliest first. Page 0 has the latest values. When it is full, it is stored under the number `next`, and page 0 starts empty
+ * again. */
 interface Page {
   readonly values: readonly Former[];
   /** The number for the next full page; only page 0 has it. */
@@ -63,7 +65,7 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
       let deleteBeforeMs = 0;
       /** The next value of `deleteBeforeMs`, and when it was computed. It takes effect after {@link MAX_TRANSIT_MS}. */
       let next = { deleteBeforeMs, atMs: clock.monotonicMs() };
-      const sweep = sweeper(pages, (page, { start }) => withoutEndedBy(deleteBeforeMs, page, start));
+      const sweep = sweeper(pages, (page, { start }) => withoutExpired(deleteBeforeMs, page, start));
       const onAdvance = async (): Promise<void> => {
         const atMs = clock.monotonicMs();
         if (atMs >= next.atMs + MAX_TRANSIT_MS) {
@@ -104,6 +106,7 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
   };
 }
 
+/** Reads and writes the history of each key, which is stored in {@link Page}s. */
 class FormerPages<V, K> {
   readonly #pages: Store<Page, Windowed<K>>;
   readonly #values: Codec<V>;
@@ -162,8 +165,8 @@ class FormerPages<V, K> {
   }
 }
 
-/** The page without values that were replaced by `ms`; null if none remain. */
-function withoutEndedBy(ms: number, page: Page, number: number): Page | null {
+/** The page without values that were replaced at or before the time `ms`; null if none remain. */
+function withoutExpired(ms: number, page: Page, number: number): Page | null {
   const { values } = page;
   if ((values.at(-1)?.until ?? 0) <= ms) return null;
   const [first] = values;

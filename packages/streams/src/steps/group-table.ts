@@ -10,7 +10,7 @@ import { bytesOf, textOf } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { materialized } from "./kept-table.ts";
 
-/** Groups the values of a table by another key. */
+/** Implements `Table.groupBy`: repartitions the changes of a table by another key, through an internal topic. */
 export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key: K) => N | null, keys: Codec<N>): GroupParts<V, N> {
   const { name, values } = table;
   return {
@@ -19,6 +19,7 @@ export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key:
     values,
     repartition(result) {
       const topic = { name: `${result}-input`, key: keys, value: changeCodec(withAllNumbers(values)), isInternal: true };
+      // A table with `changesTwice` may emit intermediate values that it never really had. Storing its values gives each change the right previous value.
       const { step } = table.changesTwice === true ? materialized(table, `${result}-values`) : table;
       const after = writeTo(changesByGroup(step, key, keys), topic);
       return new Step({ kind: "from", reads: topic, after, open: ({ forward }) => ({ take: forward }) });
@@ -57,7 +58,7 @@ interface Group<A> {
   readonly result: A;
 }
 
-/** A table with a result for each group of another table's values. */
+/** Aggregates a grouped table. When a row changes, its old value is subtracted from the result of its group, and its new value is added. */
 export function groupTable<A, V, K>(options: ResultParts<A, K> & Membership<A, V>): TableParts<A, K> {
   const { kind, name, input, keys, values, add, subtract } = options;
   const store: StoreDefinition<Group<A>, K> = {
@@ -73,7 +74,7 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & Membership<A, V
     stores: [store],
     open(context) {
       const groups = context.store(store);
-      const next = withCopies(context, { values, next: replace });
+      const next = withCopies(context, { values, next: applyChange });
       return {
         take(record: StreamRecord<Change<V>, K>) {
           const { key, value } = record;
@@ -94,7 +95,7 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & Membership<A, V
   });
 
   /** @param all the result so far; null if the group has no other values */
-  function replace(all: A | null, { before, after }: Change<V>): A | null {
+  function applyChange(all: A | null, { before, after }: Change<V>): A | null {
     const rest = all === null || before === null ? all : returned(subtract(all, before), kind);
     return after === null ? rest : returned(add(rest, after), kind);
   }

@@ -7,7 +7,7 @@ import { timesOf } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { sweeper } from "./sweeper.ts";
 
-/** A table with the result of an aggregation without windows for each key. */
+/** The table of an aggregation without windows, such as `count`: it stores one result for each key. */
 export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: Result<A, V, K>): TableParts<A, K> {
   const { values } = result;
   const store = { name, meaning: kind, key: keys, value: withAllNumbers(values) };
@@ -18,46 +18,46 @@ export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: Res
 export function materialized<V, K>(table: TableParts<V, K>, name: string): TableParts<V, K> {
   const { step, keys, values, groupKeys, lookup } = table;
   const store = { name, meaning: "table", key: keys, value: withAllNumbers(values) };
-  const kept = keptTable({
+  const stored = keptTable({
     kind: "remember",
     inputs: [step],
     store,
-    ...(groupKeys !== undefined && { forgetsWith: lookup }),
+    ...(groupKeys !== undefined && { windowedSource: lookup }),
     nextIn:
       () =>
       (_, { value }: StreamRecord<Change<V>, K>) =>
         value.after,
   });
-  return { ...table, ...kept, values, changesTwice: false };
+  return { ...table, ...stored, values, changesTwice: false };
 }
 
-/** Makes a table whose values are kept in a store.
- * @param o.nextIn returns, for one task, the function that computes a key's new value from its current value and a record
- * @param o.forgetsWith looks up values in the windowed source table. That table deletes expired windows without emitting a change, so this table deletes its
- * copies when the lookup finds nothing */
+/** Creates a table whose values are kept in a store. Each input record updates the value of its key, and the change is forwarded.
+ * @param options.nextIn returns, for one task, the function that computes a key's new value from its current value and a record
+ * @param options.windowedSource looks up values in the windowed source table. That table deletes expired windows without emitting a change, so this table
+ * deletes its copies when the lookup finds nothing */
 export function keptTable<V, K, R>({
   store,
   nextIn,
-  forgetsWith,
+  windowedSource,
   ...options
 }: Omit<StepOptions, "open" | "stores"> & {
   readonly store: StoreDefinition<V, K>;
-  readonly forgetsWith?: TableParts<V, K>["lookup"];
+  readonly windowedSource?: TableParts<V, K>["lookup"];
   nextIn(context: StepContext): (before: V | null, record: StreamRecord<R, K>) => V | null;
 }): TableParts<V, K> {
   const times = timesOf(store.name);
   const step = new Step({
     ...options,
-    stores: forgetsWith === undefined ? [store] : [store, times],
+    stores: windowedSource === undefined ? [store] : [store, times],
     open(context) {
-      const kept = context.store(store);
+      const entries = context.store(store);
       const next = nextIn(context);
-      const followed = forgetsWith?.(context);
+      const source = windowedSource?.(context);
       const time =
-        followed &&
+        source &&
         context.openTime(
           times,
-          sweeper(kept, (value, key) => (followed.get(key) === null ? null : value)),
+          sweeper(entries, (value, key) => (source.get(key) === null ? null : value)),
         );
       return {
         take(record: StreamRecord<R, K>) {
@@ -66,13 +66,13 @@ export function keptTable<V, K, R>({
           // In a topic that is read as a table, a null value deletes its key. From any other input it is dropped.
           if (record.value === null && options.reads === undefined) return context.dropped("no value");
           time?.observe(record.timestamp);
-          const value = kept.change(key, (before) => next(before, record));
+          const value = entries.change(key, (before) => next(before, record));
           if (value.before !== null || value.after !== null) context.forward(withValue(record, value));
         },
       };
     },
   });
   const { name, key: keys, value: values } = store;
-  const kept = (stores: Stores): Store<V, K> => stores.store(store);
-  return { name, step, keys, values, store, lookup: kept, scan: (stores) => kept(stores).scan() };
+  const storeIn = (stores: Stores): Store<V, K> => stores.store(store);
+  return { name, step, keys, values, store, lookup: storeIn, scan: (stores) => storeIn(stores).scan() };
 }

@@ -7,7 +7,8 @@ export function handleLate({ dropped, send }: StepContext, record: StreamRecord,
   else send(topic, record);
 }
 
-/** Declares a topic for late records, so that the program creates it. The step `windows` writes to it. */
+/** Adds a step that only declares the topic for late records, so that the program creates that topic. The records themselves are sent by the windowed
+ * step `windows`, with {@link handleLate}. */
 export function addLateTopic(windows: Step, topic: TopicUse): Step {
   return new Step({ kind: "late", inputs: [windows], writes: topic, open: () => ({ take() {} }) });
 }

@@ -6,14 +6,15 @@ import { keptText } from "../state/latin1.ts";
 
 export interface AsyncOptions<V, K, W> {
   readonly keys: Codec<K>;
-  /** @param signal aborts when the call takes too long */
+  /** The user's function.
+   * @param signal aborts when the call takes too long */
   readonly change: (value: V, record: StreamRecord<V, K>, signal: AbortSignal) => Promise<W>;
   readonly concurrency: number;
   readonly timeoutMs: number;
 }
 
-/** Calls an asynchronous function for each record. Calls for the same key run one after the other. Results are forwarded in the order of the records, so that a slow call makes no
- * record late. */
+/** Calls an asynchronous function for each record. Calls for the same key run one after the other. Results are forwarded in the order of the records, so that
+ * a slow call does not make its record late for a downstream window. */
 export function mapAsync<V, K, W>(
   { later, forward, clock }: StepContext,
   { keys, change, concurrency, timeoutMs }: AsyncOptions<V, K, W>,
@@ -41,7 +42,7 @@ export function mapAsync<V, K, W>(
   }
 
   /** Settles like `calling`, but not before the previous record has been forwarded or has failed. */
-  async function inTurn(calling: Promise<W>, before: Promise<unknown>): Promise<W> {
+  async function inRecordOrder(calling: Promise<W>, before: Promise<unknown>): Promise<W> {
     await before;
     return await calling;
   }
@@ -54,7 +55,8 @@ export function mapAsync<V, K, W>(
       calls.set(key, calling);
       const forget = (): void => void (calls.get(key) === calling && calls.delete(key));
       calling.then(forget, forget);
-      lastForwarded = later(inTurn(calling, lastForwarded), (value) => forward(withValue(record, value)));
+      // `later` forwards the result once the promise resolves, and makes the next commit wait for that.
+      lastForwarded = later(inRecordOrder(calling, lastForwarded), (value) => forward(withValue(record, value)));
     },
   };
 }

@@ -11,6 +11,7 @@ export const [EMITTED_UNTIL, DELETED_UNTIL] = ["told", "forgotten"];
 /** The minimum time for which windows are kept for a joined table whose stream time lags behind. */
 const MIN_WAIT_MS = 60_000;
 
+/** Defines when the windows of one kind begin, close and are deleted. */
 export interface WindowTimes {
   /** The end of the window that begins at a time. */
   endOf(start: number): number;
@@ -20,8 +21,10 @@ export interface WindowTimes {
   earliestStartContaining(ms: number): number;
   /** Windows begin at multiples of this time. */
   readonly everyMs: number;
+  /** How long after its end a window still accepts records. */
   readonly graceMs: number;
   readonly retentionMs: number;
+  /** Whether each result is emitted once, when its window closes, instead of at every change. */
   readonly onClose: boolean;
 }
 
@@ -31,6 +34,7 @@ export class OpenWindows<A, K> {
   readonly #times: WindowTimes;
   readonly #context: StepContext;
   readonly #results: Store<A, Windowed<K>>;
+  /** The stream times of the joined tables that look up these results. */
   readonly #neededBy: WindowedTable["neededBy"];
 
   constructor(
@@ -91,14 +95,14 @@ export class OpenWindows<A, K> {
     return Math.min(this.openFrom - retentionMs, ...others.map((other) => other.doneUntil(EMITTED_UNTIL)));
   }
 
-  /** Calls `each` for the windows that begin before `until` and that no earlier call has visited. The progress is stored under the key `what`. */
-  async #forEachNew(what: string, until: number, each: (key: Windowed<K>, result: A) => void): Promise<readonly [number, number]> {
+  /** Calls `each` for the windows that begin before `until` and that no earlier call has visited. The progress is stored under the key `marker`. */
+  async #forEachNew(marker: string, until: number, each: (key: Windowed<K>, result: A) => void): Promise<readonly [number, number]> {
     const { everyMs } = this.#times;
-    const from = this.time.doneUntil(what);
+    const from = this.time.doneUntil(marker);
     const end = Math.ceil(until / everyMs) * everyMs;
     if (end <= from) return [from, from];
     for await (const [key, result] of this.#results.scan(startBytes(from), startBytes(end))) each(key, result);
-    this.time.setDone(what, end);
+    this.time.setDone(marker, end);
     return [from, end];
   }
 }

@@ -24,6 +24,7 @@ export interface Moment<S, W, K> {
   wakeAt(timestamp: number): void;
 }
 
+/** The options of `Stream.process`. */
 export interface OwnStepOptions<V, S, W, K> {
   /** The name of the step's state. */
   readonly name: string;
@@ -37,18 +38,18 @@ export interface OwnStepOptions<V, S, W, K> {
   wake?(moment: Moment<S, W, K>): void;
 }
 
-/** What the step stores for a key. */
+/** The stored state and alarms of one key. */
 interface Entry<S> {
   readonly state: S | null;
   /** The times of its alarms, the earliest first. */
   readonly alarms: readonly number[];
-  /** The timestamp of the key's latest {@link WaitingRecord}, if it has one. */
+  /** The timestamp of the key's latest {@link DeferredRecord}, if it has one. */
   readonly waitsUntil?: number;
 }
 
 /** A record that is deferred until an earlier alarm of its key has fired. The alarm cannot fire yet, because other processes may still write records with
  * earlier timestamps. */
-interface WaitingRecord {
+interface DeferredRecord {
   /** The encoded value, as latin1 text. */
   readonly value: string;
   readonly headers?: readonly (readonly [key: string, value: string | null])[];
@@ -58,9 +59,9 @@ interface WaitingRecord {
 }
 
 /** An entry in the store of due work: 1 for an alarm, or a deferred record. */
-type Due = 1 | WaitingRecord;
+type Due = 1 | DeferredRecord;
 
-/** Makes the step of `Stream.process`: runs the user's functions with state and alarms (stream-time timers) for each key.
+/** Creates the step of `Stream.process`: runs the user's functions with state and alarms (stream-time timers) for each key.
  * @param values the codec of the input values */
 export function ownStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Codec<V>, options: OwnStepOptions<V, S, W, K>): Step {
   const { name } = options;
@@ -73,8 +74,8 @@ export function ownStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Codec<V
     inputs: [input],
     stores: [entries, alarms, times],
     open(context) {
-      const time = context.openTime(times, () => work.ring());
-      const work: OwnStepWorker<V, S, W, K> = new OwnStepWorker(
+      const time = context.openTime(times, () => work.runDue());
+      const work: ProcessWorker<V, S, W, K> = new ProcessWorker(
         options,
         { keys, values, states: state },
         context,
@@ -86,24 +87,25 @@ export function ownStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Codec<V
   });
 }
 
-interface OwnCodecs<V, S, K> {
+interface ProcessCodecs<V, S, K> {
   readonly keys: Codec<K>;
   readonly values: Codec<V>;
   readonly states: Codec<S>;
 }
 
-class OwnStepWorker<V, S, W, K> {
+class ProcessWorker<V, S, W, K> {
   readonly #options: OwnStepOptions<V, S, W, K>;
   readonly #context: StepContext;
   readonly #entries: Store<Entry<S>, K>;
-  /** Alarms and waiting records of all keys, ordered by time. The `end` of their keys is 0 for an alarm, and a number from 1 for a waiting record. */
+  /** Alarms and deferred records of all keys, ordered by time. Their keys reuse the type of a window's key: `start` is the time, and `end` is 0 for an
+   * alarm, or a positive sequence number for a deferred record. */
   readonly #due: Store<Due, Windowed<K>>;
   readonly #time: StepTime;
-  readonly #codecs: OwnCodecs<V, S, K>;
+  readonly #codecs: ProcessCodecs<V, S, K>;
 
   constructor(
     options: OwnStepOptions<V, S, W, K>,
-    codecs: OwnCodecs<V, S, K>,
+    codecs: ProcessCodecs<V, S, K>,
     context: StepContext,
     [entries, due]: readonly [Store<Entry<S>, K>, Store<Due, Windowed<K>>],
     time: StepTime,
@@ -120,35 +122,35 @@ class OwnStepWorker<V, S, W, K> {
     const { key, value, timestamp, headers } = record;
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
     this.#time.observe(timestamp);
-    this.#wake(key, Math.min(timestamp, this.#time.now));
+    this.#fireAlarms(key, Math.min(timestamp, this.#time.now));
     // A record can be ahead of stream time only while stream time is held back for upstream tasks.
-    if (timestamp > this.#time.now && this.#mustWait(key, timestamp)) return this.#keepWaiting(record, key);
+    if (timestamp > this.#time.now && this.#mustDefer(key, timestamp)) return this.#defer(record, key);
     this.#call(key, timestamp, headers, (moment) => this.#options.each(value, moment, record));
   }
 
-  /** Runs the alarms and waiting records that are due, in the order of time. */
-  async ring(): Promise<void> {
+  /** Runs the alarms and deferred records that are due, in the order of time. */
+  async runDue(): Promise<void> {
     for (;;) {
       // The user's functions may set alarms that are already due, so the scan repeats until it finds nothing.
       const due: [Windowed<K>, Due][] = [];
       for await (const each of this.#due.scan(null, startBytes(this.#time.now + 1))) due.push(each);
       if (due.length === 0) return;
       due.sort(([one], [other]) => one.start - other.start || one.end - other.end);
-      for (const [at, what] of due) {
+      for (const [at, item] of due) {
         this.#due.set(at, null);
-        if (what === 1) this.#context.attempt(() => this.#wake(at.key, at.start));
-        else this.#takeWaiting(at, what);
+        if (item === 1) this.#context.attempt(() => this.#fireAlarms(at.key, at.start));
+        else this.#processDeferred(at, item);
       }
     }
   }
 
-  /** Whether a record has to wait for an earlier alarm or another waiting record of its key. */
-  #mustWait(key: K, timestamp: number): boolean {
+  /** Whether a record has to wait for an earlier alarm or another deferred record of its key. */
+  #mustDefer(key: K, timestamp: number): boolean {
     const { alarms: [next = Infinity] = [], waitsUntil = 0 } = this.#entries.get(key) ?? {};
     return next <= timestamp || waitsUntil > this.#time.now;
   }
 
-  #keepWaiting({ value, timestamp, headers }: StreamRecord<V, K>, key: K): void {
+  #defer({ value, timestamp, headers }: StreamRecord<V, K>, key: K): void {
     const { source } = this.#context;
     const entry = this.#entries.get(key) ?? { state: null, alarms: [] };
     this.#entries.set(key, { ...entry, waitsUntil: Math.max(timestamp, entry.waitsUntil ?? 0) });
@@ -165,21 +167,21 @@ class OwnStepWorker<V, S, W, K> {
     );
   }
 
-  #takeWaiting({ key, start: timestamp }: Windowed<K>, waiting: WaitingRecord): void {
-    const { topic, offset = 0 } = waiting;
-    const headers = (waiting.headers ?? []).map(([name, value]) => ({ key: name, value: value === null ? null : bytesOf(value) }));
-    const bytes = bytesOf(waiting.value);
-    const place = { topic: topic ?? "", partition: this.#context.partition, offset, leaderEpoch: 0 };
-    const source = topic === undefined ? null : { ...place, timestamp, key: this.#codecs.keys.encode(key), value: bytes, headers };
+  #processDeferred({ key, start: timestamp }: Windowed<K>, deferred: DeferredRecord): void {
+    const { topic, offset = 0 } = deferred;
+    const headers = (deferred.headers ?? []).map(([name, value]) => ({ key: name, value: value === null ? null : bytesOf(value) }));
+    const bytes = bytesOf(deferred.value);
+    const origin = { topic: topic ?? "", partition: this.#context.partition, offset, leaderEpoch: 0 };
+    const source = topic === undefined ? null : { ...origin, timestamp, key: this.#codecs.keys.encode(key), value: bytes, headers };
     this.#context.attempt(() => {
       const value = this.#codecs.values.decode(bytes);
-      this.#wake(key, timestamp);
+      this.#fireAlarms(key, timestamp);
       this.#call(key, timestamp, headers, (moment) => this.#options.each(value, moment, { key, value, timestamp, headers }));
     }, source);
   }
 
   /** Runs the alarms of a key that were set for `until` or earlier. */
-  #wake(key: K, until: number): void {
+  #fireAlarms(key: K, until: number): void {
     for (;;) {
       const entry = this.#entries.get(key);
       const [next, ...later] = entry?.alarms ?? [];
@@ -192,7 +194,7 @@ class OwnStepWorker<V, S, W, K> {
   /** Calls one of the user's functions and stores the state that it leaves. */
   #call(key: K, timestamp: number, headers: StreamRecord["headers"], run: (moment: Moment<S, W, K>) => unknown): void {
     const { state, alarms, waitsUntil = 0 } = this.#entries.get(key) ?? { state: null, alarms: [] };
-    const set = new Set(alarms);
+    const alarmTimes = new Set(alarms);
     const moment: Moment<S, W, K> = {
       key,
       timestamp,
@@ -201,12 +203,12 @@ class OwnStepWorker<V, S, W, K> {
       emit: (value) => this.#context.forward({ key, value, timestamp, headers }),
       wakeAt: (at) => {
         const start = Math.max(0, Math.floor(at));
-        set.add(start);
+        alarmTimes.add(start);
         this.#due.set({ key, start, end: 0 }, 1);
       },
     };
     synchronous(run(moment), `process "${this.#options.name}"`);
-    const after = { state: moment.state, alarms: [...set].sort((one, other) => one - other) };
+    const after = { state: moment.state, alarms: [...alarmTimes].sort((one, other) => one - other) };
     // `waitsUntil` is kept while a deferred record is still to come. An entry with nothing left in it is deleted, if one was stored.
     if (waitsUntil > this.#time.now) this.#entries.set(key, { ...after, waitsUntil });
     else if (after.state === null && after.alarms.length === 0) {

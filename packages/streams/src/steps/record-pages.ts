@@ -12,8 +12,8 @@ export interface StoredRecord {
 const PAGE_RECORDS = 100;
 const PAGE_CHARACTERS = 100_000;
 
-/** Stores records by key and time. Time is divided into intervals, and the records of a key in one interval fill numbered pages, each small enough for one record of the changelog.
- * The key of a page has the type of a window's key: its `start` is that of the interval, its `end` is the page number. */
+/** Stores records by key and time. Time is divided into intervals, and the records of a key in one interval fill numbered pages, each small enough for one
+ * record of the changelog. The key of a page has the type of a window's key: its `start` is that of the interval, its `end` is the page number. */
 export class RecordPages<R extends StoredRecord, K> {
   readonly store: Store<readonly R[], Windowed<K>>;
   readonly #intervalMs: number;
@@ -34,7 +34,7 @@ export class RecordPages<R extends StoredRecord, K> {
     const last = [...this.#pagesOf(key, start)].at(-1);
     const [pageKey, page] = last ?? [{ key, start, end: 0 }, []];
     const characters = page.reduce((sum, { value }) => sum + value.length, record.value.length);
-    // An empty page takes a record of any size: a page that was skipped would hide those after it.
+    // An empty page accepts a record of any size: a page that was skipped would hide those after it.
     if (page.length === 0 || (page.length < PAGE_RECORDS && characters <= PAGE_CHARACTERS)) this.store.set(pageKey, [...page, record]);
     else this.store.set({ ...pageKey, end: pageKey.end + 1 }, [record]);
   }

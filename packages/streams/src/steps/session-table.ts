@@ -23,8 +23,8 @@ export interface SessionTableOptions<A, V, K> extends Result<A, V, K>, Merging<A
   readonly windows: SessionWindows;
 }
 
-/** A table with a result for each session of each key. A record within the gap of two sessions merges them. Closed sessions are deleted, because all sessions of a key are stored
- * in one value. */
+/** A table with a result for each session of each key. A record within the gap of two sessions merges them. Closed sessions are deleted, because all sessions
+ * of a key are stored in one value. */
 export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Table<A, Windowed<K>> {
   const { kind, name, input, keys, values, windows, late } = options;
   const { gapMs, onClose } = windows;
@@ -53,7 +53,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
         pendingMs: () => work.pendingMs,
         settledMs: (latestMs) => (onClose ? latestMs + gapMs + windows.graceMs + 1 : latestMs),
       });
-      const work: SessionWork<A, V, K> = new SessionWork(stored, context, context.store(store), onClose ? context.store(ends) : null, time);
+      const work: SessionWorker<A, V, K> = new SessionWorker(stored, context, context.store(store), onClose ? context.store(ends) : null, time);
       return work;
     },
   });
@@ -90,7 +90,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
   });
 }
 
-class SessionWork<A, V, K> implements Worker {
+class SessionWorker<A, V, K> implements Worker {
   readonly #options: SessionTableOptions<A, V, K>;
   readonly #context: StepContext;
   readonly #sessions: Store<readonly Session[], K>;
@@ -124,6 +124,7 @@ class SessionWork<A, V, K> implements Worker {
     this.#time.observe(timestamp);
     const all = this.#sessions.get(key) ?? [];
     const open = all.filter((session) => !this.#isClosed(session));
+    // The open sessions within the gap of the record. The record merges them into one.
     const touched = open
       .filter(({ start, end }) => start - windows.gapMs < timestamp && timestamp < end + windows.gapMs)
       .sort((one, other) => one.start - other.start);

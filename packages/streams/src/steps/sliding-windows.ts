@@ -30,7 +30,7 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
     everyMs: 1,
     stores: [store],
     open: (stores, openWindows, next) =>
-      new SlidingWork(sizeMs, values, new RecordPages(stores.store(store), intervalMs), openWindows, next),
+      new SlidingWorker(sizeMs, values, new RecordPages(stores.store(store), intervalMs), openWindows, next),
     startsOf(stores, key, fromMs, toMs) {
       const starts = new Set<number>();
       for (const [, page] of new RecordPages(stores.store(store), intervalMs).between(key, fromMs - 1, toMs + sizeMs))
@@ -40,7 +40,7 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
   };
 }
 
-class SlidingWork<A, V, K> implements WindowWorker<V, K> {
+class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
   readonly #sizeMs: number;
   readonly #values: Codec<V>;
   readonly #records: RecordPages<StoredRecord, K>;
@@ -90,7 +90,8 @@ class SlidingWork<A, V, K> implements WindowWorker<V, K> {
     return true;
   }
 
-  /** Deletes the pages that no window needs any more. Records in a page, and the windows that contain them, reach up to two window sizes beyond its start. */
+  /** Deletes the pages that no window needs any more, after the windows that begin in this range were deleted.
+   * Records in a page, and the windows that contain them, reach up to two window sizes beyond its start. */
   async forget(fromMs: number, untilMs: number): Promise<void> {
     const { store } = this.#records;
     const before = (ms: number): Buffer => startBytes(Math.max(0, ms - 2 * this.#sizeMs - 2));

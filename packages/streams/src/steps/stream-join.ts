@@ -9,11 +9,11 @@ import type { StoreDefinition } from "../state/store.ts";
 import { type StoredRecord, RecordPages } from "./record-pages.ts";
 
 /** A record that waits for matches from the other side. */
-interface Waiting extends StoredRecord {
+interface WaitingRecord extends StoredRecord {
   readonly isMatched: boolean;
 }
 
-type Pages = RecordPages<Waiting, unknown>;
+type Pages = RecordPages<WaitingRecord, unknown>;
 
 export interface JoinSide<V> {
   readonly step: Step;
@@ -32,11 +32,11 @@ export interface StreamJoinOptions<V, W, R, K> {
   pair(value: V | null, other: W | null): R;
 }
 
-/** Joins records of two streams that have the same key and timestamps at most `withinMs` apart. In an outer join, a record without a match is emitted once no match can arrive
- * any more. */
+/** Joins records of two streams that have the same key and timestamps at most `withinMs` apart. In an outer join, a record without a match is emitted once no
+ * match can arrive any more. */
 export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): Step {
   const { kind, name, keys, sides, withinMs } = options;
-  const definition = (side: string): StoreDefinition<readonly Waiting[], Windowed<unknown>> => ({
+  const definition = (side: string): StoreDefinition<readonly WaitingRecord[], Windowed<unknown>> => ({
     name: `${name}-${side}`,
     meaning: `records to join within ${withinMs} ms`,
     key: windowedKey(keys as Codec<unknown>),
@@ -52,7 +52,7 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
         pendingMs: () => work.pendingMs,
         settledMs: (latestMs) => (sides.some(({ alone }) => alone) ? latestMs + retentionMs(withinMs, options.graceMs) + 1 : latestMs),
       });
-      const work: JoinWork<V, W, R, K> = new JoinWork(options, context, [context.store(left), context.store(right)], time);
+      const work: JoinWorker<V, W, R, K> = new JoinWorker(options, context, [context.store(left), context.store(right)], time);
       return work;
     },
   });
@@ -63,12 +63,12 @@ function pageIntervalMs(withinMs: number): number {
   return Math.max(1, Math.ceil(withinMs / 2));
 }
 
-/** How long a record is stored. A record may arrive late by `withinMs` and the grace period, and match one that is older by another `withinMs`. */
+/** How long a record is stored. A record may arrive late by `withinMs` plus the grace period, and match one that is older by another `withinMs`. */
 function retentionMs(withinMs: number, graceMs: number): number {
   return 2 * withinMs + graceMs + pageIntervalMs(withinMs);
 }
 
-class JoinWork<V, W, R, K> {
+class JoinWorker<V, W, R, K> {
   readonly #options: StreamJoinOptions<V, W, R, K>;
   readonly #context: StepContext;
   readonly #pagesBySide: readonly [Pages, Pages];
@@ -137,10 +137,10 @@ class JoinWork<V, W, R, K> {
   }
 
   /** Finds the records of the other side that match, and marks them as matched. */
-  #match(pages: Pages, key: K, timestamp: number): Waiting[] {
+  #match(pages: Pages, key: K, timestamp: number): WaitingRecord[] {
     const { withinMs } = this.#options;
-    const isMatch = (kept: Waiting): boolean => Math.abs(kept.timestamp - timestamp) <= withinMs;
-    const matches: Waiting[] = [];
+    const isMatch = (kept: WaitingRecord): boolean => Math.abs(kept.timestamp - timestamp) <= withinMs;
+    const matches: WaitingRecord[] = [];
     for (const [at, page] of pages.between(key, timestamp - withinMs, timestamp + withinMs)) {
       const found = page.filter(isMatch);
       matches.push(...found);
@@ -153,14 +153,14 @@ class JoinWork<V, W, R, K> {
     return matches;
   }
 
-  #emitUnmatched(side: number, key: K, kept: Waiting): void {
+  #emitUnmatched(side: number, key: K, kept: WaitingRecord): void {
     const value = this.#valueOf(side, kept);
     const record = { key, value, timestamp: kept.timestamp, headers: [] };
     if (side === 0) this.#emit(record, value as V, null);
     else this.#emit(record, null, value as W);
   }
 
-  #valueOf(side: number, { value }: Waiting): V | W {
+  #valueOf(side: number, { value }: WaitingRecord): V | W {
     return (this.#options.sides[side === 0 ? 0 : 1].values as Codec<V | W>).decode(bytesOf(value));
   }
 

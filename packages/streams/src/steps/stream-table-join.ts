@@ -24,6 +24,7 @@ export interface StreamTableJoin extends LookupJoin {
 
 /** Joins each record of a stream with the value that a table has for its key. */
 export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey }: StreamTableJoin): Step {
+  // A versioned table has `former`: the steps that store its earlier values, so that a record is joined with the value at its timestamp.
   const { former = [] } = table;
   return new Step({
     kind,
@@ -32,8 +33,8 @@ export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey }:
       const lookup = table.lookup(context);
       let times: readonly StepTime[] | null = null;
       return {
-        take(record: StreamRecord, from: number) {
-          if (from !== 0) return; // changes of the table give no output
+        take(record: StreamRecord, inputIndex: number) {
+          if (inputIndex !== 0) return; // only input 0, the stream, produces output
           if (record.key === null && needsKey && !isOuter) return context.dropped("no key");
           // Advance the stream time of the table's history: its retention counts from the latest record that looks values up.
           times ??= context.otherTimes(former.map((values) => values.times));

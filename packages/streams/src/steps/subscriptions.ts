@@ -39,7 +39,7 @@ export interface AnsweringOptions<W, N> {
   readonly after: Step;
 }
 
-/** Keeps the subscriptions to the keys of a table, and answers them.
+/** Creates the steps that store the subscriptions to the keys of the other (right) table, and answer each with the current value of its key.
  * @returns the step that writes the answers */
 export function answering<W, N>({ name, other, subscriptions, answers, after }: AnsweringOptions<W, N>): Step {
   const subscribed = new Step({ kind: "from", reads: subscriptions, after, open: ({ forward }) => ({ take: forward }) });
@@ -159,7 +159,8 @@ function subscriptionKeyBytes(foreign: string, ...rest: readonly number[]): Buff
   return Buffer.concat([length, bytesOf(foreign), Buffer.from(rest)]);
 }
 
-/** Sorts the subscribers of one foreign key next to each other: the length of the foreign key in 4 bytes, the foreign key, and for a subscriber a byte 1 and its key. */
+/** Sorts the subscribers of one foreign key next to each other: the length of the foreign key in 4 bytes, the foreign key, and for a subscriber a byte 1 and
+ * its key. */
 const subscriptionKeyCodec: Codec<SubscriptionKey> = {
   name: "foreign key",
   encode: ({ foreign, key }) =>

@@ -16,7 +16,7 @@ export function joinTables<V, W, R, K>(
   pairOf: (value: V | null, other: W | null) => R | null,
 ): TableParts<R, K> {
   checkKeys(left, right);
-  keepForEachOther(left.windowed ?? [], right.windowed ?? []);
+  retainForEachOther(left.windowed ?? [], right.windowed ?? []);
   const { name, keys, topicKeys = keys } = left;
   const pair = (value: V | null, match: W | null): R | null => synchronous(pairOf(value, match), kind);
   const step = new Step({
@@ -52,6 +52,7 @@ export function joinTables<V, W, R, K>(
     lookup,
     values: json<R>(),
     store: null,
+    // If both tables derive from one topic, a single record changes both, and the join forwards two changes.
     changesTwice: hasCommonTopic || tables.some((table) => table.changesTwice),
     former: tables.flatMap(({ former = [] }) => former),
     ...inheritedWindows(tables, lookup),
@@ -70,7 +71,7 @@ export function joinTables<V, W, R, K>(
 }
 
 /** Makes joined windowed tables retain their results for each other. One table may lag in stream time, so that its window closes much later. */
-function keepForEachOther(tables: readonly WindowedTable[], others: readonly WindowedTable[]): void {
+function retainForEachOther(tables: readonly WindowedTable[], others: readonly WindowedTable[]): void {
   for (const one of tables)
     for (const other of others) {
       if (other.onClose) one.neededBy.add(other.times);

@@ -1,7 +1,7 @@
 import type { TimeWindows } from "../program/windows.ts";
 import type { WindowShape } from "./window-table.ts";
 
-/** Windows of one size that begin at fixed times. */
+/** Tumbling and hopping windows: each is `sizeMs` long, and one begins at every multiple of `everyMs`. */
 export function timeWindows<A, V, K>(windows: TimeWindows): WindowShape<A, V, K> {
   const { sizeMs, everyMs } = windows;
   return {
@@ -12,6 +12,7 @@ export function timeWindows<A, V, K>(windows: TimeWindows): WindowShape<A, V, K>
     earliestStartContaining: (ms) => ms - sizeMs + 1,
     stores: [],
     open: (_, windows, next) => ({
+      // Adds the record to each open window that contains it. Returns false if there is none.
       take(record, key) {
         const { timestamp } = record;
         const { openFrom } = windows;

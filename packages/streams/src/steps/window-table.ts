@@ -11,7 +11,7 @@ import { DELETED_UNTIL, OpenWindows, EMITTED_UNTIL, type WindowTimes } from "./o
 
 /** A kind of window: tumbling or hopping, calendar, or sliding. */
 export interface WindowShape<A, V, K> extends WindowTimes {
-  /** Describes the windows in the stored meaning of the results, as in "count in sliding windows of 1000 ms". */
+  /** Describes the windows, such as "sliding windows of 1000 ms". The text is recorded with the store, to detect incompatible changes of the program. */
   readonly meaning: string;
   /** The stores that this kind of window needs in addition to the store of results. */
   readonly stores: readonly StoreDefinition[];
@@ -21,13 +21,14 @@ export interface WindowShape<A, V, K> extends WindowTimes {
 }
 
 export interface WindowWorker<V, K> {
-  /** @returns false if the record is too late for all windows */
+  /** Adds a record to its windows.
+   * @returns false if the record is too late for all windows */
   take(record: StreamRecord<V, K>, key: K): boolean;
   /** Called after the windows that begin in this range were deleted. */
   forget?(fromMs: number, untilMs: number): Promise<void>;
 }
 
-/** A table with a result for each key and window. */
+/** Creates the table of a windowed aggregation, which has a result for each key and window. */
 export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape<A, V, K>): Table<A, Windowed<K>> {
   const { kind, name, input, keys, values, late } = result;
   const { meaning, onClose } = shape;

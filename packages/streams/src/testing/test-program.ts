@@ -13,7 +13,7 @@ import { GlobalValues } from "../state/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 
 /** `send` fails if a record causes this many records in topics that the program both reads and writes: the loop may be endless. */
-const MAX_RETURNS = 10_000;
+const MAX_LOOPS = 10_000;
 
 export interface TestRecord<K> {
   readonly key?: K | null;
@@ -21,7 +21,8 @@ export interface TestRecord<K> {
   readonly timestamp?: number;
 }
 
-/** Runs a program without a cluster, one record at a time: each `send` resolves once the record is processed, with all records that follow from it in other topics.
+/** Runs a program without a cluster, one record at a time: each `send` resolves once the record is processed, with all records that follow from it in other
+ * topics.
  *
  * ```ts
  * const test = testProgram(perMinute);
@@ -79,7 +80,7 @@ export class TestProgram {
     if (reads === null)
       throw new TypeError("Cannot send to this stream or table, because it is computed from others: send to one that reads a topic");
     const { key = null, timestamp = this.#time } = record;
-    await this.#arrive(this.#nameOf(reads), {
+    await this.#process(this.#nameOf(reads), {
       key: key === null ? null : reads.key.encode(key),
       value: value === null ? null : reads.value.encode(value),
       timestamp,
@@ -97,7 +98,7 @@ export class TestProgram {
     return (this.#written.get(topic) ?? []) as StreamRecord<V, K>[];
   }
 
-  /** The present value of a key of a table. */
+  /** The current value of a key of a table. */
   get<V, K>(table: Table<V, K>, key: K): V | null {
     const { step, lookup } = table.parts;
     const task = this.#tasks.find(({ stage }) => stage.steps.includes(step));
@@ -115,31 +116,31 @@ export class TestProgram {
   }
 
   /** Processes a record of a topic in all stages that read it.
-   * @param returns how many times the chain of records that led to this one has looped back through a topic that the program reads */
-  async #arrive(
+   * @param loops how many times the chain of records that led to this one has looped back through a topic that the program reads */
+  async #process(
     topic: string,
     record: Pick<ConsumerRecord, "key" | "value" | "timestamp"> & Partial<ConsumerRecord>,
-    returns = 0,
+    loops = 0,
   ): Promise<void> {
     this.#time = Math.max(this.#time, record.timestamp);
     for (const task of this.#tasks) {
       if (!task.stage.reads.has(topic)) continue;
       task.process(topic, { headers: [], ...record, topic, partition: 0, offset: this.#offset++, leaderEpoch: 0 });
-      await this.#commit(task, returns);
+      await this.#commit(task, loops);
     }
   }
 
-  async #commit(task: Task, returns = 0): Promise<void> {
+  async #commit(task: Task, loops = 0): Promise<void> {
     await task.finishCalls();
     await task.runDueWork();
     await this.#state.write(
       task.changes().map((changed) => ({ ...changed, partition: 0, position: { changelog: "", offset: 0, writtenMs: 0 } })),
     );
     task.committed();
-    for (const output of this.#outbox.take()) await this.#deliver(output, returns);
+    for (const output of this.#outbox.take()) await this.#deliver(output, loops);
   }
 
-  async #deliver({ topic, isInternal, key, value, timestamp, headers = [] }: Output, returns: number): Promise<void> {
+  async #deliver({ topic, isInternal, key, value, timestamp, headers = [] }: Output, loops: number): Promise<void> {
     const written = {
       key: fieldBytes(key),
       value: fieldBytes(value),
@@ -156,11 +157,11 @@ export class TestProgram {
       const read = { ...written, key: written.key && keys.decode(written.key), value: written.value && values.decode(written.value) };
       this.#written.set(topic, [...(this.#written.get(topic) ?? []), read]);
     }
-    if (returns === MAX_RETURNS)
+    if (loops === MAX_LOOPS)
       throw new Error(
-        `The program has written to "${topic}", which it reads, ${MAX_RETURNS} times because of one record: leave out on the way what is done, as with filter`,
+        `The program has written to "${topic}", which it reads, ${MAX_LOOPS} times because of one record: end the loop with a step that drops finished records, such as filter`,
       );
-    await this.#arrive(topic, written, isInternal ? returns : returns + 1);
+    await this.#process(topic, written, isInternal ? loops : loops + 1);
   }
 
   #nameOf(topic: TopicUse): string {

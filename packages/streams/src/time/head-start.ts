@@ -6,7 +6,7 @@ const MAX_AHEAD_RECORDS = 200_000;
 /** The process samples its progress once every this many records. */
 const RECORDS_PER_SAMPLE = 1_000;
 
-/** Pauses tasks of a process that is too many records ahead of the slowest process. */
+/** Limits the head start of this process: pauses its tasks while it is too many records ahead of the slowest process of the program. */
 export class HeadStart {
   readonly #maxAheadRecords: number;
   /** Progress samples, the oldest first: how many records this process had processed when it reached a stream time. */
@@ -16,7 +16,7 @@ export class HeadStart {
     this.#maxAheadRecords = maxAheadRecords;
   }
 
-  /** Decides which tasks pause.
+  /** Sets `isAhead` on the tasks that have to pause, and clears it on the others.
    * @param tasks maps each task to its stream time
    * @param slowestMs the stream time of the slowest task of all processes; Infinity if all are idle */
   update(tasks: ReadonlyMap<RunningTask, number>, slowestMs: number): void {
@@ -26,7 +26,7 @@ export class HeadStart {
     if (count >= (this.#progress.at(-1)?.count ?? -Infinity) + RECORDS_PER_SAMPLE) this.#progress.push({ timeMs, count });
     // Drops samples until the first is the last one that the slowest task has reached. The records processed since then are the head start.
     while (this.#progress.length > 1 && (this.#progress[1]?.timeMs ?? Infinity) <= slowestMs) this.#progress.shift();
-    const isFar = slowestMs < Infinity && count - (this.#progress[0]?.count ?? 0) > this.#maxAheadRecords;
-    for (const [task, reachedMs] of tasks) task.isAhead = isFar && reachedMs > slowestMs;
+    const isTooFarAhead = slowestMs < Infinity && count - (this.#progress[0]?.count ?? 0) > this.#maxAheadRecords;
+    for (const [task, reachedMs] of tasks) task.isAhead = isTooFarAhead && reachedMs > slowestMs;
   }
 }

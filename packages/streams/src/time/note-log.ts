@@ -1,10 +1,10 @@
 import { type Consumer, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
 import type { TaskNote } from "./task-notes.ts";
 
-/** Prefix of the keys under which processes announce themselves. No task's name begins with it. */
+/** Prefix of the keys of announcements: records with which processes show that they publish progress. No task's name begins with it. */
 const PROCESS_PREFIX = "@";
-/** Notes are written all the time, and only the last one of each task matters. Small segments are compacted soon. A broker whose clock is behind must not
- * refuse notes, because that would end the program. */
+/** Notes (progress records of tasks) are written all the time, and only the last one of each task matters, so segments are small and compacted soon. A broker
+ * whose clock is behind must not reject notes for their timestamps, because the program would fail. */
 const CONFIGS = {
   "cleanup.policy": "compact",
   "segment.bytes": String(1 << 20),
@@ -16,7 +16,8 @@ const CONFIGS = {
 interface WrittenNote {
   readonly time: number;
   readonly ends: TaskNote["ends"];
-  /** Only in an announcement: the member id of the process in the group. Its name is not enough, because a process of an earlier version may take over the name. */
+  /** Only in an announcement: the member id of the process in the group. Its name is not enough, because a process of an earlier version may take over the
+   * name. */
   readonly member?: string;
 }
 
@@ -125,7 +126,7 @@ export class NoteLog implements AsyncDisposable {
       for (const { key, value } of records) {
         if (key === null || value === null) continue;
         if (key.startsWith(PROCESS_PREFIX)) this.members.add(value.member ?? "");
-        else this.#take(key, { timeMs: value.time, ends: value.ends });
+        else this.#onNoteRead(key, { timeMs: value.time, ends: value.ends });
       }
       this.arrivals++;
       this.publish(this.#ownNotes);
@@ -133,9 +134,9 @@ export class NoteLog implements AsyncDisposable {
     }
   }
 
-  /** Stores a note that was read. If a process resumes after a long pause, it may overwrite the note of a task that this process owns now; forgetting what was written causes the
-   * current note to be published again. */
-  #take(task: string, note: TaskNote): void {
+  /** Stores a note that was read. Another process that resumes after a long pause may overwrite the note of a task that this process owns now. The task is
+   * then removed from `#written`, so that its current note is published again. */
+  #onNoteRead(task: string, note: TaskNote): void {
     this.notes.set(task, note);
     if (this.#writing === null && !isSame(note, this.#written.get(task))) this.#written.delete(task);
   }

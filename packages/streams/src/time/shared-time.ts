@@ -28,9 +28,9 @@ export interface SharedTimeOptions {
   readonly layout: Layout;
   /** Whether the program has the option `idleAfter`, with which stream time advances without records. */
   readonly isIdleTimeOn: boolean;
-  /** Aborts when the session ends. */
+  /** Aborts when this process stops running its tasks. */
   readonly signal: AbortSignal;
-  /** Moves an empty input past offsets without records. */
+  /** Moves the position of an input with no buffered records past offsets that have none, such as transaction markers. */
   passGaps(input: Input): Promise<void>;
   /** Called when the stream time of a task may advance. */
   onNews(): void;
@@ -38,7 +38,7 @@ export interface SharedTimeOptions {
 }
 
 /** A pending watermark: from `offset` on, an input has no records with a time before `untilMs`. */
-interface Completion {
+interface PendingWatermark {
   readonly offset: number;
   readonly untilMs: number;
   /** Whether the writers of the input had nothing more to write. */
@@ -52,15 +52,16 @@ interface Completion {
 export class SharedTime implements AsyncDisposable {
   readonly #options: SharedTimeOptions;
   readonly #writers: Writers;
+  /** null if the program has no {@link heldTopics}, so that no task has to wait. */
   readonly #log: NoteLog | null;
   readonly #headStart = new HeadStart();
-  readonly #completions = new WeakMap<Input, Completion[]>();
+  readonly #watermarks = new WeakMap<Input, PendingWatermark[]>();
   /** The notes of this process's tasks. */
   #ownNotes: ReadonlyMap<RunningTask, TaskNote> = new Map();
   #others: Others | null = null;
   #isUpdating = false;
   /** When end offsets were last requested, and how many batches of notes had been read by then. */
-  #lastRequest = { arrivals: -1, atMs: -Infinity };
+  #lastRequest = { batchesRead: -1, atMs: -Infinity };
   /** When stream time began to wait for other processes, or when they were last looked up since then; null while it does not wait. */
   #waitingSinceMs: number | null = null;
 
@@ -71,7 +72,7 @@ export class SharedTime implements AsyncDisposable {
     this.#log = this.heldTopics.size === 0 ? null : new NoteLog(options);
   }
 
-  /** The internal topics whose readers wait for the tasks that write them. */
+  /** The "held" topics: internal topics whose readers hold back their stream time until the tasks that write them have reached it. */
   get heldTopics(): ReadonlySet<string> {
     return this.#writers.heldTopics;
   }
@@ -81,7 +82,7 @@ export class SharedTime implements AsyncDisposable {
     return this.#log === null ? Infinity : EXCHANGE_MS;
   }
 
-  /** Announces this process. Called before it joins the group, which may then assign it tasks that other processes wait for. */
+  /** Tells the other processes that this one publishes notes. Called before it joins the group and gets tasks that other processes wait for. */
   async open(): Promise<void> {
     await this.#log?.open();
   }
@@ -110,34 +111,34 @@ export class SharedTime implements AsyncDisposable {
     const isWaiting = this.#others.areOlder || tasks.some(({ task, isAhead }) => isAhead || task.waitsForOthers);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : null;
     // End offsets are requested when new notes have arrived, and every EXCHANGE_MS while a task waits for other processes.
-    const isDue = log.arrivals > this.#lastRequest.arrivals || (isWaiting && nowMs >= this.#lastRequest.atMs + EXCHANGE_MS);
+    const isDue = log.arrivals > this.#lastRequest.batchesRead || (isWaiting && nowMs >= this.#lastRequest.atMs + EXCHANGE_MS);
     if (!isDue || this.#isUpdating) return;
-    this.#lastRequest = { arrivals: log.arrivals, atMs: nowMs };
+    this.#lastRequest = { batchesRead: log.arrivals, atMs: nowMs };
     this.#isUpdating = true;
-    this.#updateCompletions(log, tasks)
+    this.#updateWatermarks(log, tasks)
       .catch((error: unknown) => {
         if (!this.#options.signal.aborted) this.#options.onFailed(error);
       })
       .finally(() => (this.#isUpdating = false));
   }
 
-  /** Advances the stream time of tasks that have reached the offset of a pending {@link Completion}. */
+  /** Advances the stream time of tasks that have reached the offset of a {@link PendingWatermark}. */
   advance(tasks: readonly RunningTask[]): void {
     for (const { task, inputs } of tasks)
       for (const { input, name } of inputs) {
-        const completions = this.#completions.get(input) ?? [];
-        for (let [next] = completions; next !== undefined && next.offset <= input.position; [next] = completions) {
-          completions.shift();
+        const watermarks = this.#watermarks.get(input) ?? [];
+        for (let [next] = watermarks; next !== undefined && next.offset <= input.position; [next] = watermarks) {
+          watermarks.shift();
           // If the input has moved past this offset, the writers were not done after all, so the end offsets are requested again.
           const isDone = next.isDone && next.offset === input.position;
           if (isDone || !next.isDone) task.complete(name, next.untilMs, isDone);
-          else this.#lastRequest = { ...this.#lastRequest, arrivals: -1 };
+          else this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
         }
       }
   }
 
   /** Computes up to which time the inputs of these tasks are complete, and which tasks are too far ahead. */
-  async #updateCompletions(log: NoteLog, tasks: readonly RunningTask[]): Promise<void> {
+  async #updateWatermarks(log: NoteLog, tasks: readonly RunningTask[]): Promise<void> {
     if (this.#waitingSinceMs !== null && this.#options.clock.monotonicMs() >= this.#waitingSinceMs + FIND_OTHERS_INTERVAL_MS) {
       this.#waitingSinceMs = null;
       this.#others = await this.#findOthers(log);
@@ -146,8 +147,8 @@ export class SharedTime implements AsyncDisposable {
     const heldInputs = tasks.flatMap(({ inputs }) => inputs.filter(({ name }) => this.heldTopics.has(name)));
     // For held inputs the high watermark is needed: an open transaction may keep the last stable offset below records that the notes cover.
     const [ends, offsets] = await Promise.all([
-      this.#endsIn(notes),
-      this.#endsOf(
+      this.#endOffsetsOfReadInputs(notes),
+      this.#endOffsets(
         heldInputs.map(({ input }) => input),
         "read_uncommitted",
       ),
@@ -159,9 +160,9 @@ export class SharedTime implements AsyncDisposable {
       const { isDone, untilMs } = (writer && stageProgress.get(writer)) ?? { isDone: false, untilMs: 0 };
       const offset = offsets.get(partitionName(input));
       if (offset === undefined) continue;
-      // Keep the first completion until its offset is reached. If each new one replaced it, a slow task would never reach any.
-      const [first] = this.#completions.get(input) ?? [];
-      this.#completions.set(input, first === undefined ? [{ offset, untilMs, isDone }] : [first, { offset, untilMs, isDone }]);
+      // Keep the first watermark until its offset is reached. If each new one replaced it, a slow task would never reach any.
+      const [first] = this.#watermarks.get(input) ?? [];
+      this.#watermarks.set(input, first === undefined ? [{ offset, untilMs, isDone }] : [first, { offset, untilMs, isDone }]);
     }
     // Among the tasks that read no held topic, pause those that are too far ahead of the slowest one.
     const sources = [...stageProgress].filter(([{ reads }]) => ![...reads.keys()].some((topic) => this.heldTopics.has(topic)));
@@ -183,7 +184,7 @@ export class SharedTime implements AsyncDisposable {
   }
 
   /** The current end offsets of the partitions that tasks have read completely, according to their notes. */
-  async #endsIn(notes: KnownTasks["notes"]): Promise<ReadonlyMap<string, number>> {
+  async #endOffsetsOfReadInputs(notes: KnownTasks["notes"]): Promise<ReadonlyMap<string, number>> {
     const tasks = [...this.#writers.stages].flatMap((stage) => this.#writers.tasksOf(stage));
     const names = tasks.flatMap((task) => (this.#stopped.has(task) ? [] : Object.keys(notes.get(task)?.ends ?? {})));
     const partitions = [...new Set(names)].map((name) => {
@@ -191,11 +192,11 @@ export class SharedTime implements AsyncDisposable {
       return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) };
     });
     // Records of an open transaction do not count yet.
-    return await this.#endsOf(partitions, "read_committed");
+    return await this.#endOffsets(partitions, "read_committed");
   }
 
   /** @returns an empty map if a topic was deleted. The next `findOthers` finds the tasks that the deletion has stopped */
-  async #endsOf(
+  async #endOffsets(
     partitions: readonly TopicPartition[],
     isolation: "read_committed" | "read_uncommitted",
   ): Promise<ReadonlyMap<string, number>> {

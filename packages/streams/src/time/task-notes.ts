@@ -22,7 +22,7 @@ export interface KnownTasks {
   readonly ends: ReadonlyMap<string, number>;
 }
 
-/** How far a stage has written its output. */
+/** How far a stage has written its output. A stage is a group of connected steps (a sub-topology in Kafka Streams), with one task for each partition. */
 export interface StageProgress {
   /** Whether the stage and all upstream stages have processed all of their input. */
   readonly isDone: boolean;
@@ -61,13 +61,14 @@ export interface NoteContext {
   readonly formerMs: number;
 }
 
-/** Makes the note of a task for the other processes, between two transactions. */
+/** Creates the note of a task for the other processes, between two transactions. */
 export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTimeOn, formerMs }: NoteContext): TaskNote {
   const isDone = ({ input }: TaskInput): boolean => input.isEmpty && input.position >= input.end;
-  // Windows have closed since the last transaction, and their results are not written yet.
+  // If stream time has advanced since the last transaction, windows may have closed whose results are not written yet, so the previous time is repeated.
   if (task.hasTimeAdvanced) return { timeMs: formerMs, ends: null };
   // A task that has read all its input may still write results, if its own stream time is held back for upstream tasks.
   const isCaughtUp = reachedMs.every(([from]) => isDone(from)) && !task.waitsForOthers;
+  // The earliest time of a result that the task has yet to emit, such as that of an open window; Infinity if there is none.
   const { pendingMs } = task;
   // With `idleAfter`, pending results will be written without further records.
   const hasMore = isIdleTimeOn && pendingMs > 0 && pendingMs < Infinity;

@@ -3,10 +3,12 @@ import type { Layout } from "../run/layout.ts";
 import { ownedTasks, type TaskPlace } from "../run/placement.ts";
 import { TIMES } from "../state/step-time.ts";
 
-/** Knows which stages write the {@link heldTopics}, whose readers wait for them, and the names of the tasks of each stage. */
+/** Maps each held topic to the stage (sub-topology) that writes it, and each stage to the names of its tasks. A held topic is an internal topic whose
+ * readers hold back their stream time until its writers have reached it. */
 export class Writers {
   /** See {@link heldTopics}. The names are without the program's id. */
   readonly heldTopics: ReadonlySet<string>;
+  /** The stages that write held topics. */
   readonly stages: ReadonlySet<Stage>;
   readonly #layout: Pick<Layout, "inputs">;
   readonly #writers: ReadonlyMap<string, Stage>;
@@ -45,7 +47,7 @@ export class Writers {
 }
 
 /** An internal topic with the stage that writes it and the stage that reads it. */
-interface Passage {
+interface StageLink {
   readonly topic: string;
   readonly writer: Stage;
   readonly reader: Stage;
@@ -55,8 +57,8 @@ interface Passage {
  * held: those in a cycle of stages, as in a foreign-key join, because the stages would deadlock; and those with no downstream step that uses stream time.
  * @returns the stage that writes each of them */
 export function heldTopics({ stages, topicNames }: Pick<Plan, "stages" | "topicNames">): ReadonlyMap<string, Stage> {
-  const passages = stages.flatMap((writer) =>
-    writer.steps.flatMap(({ writes }): Passage[] => {
+  const links = stages.flatMap((writer) =>
+    writer.steps.flatMap(({ writes }): StageLink[] => {
       const topic = writes?.isInternal === true ? topicNames.get(writes) : undefined;
       const reader = topic === undefined ? undefined : stages.find(({ reads }) => reads.has(topic));
       return topic === undefined || reader === undefined ? [] : [{ topic, writer, reader }];
@@ -64,12 +66,12 @@ export function heldTopics({ stages, topicNames }: Pick<Plan, "stages" | "topicN
   );
   const downstreamOf = (first: Stage): ReadonlySet<Stage> => {
     const found = new Set([first]);
-    for (const stage of found) for (const { writer, reader } of passages) if (writer === stage) found.add(reader);
+    for (const stage of found) for (const { writer, reader } of links) if (writer === stage) found.add(reader);
     return found;
   };
   // `forward` has the topics that are not part of a cycle of stages.
-  const forward = passages.filter(({ writer, reader }) => !downstreamOf(reader).has(writer));
-  const hasTime = (stage: Stage): boolean =>
-    stage.stores.some(({ meaning }) => meaning === TIMES) || forward.some(({ writer, reader }) => writer === stage && hasTime(reader));
-  return new Map(forward.filter(({ reader }) => hasTime(reader)).map(({ topic, writer }) => [topic, writer]));
+  const forward = links.filter(({ writer, reader }) => !downstreamOf(reader).has(writer));
+  const usesStreamTime = (stage: Stage): boolean =>
+    stage.stores.some(({ meaning }) => meaning === TIMES) || forward.some(({ writer, reader }) => writer === stage && usesStreamTime(reader));
+  return new Map(forward.filter(({ reader }) => usesStreamTime(reader)).map(({ topic, writer }) => [topic, writer]));
 }

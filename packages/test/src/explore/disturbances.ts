@@ -10,8 +10,10 @@ export interface Subjects {
   readonly random: SeededRandom;
 }
 
-type Disturbance = (subjects: Subjects, forMs: number, note: (text: string) => void) => Promise<void>;
+/** Injects one fault, and ends it after `forMs`. `note` adds an event to the report of the run. */
+type Fault = (subjects: Subjects, forMs: number, note: (text: string) => void) => Promise<void>;
 
+/** The longest time between the starts of two faults. */
 const MAX_GAP_MS = 1500;
 
 /** Injects random faults, which may overlap, until `untilMs` in virtual time. Then it repairs everything. */
@@ -25,8 +27,8 @@ export async function disturb(subjects: Subjects, untilMs: number, note: (text: 
     // Most faults are short; some last longer than the session timeout of a group's member.
     const forMs = random.below(4) === 0 ? 3000 + random.below(9000) : 50 + random.below(2000);
     const kinds = random.below(3) === 0 ? brokerFaults : processFaults;
-    const disturbance = kinds[random.below(kinds.length)];
-    if (disturbance !== undefined) activeFaults.push(disturbance(subjects, forMs, note));
+    const fault = kinds[random.below(kinds.length)];
+    if (fault !== undefined) activeFaults.push(fault(subjects, forMs, note));
   }
   await Promise.all(activeFaults);
   cluster.heal();
@@ -34,7 +36,7 @@ export async function disturb(subjects: Subjects, untilMs: number, note: (text: 
   for (const process of processes) process.start();
 }
 
-const brokerFaults: readonly Disturbance[] = [
+const brokerFaults: readonly Fault[] = [
   async ({ cluster, clock, random }, forMs, note) => {
     const { nodeId } = pick(cluster.machines, random);
     note(`broker ${nodeId} is killed, for ${forMs} ms`);
@@ -53,7 +55,7 @@ const brokerFaults: readonly Disturbance[] = [
   },
 ];
 
-const killProcess: Disturbance = async ({ processes, clock, random }, forMs, note) => {
+const killProcess: Fault = async ({ processes, clock, random }, forMs, note) => {
   const process = pick(processes, random);
   if (process === undefined || !process.isRunning) return;
   note(`${process.name} is killed, for ${forMs} ms`);
@@ -63,7 +65,7 @@ const killProcess: Disturbance = async ({ processes, clock, random }, forMs, not
 };
 
 /** `killProcess` is listed twice, so that it is drawn twice as often as each other fault. */
-const processFaults: readonly Disturbance[] = [
+const processFaults: readonly Fault[] = [
   killProcess,
   killProcess,
   async ({ cluster, processes, clock, random }, forMs, note) => {

@@ -2,7 +2,7 @@ import type { TopicOptions } from "../options.ts";
 import type { Scenario } from "./seed-run.ts";
 
 export interface ExploreOptions {
-  /** Topics to begin with. */
+  /** Topics to create at the start. */
   readonly topics: readonly (string | TopicOptions)[];
   /** How many seeds to try, from `firstSeed` on. 100 by default. */
   readonly seeds?: number;
@@ -17,6 +17,7 @@ export interface ExploreOptions {
 }
 
 export interface Explored {
+  /** How many seeds were run. */
   readonly seeds: number;
 }
 
@@ -25,16 +26,16 @@ const SHOWN_EVENTS = 25;
 /** The environment variable that selects a single seed to run. */
 const SEED_VARIABLE = "OTTLA_SEED";
 
-/** Runs a scenario on simulated machines once for each seed, while processes crash, brokers die and packets are late, and then runs its checks. Time is virtual, so an
- * hour of waiting takes no time, and a seed that fails does so every time.
+/** Runs a scenario on simulated machines once for each seed, while processes crash, brokers die and packets are late, and then runs its checks. Time is
+ * virtual, so an hour of waiting takes no time, and a seed that fails does so every time.
  * @throws Error with the seed, the check that failed, and the events before it */
 export async function explore(options: ExploreOptions, scenario: Scenario): Promise<Explored> {
   // Imported lazily, so that tests without `explore` do not load the simulator.
   const [{ SeedRun }, { installVirtualGlobals }] = await Promise.all([import("./seed-run.ts"), import("./virtual-globals.ts")]);
   const { firstSeed = 1, seeds = 100, seconds = 30, faultSeconds = 10, brokers = 3 } = options;
   const topics = options.topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic));
-  const only = process.env[SEED_VARIABLE];
-  const [from, count] = only === undefined ? [firstSeed, seeds] : [Number(only), 1];
+  const onlySeed = process.env[SEED_VARIABLE];
+  const [from, count] = onlySeed === undefined ? [firstSeed, seeds] : [Number(onlySeed), 1];
   const untilMs = performance.now() + 1000 * seconds;
   using _virtual = installVirtualGlobals();
   let tried = 0;
@@ -44,7 +45,7 @@ export async function explore(options: ExploreOptions, scenario: Scenario): Prom
     const events = failure.events.slice(-SHOWN_EVENTS).map((event) => `  ${event}`);
     const more = failure.events.length > SHOWN_EVENTS ? [`  … ${failure.events.length - SHOWN_EVENTS} earlier events`] : [];
     throw new Error(
-      [`Seed ${seed}: ${failure.text}`, "", "What happened:", ...more, ...events, "", `The same again: ${SEED_VARIABLE}=${seed}`].join(
+      [`Seed ${seed}: ${failure.text}`, "", "What happened:", ...more, ...events, "", `To reproduce: ${SEED_VARIABLE}=${seed}`].join(
         "\n",
       ),
       { cause: failure.cause },

@@ -7,7 +7,9 @@ import { disturb } from "./disturbances.ts";
 import { running } from "./running-process.ts";
 import { type Program, SimulatedProcess } from "./simulated-process.ts";
 
+/** The number of simulated machines for programs. Each program needs one. */
 const MACHINES = 8;
+/** The delay before a program is restarted after an error or `Scene.crash`. */
 const RESTART_MS = 200;
 /** The cluster is idle once nothing has been written and no group has had any lag for this long. */
 const IDLE_MS = 3000;
@@ -15,7 +17,7 @@ const IDLE_MS = 3000;
 const HANG_TIMEOUT_MS = 300_000;
 const START_TIMEOUT_MS = 60_000;
 
-/** The records of a topic at the end, in the order of their partitions and offsets. */
+/** Returns the records that a topic has at the end of the run, in the order of their partitions and offsets. */
 export type Topics = <V = unknown>(name: string) => readonly ReceivedRecord<V>[];
 
 /** The functions with which a scenario sets up its programs and checks. */
@@ -49,6 +51,7 @@ export interface Failure {
 
 /** One run of a scenario: a cluster and programs on simulated machines, with the faults of a seed. The same seed gives the same run. */
 export class SeedRun {
+  /** The host whose virtual clock drives the whole run. */
   readonly #driver: MemoryHost;
   readonly #random: SeededRandom;
   readonly #cluster: Cluster;
@@ -70,20 +73,20 @@ export class SeedRun {
       trace: new Trace(this.#driver.clock, "nothing"),
       flushPolicy: "commit",
       racks: false,
-      observer: () => unobserved,
+      observer: () => noopObserver,
       onReplayed: () => {},
-      onEnded: (nodeId, error) => this.#note(`broker ${nodeId} ends by itself: ${messageOf(error)}`),
+      onEnded: (nodeId, error) => this.#logEvent(`broker ${nodeId} exits unexpectedly: ${messageOf(error)}`),
     });
   }
 
-  /** Returns what went wrong; null if everything holds. */
+  /** Returns what went wrong; null if all checks pass. */
   async run(scenario: Scenario): Promise<Failure | null> {
     const { clock } = this.#driver;
-    const playing = this.#play(scenario);
+    const outcome = this.#runScenario(scenario);
     try {
-      return await clock.run(playing, START_TIMEOUT_MS + this.#options.faultsMs + 2 * HANG_TIMEOUT_MS);
+      return await clock.run(outcome, START_TIMEOUT_MS + this.#options.faultsMs + 2 * HANG_TIMEOUT_MS);
     } catch (cause) {
-      playing.catch(() => {});
+      outcome.catch(() => {});
       return { text: messageOf(cause), cause, events: this.#events };
     } finally {
       for (const process of this.#processes) process.crash();
@@ -91,24 +94,24 @@ export class SeedRun {
     }
   }
 
-  async #play(scenario: Scenario): Promise<Failure | null> {
+  async #runScenario(scenario: Scenario): Promise<Failure | null> {
     const { clock } = this.#driver;
     await this.#startCluster();
     const owner = { name: "the scenario", clock, random: this.#random.fork() };
     await running.run(owner, async () => scenario(this.#scene()));
     const untilMs = clock.monotonicMs() + this.#options.faultsMs;
-    const subjects = { cluster: this.#cluster, processes: this.#processes.filter(({ dies }) => dies), clock, random: this.#random.fork() };
-    await disturb(subjects, untilMs, (text) => this.#note(text));
-    this.#note("all faults are over");
-    await using judge = new Ottla({ host: this.#judgeHost, bootstrap: this.#cluster.bootstrap, clientId: "judge", logger: silentLogger });
-    await this.#waitUntilIdle(judge);
-    return await this.#runChecks(await contentOf(judge));
+    const targets = { cluster: this.#cluster, processes: this.#processes.filter(({ dies }) => dies), clock, random: this.#random.fork() };
+    await disturb(targets, untilMs, (text) => this.#logEvent(text));
+    this.#logEvent("all faults are over");
+    await using checker = new Ottla({ host: this.#checkerHost, bootstrap: this.#cluster.bootstrap, clientId: "judge", logger: silentLogger });
+    await this.#waitUntilIdle(checker);
+    return await this.#runChecks(await readAllTopics(checker));
   }
 
   /** The host of the client that creates the topics and reads the results. */
-  get #judgeHost(): Cluster["clients"][number] {
+  get #checkerHost(): Cluster["clients"][number] {
     const [host] = this.#cluster.clients;
-    if (host === undefined) throw new Error("The cluster has no machine for the judge");
+    if (host === undefined) throw new Error("The cluster has no machine for the client that checks the results");
     return host;
   }
 
@@ -118,7 +121,7 @@ export class SeedRun {
     while (!this.#cluster.machines.every(({ serving }) => serving)) await delay(clock, 10);
     const { topics } = this.#options;
     if (topics.length === 0) return;
-    await using ottla = new Ottla({ host: this.#judgeHost, bootstrap: this.#cluster.bootstrap, logger: silentLogger });
+    await using ottla = new Ottla({ host: this.#checkerHost, bootstrap: this.#cluster.bootstrap, logger: silentLogger });
     await ottla.admin().createTopics(topics);
   }
 
@@ -128,7 +131,7 @@ export class SeedRun {
       crash: (name) => {
         const process = this.#processes.find((each) => each.name === name);
         if (process === undefined) throw new Error(`Nothing was spawned with the name ${name}`);
-        this.#note(`${name} is killed by the scenario`);
+        this.#logEvent(`${name} is killed by the scenario`);
         process.crash();
         this.#driver.clock.after(RESTART_MS, () => process.start());
       },
@@ -145,7 +148,7 @@ export class SeedRun {
       dies,
       cluster: this.#cluster,
       machine,
-      note: (text) => this.#note(text),
+      note: (text) => this.#logEvent(text),
       onFailed: () => void this.#driver.clock.after(RESTART_MS, () => process.start()),
     });
     this.#processes.push(process);
@@ -154,20 +157,20 @@ export class SeedRun {
 
   /** Waits until nothing is written any more, and every group has read everything.
    * @throws Error on timeout, naming the groups that lag */
-  async #waitUntilIdle(judge: Ottla): Promise<void> {
+  async #waitUntilIdle(checker: Ottla): Promise<void> {
     const { clock } = this.#driver;
     const limitMs = clock.monotonicMs() + HANG_TIMEOUT_MS;
     let previousEnds = "";
     let sinceMs = clock.monotonicMs();
     for (;;) {
-      const { ends, behind } = await progressOf(judge);
+      const { ends, behind } = await progressOf(checker);
       if (ends !== previousEnds || behind.length > 0) sinceMs = clock.monotonicMs();
       previousEnds = ends;
       if (clock.monotonicMs() - sinceMs >= IDLE_MS) return;
       if (clock.monotonicMs() > limitMs)
         throw new Error(
           behind.length === 0
-            ? `Programs still write ${HANG_TIMEOUT_MS / 1000} s after the last fault; let them end`
+            ? `Programs are still writing records ${HANG_TIMEOUT_MS / 1000} s after the last fault; they must stop writing before the checks can run`
             : `${behind.join(" and ")} ${HANG_TIMEOUT_MS / 1000} s after the last fault`,
         );
       await delay(clock, 500);
@@ -185,13 +188,13 @@ export class SeedRun {
     return null;
   }
 
-  #note(text: string): void {
+  #logEvent(text: string): void {
     this.#events.push(`${(this.#driver.clock.monotonicMs() / 1000).toFixed(3).padStart(8)} s  ${text}`);
   }
 }
 
 /** An observer that does nothing: the invariants of the logs are checked by Ottla's own simulator runs, not here. */
-const unobserved = {
+const noopObserver = {
   appended: () => {},
   removed: () => {},
   dropped: () => {},
@@ -201,8 +204,8 @@ const unobserved = {
 };
 
 /** `ends` is the end offsets of all partitions as one text, to compare with the previous poll. `behind` describes each partition in which a group lags. */
-async function progressOf(judge: Ottla): Promise<{ ends: string; behind: string[] }> {
-  const admin = judge.admin();
+async function progressOf(checker: Ottla): Promise<{ ends: string; behind: string[] }> {
+  const admin = checker.admin();
   const topics = await admin.describeTopics();
   const queries = topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partition }) => ({ topic: name, partition, at: "latest" as const })),
@@ -215,16 +218,16 @@ async function progressOf(judge: Ottla): Promise<{ ends: string; behind: string[
   return { ends: ends.map(({ offset }) => offset).join(), behind };
 }
 
-async function contentOf(judge: Ottla): Promise<Topics> {
-  const names = await judge.admin().listTopics();
+async function readAllTopics(checker: Ottla): Promise<Topics> {
+  const names = await checker.admin().listTopics();
   const records = new Map<string, ReceivedRecord[]>(names.map((name) => [name, []]));
-  await using consumer = judge.consumer({ assign: names, until: "end" });
+  await using consumer = checker.consumer({ assign: names, until: "end" });
   for await (const { headers, ...record } of consumer)
     records.get(record.topic)?.push(readable({ ...record, headers: headers.map(({ key, value }) => [key, value]) }));
   for (const each of records.values()) each.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
   return <V>(name: string) => {
     const found = records.get(name);
-    if (found === undefined) throw new Error(`There is no topic ${name}; there are ${names.join(", ")}`);
+    if (found === undefined) throw new Error(`There is no topic ${name}; existing topics: ${names.join(", ")}`);
     return found as ReceivedRecord<V>[];
   };
 }

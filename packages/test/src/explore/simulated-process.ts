@@ -26,7 +26,7 @@ export class SimulatedProcess {
   readonly name: string;
   readonly machine: ProgramMachine;
   readonly #options: SimulatedProcessOptions;
-  /** The gate of the current run, null after a crash. A run whose gate is no longer this one has been killed. */
+  /** Timers and messages reach the program only through this gate, which a crash closes. Each start has a new gate; null while the process is down. */
   #gate: Gate | null = null;
   #clock: ProcessClock | null = null;
   #isDone = false;
@@ -64,11 +64,11 @@ export class SimulatedProcess {
         () => {
           if (this.#gate !== gate) return;
           this.#isDone = true;
-          note(`${name} has done its work`);
+          note(`${name} has finished`);
         },
         (error: unknown) => {
           if (this.#gate !== gate) return;
-          note(`${name} ends with an error: ${messageOf(error)}`);
+          note(`${name} fails: ${messageOf(error)}`);
           this.crash();
           onFailed();
         },

@@ -16,8 +16,8 @@ const unrepeatable: readonly (readonly [object: object, names: readonly string[]
   [fs.promises, ["open", "readFile", "writeFile", "appendFile", "readdir"], "uses a file"],
 ];
 
-/** Replaces the global clock, timers and random numbers with those of the calling simulated process, and makes real files and connections throw there. Code outside of
- * simulated processes is not affected.
+/** Replaces the global clock, timers and random numbers with those of the calling simulated process, and makes real files and connections throw there. Code
+ * outside of simulated processes is not affected.
  * @returns a disposable that restores the originals */
 export function installVirtualGlobals(): Disposable {
   const restorers: (() => void)[] = [];
@@ -59,7 +59,7 @@ export function installVirtualGlobals(): Disposable {
     for (const name of names)
       replace(object, name, (owner) => {
         throw new Error(
-          `${owner.name} ${action} (${name}), which a simulated process cannot do: a seed can repeat only what goes through the client that the program is given`,
+          `${owner.name} ${action} (${name}), which a simulated process cannot do: to keep runs reproducible, use only the client that is passed to the program`,
         );
       });
   // Makes named imports of Node's built-in modules see the replacements too.

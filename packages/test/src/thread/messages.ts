@@ -21,6 +21,7 @@ export interface Addresses {
   readonly logins: Logins | null;
 }
 
+/** A method call that the test posts to the brokers' thread. The {@link AnswerMessage} has the same id. */
 export interface CallMessage {
   readonly id: number;
   readonly name: CallName;
@@ -29,4 +30,5 @@ export interface CallMessage {
 
 export type AnswerMessage = { readonly id: number } & ({ readonly value: unknown } | { readonly failed: string });
 
+/** The size of the buffer {@link ThreadData.started}. */
 export const STARTED_BYTES = 65_536;

@@ -87,6 +87,6 @@ function whyNotReady(description: GroupDescription | undefined, members: number)
 }
 
 function describeLag({ topic, partition, committed, end, owner }: PartitionLag): string {
-  const reader = owner === null ? ", and nobody reads it" : "";
-  return `partition ${partition} of ${topic} is committed up to ${committed ?? "no offset"} of ${end ?? "an unknown end"}${reader}`;
+  const reader = owner === null ? ", and is not assigned to any member" : "";
+  return `partition ${partition} of ${topic} has committed offset ${committed ?? "none"} and end offset ${end ?? "unknown"}${reader}`;
 }

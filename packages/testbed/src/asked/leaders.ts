@@ -2,8 +2,8 @@ import type { PartitionDescription } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 import { seconds, until } from "./waiting.ts";
 
-/** Returns the node id of a partition's leader, once there is one. If the leader is also the group coordinator, the leadership is first moved to another broker, so
- * that a test can kill the leader without the coordinator. */
+/** Returns the node id of a partition's leader, once there is one. If the leader is also the group coordinator, the leadership is first moved to another
+ * broker, so that a test can kill the leader without the coordinator. */
 export function leaderOf(cluster: BrokerCluster, topic: string, index: number, timeoutMs: number): Promise<number> {
   const admin = cluster.ottla.admin();
   let isMoving = false;

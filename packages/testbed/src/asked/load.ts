@@ -5,6 +5,7 @@ import { partitionOfKey } from "@ottla/protocol";
 import { type InputFormat, inputRecords, LineRanges, markedEncoding } from "@ottla/records";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 
+/** How a capture file is parsed: one JSON record per line. */
 const format: InputFormat = {
   format: "json",
   keySeparator: undefined,
@@ -18,7 +19,7 @@ const format: InputFormat = {
 /** The largest number of partitions that is guessed from keys. */
 const GUESSED_PARTITIONS_MAX = 100;
 
-/** Writes the records of files that `ottla capture` has made, and keeps them from expiring. */
+/** Writes the records of files that `ottla capture` has created, and keeps them from expiring. */
 export class Loader {
   readonly #cluster: BrokerCluster;
   /** The topics whose retention is turned off for loaded records. */
@@ -43,8 +44,8 @@ export class Loader {
       const source = { name: path, bytes: Readable.from([Buffer.from(topicLines)]) };
       const records: OutgoingRecord[] = [];
       for await (const { record } of inputRecords([source], format, new AbortController().signal, () => {})) records.push(record);
-      await makeTopic(ottla.admin(), topic, records);
-      await this.#keepOldRecords(topic);
+      await ensureTopic(ottla.admin(), topic, records);
+      await this.#disableRetention(topic);
       await producer.sendAll(topic, records);
       count += records.length;
     }
@@ -61,7 +62,7 @@ export class Loader {
   }
 
   /** Turns retention off, unless the test has chosen one for this topic. */
-  async #keepOldRecords(topic: string): Promise<void> {
+  async #disableRetention(topic: string): Promise<void> {
     const admin = this.#cluster.ottla.admin();
     const [described] = await admin.describeConfigs([{ topic }]);
     if (described?.configs.some(({ name, source }) => name === "retention.ms" && source === "topic")) return;
@@ -89,11 +90,11 @@ function topicOf(line: string, path: string, number: number): string {
   }
   const topic: unknown = typeof parsed === "object" && parsed !== null && "topic" in parsed ? parsed.topic : undefined;
   if (typeof topic === "string") return topic;
-  throw new Error(`${path}, line ${number} names no topic: {"topic": "orders", "value": …}, as ottla capture writes it`);
+  throw new Error(`${path}, line ${number} names no topic; expected a line as ottla capture writes it: {"topic": "orders", "value": …}`);
 }
 
 /** Creates the topic, or adds partitions to it, so that every partition that the records name exists. */
-async function makeTopic(admin: Admin, name: string, records: readonly OutgoingRecord[]): Promise<void> {
+async function ensureTopic(admin: Admin, name: string, records: readonly OutgoingRecord[]): Promise<void> {
   const needed = 1 + records.reduce((last, { partition = 0 }) => Math.max(last, partition), 0);
   const partitions = guessPartitions(records, needed);
   const { partitions: present } = await admin.createTopic({ name, partitions }, { ifNotExists: true });

@@ -4,36 +4,37 @@ import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 const MINUTE_MS = 60_000;
 
 /** One call of `pass`: everything that existed at `atMs` counts as `ms` older. */
-interface Passed {
+interface TimeJump {
   readonly atMs: number;
   readonly ms: number;
   /** The end offset of each partition at `atMs`, by "topic partition". */
   readonly ends: ReadonlyMap<string, number>;
 }
 
-/** Ages records, committed offsets and open transactions, and removes what expires. The clocks stay as they are, so that new records have their real time. */
+/** Implements `passTime` of a test cluster: treats existing records, committed offsets and open transactions as older, and removes those that have then
+ * expired. No clock is changed, so new records get real timestamps. */
 export class PassedTime {
   readonly #cluster: BrokerCluster;
-  #passed: Passed[] = [];
+  #jumps: TimeJump[] = [];
 
   constructor(cluster: BrokerCluster) {
     this.#cluster = cluster;
   }
 
   clear(): void {
-    this.#passed = [];
+    this.#jumps = [];
   }
 
   async pass(ms: number): Promise<void> {
     const admin = this.#cluster.ottla.admin();
     const topics = (await admin.describeTopics()).filter(({ name }) => !name.startsWith("__"));
-    this.#passed.push({ atMs: Date.now(), ms, ends: await this.#endsOf(topics) });
+    this.#jumps.push({ atMs: Date.now(), ms, ends: await this.#endsOf(topics) });
     await Promise.all([this.#expireRecords(topics), this.#expireOffsets(), this.#expireTransactions()]);
   }
 
   /** The age of something with this timestamp, including the time that `pass` has added since. */
   #ageMs(sinceMs: number): number {
-    const passed = this.#passed.filter(({ atMs }) => sinceMs <= atMs);
+    const passed = this.#jumps.filter(({ atMs }) => sinceMs <= atMs);
     return Date.now() - sinceMs + passed.reduce((sum, { ms }) => sum + ms, 0);
   }
 
@@ -57,17 +58,17 @@ export class PassedTime {
       until: "end",
       isolation: "read_uncommitted",
     });
-    // Only the start of a partition can be deleted, so `isOver` is set at its first record that has not expired.
-    const deletions = new Map<string, { topic: string; partition: number; before: number; isOver: boolean }>();
+    // Only the start of a partition can be deleted, so `foundUnexpired` is set at its first record that has not expired.
+    const deletions = new Map<string, { topic: string; partition: number; before: number; foundUnexpired: boolean }>();
     for await (const { topic, partition, offset, timestamp } of consumer) {
       const partitionKey = `${topic} ${partition}`;
-      const expired = deletions.get(partitionKey) ?? { topic, partition, before: offset, isOver: false };
+      const expired = deletions.get(partitionKey) ?? { topic, partition, before: offset, foundUnexpired: false };
       deletions.set(partitionKey, expired);
       // A record is aged by each call of `pass` that came after it was written, which its offset shows.
-      const passedMs = this.#passed.reduce((sum, { ms, ends }) => sum + (offset < (ends.get(partitionKey) ?? 0) ? ms : 0), 0);
+      const passedMs = this.#jumps.reduce((sum, { ms, ends }) => sum + (offset < (ends.get(partitionKey) ?? 0) ? ms : 0), 0);
       const ageMs = Date.now() - timestamp + passedMs;
-      if (ageMs <= (limitsMs.get(topic) ?? Infinity)) expired.isOver = true;
-      else if (!expired.isOver) expired.before = offset + 1;
+      if (ageMs <= (limitsMs.get(topic) ?? Infinity)) expired.foundUnexpired = true;
+      else if (!expired.foundUnexpired) expired.before = offset + 1;
     }
     const partitions = [...deletions.values()].map(({ topic, partition, before }) => ({ topic, partition, before }));
     if (partitions.length > 0) await admin.deleteRecords(partitions);

@@ -16,8 +16,8 @@ export interface PlainRecord {
 /** The number of characters of a key or value, and the number of records, that an error message shows. */
 const SHOWN_CHARACTERS = 100;
 const SHOWN_RECORDS = 10;
-/** The limit on reading all records of a topic. */
-const READ_MS = 30_000;
+/** The timeout for reading all records of a topic. */
+const READ_TIMEOUT_MS = 30_000;
 
 /** Writes records. Resolves once all in-sync replicas have them. */
 export async function send(
@@ -35,7 +35,7 @@ export async function send(
 export async function received(cluster: BrokerCluster, topic: string, count: number, timeoutMs: number): Promise<PlainRecord[]> {
   const hasAll = count === 0 || (await arriveInTime(cluster, topic, count, timeoutMs));
   if (!hasAll) throw new Error(await explained((signal) => explainMissing(cluster, topic, count, timeoutMs, signal)));
-  const records = await readAll(cluster, topic, AbortSignal.timeout(READ_MS));
+  const records = await readAll(cluster, topic, AbortSignal.timeout(READ_TIMEOUT_MS));
   return records.sort((a, b) => a.timestamp - b.timestamp || a.partition - b.partition || a.offset - b.offset);
 }
 
@@ -71,7 +71,7 @@ async function explainMissing(
   signal: AbortSignal,
 ): Promise<string> {
   const topics = (await cluster.ottla.admin().listTopics({ signal })).filter((name) => !name.startsWith("__"));
-  if (!topics.includes(topic)) return `There is no topic ${topic} after ${seconds(timeoutMs)}; there are ${topics.join(", ") || "none"}`;
+  if (!topics.includes(topic)) return `There is no topic ${topic} after ${seconds(timeoutMs)}; existing topics: ${topics.join(", ") || "none"}`;
   const found = await readAll(cluster, topic, signal);
   const elsewhere = await Promise.all(
     topics.filter((name) => name !== topic).map(async (name) => ({ name, count: (await readAll(cluster, name, signal)).length })),

@@ -8,7 +8,7 @@ const IN_SYNC_MS = 10_000;
 /** Empties the cluster for the next test. Topics stay and their offsets do not start again at 0, because a running service keeps its position in them. */
 export async function reset(cluster: BrokerCluster): Promise<void> {
   cluster.faults.clear();
-  const hadDied = cluster.brokers.some(({ isRunning }) => !isRunning);
+  const wasAnyDown = cluster.brokers.some(({ isRunning }) => !isRunning);
   await Promise.all(cluster.brokers.map((broker) => broker.heal()));
   const admin = cluster.ottla.admin();
   const [topics, groups] = await Promise.all([admin.describeTopics(), admin.listGroups()]);
@@ -19,14 +19,14 @@ export async function reset(cluster: BrokerCluster): Promise<void> {
   await Promise.all([
     partitions.length === 0 ? [] : admin.deleteRecords(partitions),
     unused.length === 0 ? undefined : admin.deleteGroups(unused.map(({ group }) => group)),
-    ...unused.filter(({ type }) => type === "share").map(({ group }) => removeWorkersSettings(admin, group)),
+    ...unused.filter(({ type }) => type === "share").map(({ group }) => removeWorkerConfigs(admin, group)),
   ]);
-  if (hadDied) await restoreLeaders(cluster);
+  if (wasAnyDown) await restoreLeaders(cluster);
 }
 
 /** Removes the configs that the first worker of `@ottla/client` stores for its share group. They outlive the group, and must not apply to the worker of the
  * next test. */
-async function removeWorkersSettings(admin: Admin, group: string): Promise<void> {
+async function removeWorkerConfigs(admin: Admin, group: string): Promise<void> {
   const configNames = (await admin.describeGroupConfigs(group)).filter(({ source }) => source === "group").map(({ name }) => name);
   // Only `@ottla/client` sets `share.order`. The configs of a group of Kafka's clients come from the test itself, and stay.
   if (configNames.includes("share.order"))
@@ -41,7 +41,7 @@ async function restoreLeaders({ ottla }: BrokerCluster): Promise<void> {
   await until(
     IN_SYNC_MS,
     async (signal) => ((await admin.describeTopics(undefined, { signal })).every(isInSync) ? true : undefined),
-    async () => "A broker has started again, and is still not in sync",
+    async () => "A restarted broker has not rejoined the in-sync replicas in time",
   );
   await admin.electLeaders();
 }

@@ -1,6 +1,6 @@
 import type { Admin, GroupDescription, ShareProgress, TopicPartition } from "@ottla/client";
 
-/** Whether a share group will receive every record sent from now on. A group that starts at the latest offset does so only once a worker has fetched from each
+/** Whether a share group will receive every record sent from now on. A group that starts at the latest offset does so only once a member has fetched from each
  * partition. */
 export async function getsNewRecords(admin: Admin, description: GroupDescription, signal: AbortSignal): Promise<boolean> {
   const { group } = description;
@@ -25,7 +25,7 @@ export async function jobsLeft(admin: Admin, description: GroupDescription, sign
     // Undefined for the unstarted partitions, which come last in `partitions`.
     const partitionProgress = progress[at];
     if (partitionProgress?.left === 0 || starts[at]?.offset === ends[at]?.offset) return [];
-    return `${nameOf(topicPartition)} has ${partitionProgress === undefined ? "records that no worker has asked for" : describeJobs(partitionProgress)}`;
+    return `${nameOf(topicPartition)} has ${partitionProgress === undefined ? "records that no worker has fetched" : describeProgress(partitionProgress)}`;
   });
 }
 
@@ -42,7 +42,7 @@ function nameOf({ topic, partition }: TopicPartition): string {
   return `partition ${partition} of ${topic}`;
 }
 
-function describeJobs({ left, taken, waiting }: ShareProgress): string {
-  if (left === null) return "no leader that answers";
-  return taken === null ? `${left} to do, and no worker` : `${left} to do, ${taken} with workers, ${waiting} for later`;
+function describeProgress({ left, taken, waiting }: ShareProgress): string {
+  if (left === null) return "no leader that responds";
+  return taken === null ? `unfinished records (${left}), and no worker` : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)`;
 }

@@ -1,6 +1,6 @@
 /** How often a condition is polled while a test waits for it. */
 const POLL_MS = 15;
-/** The limit on finding out why a wait has timed out. */
+/** How long it may take to find out why a wait has timed out. */
 const EXPLAIN_MS = 1000;
 
 /** Polls `check` until it returns a value.

@@ -31,7 +31,7 @@ export const OWN_CLIENT = "ottla-test";
 
 /** The pending faults for the next requests of clients, shared by all brokers. */
 export class AnswerFaults {
-  #pending: { readonly of: FaultyRequests; left: number }[] = [];
+  #pending: { readonly requests: FaultyRequests; left: number }[] = [];
 
   get isEmpty(): boolean {
     return this.#pending.length === 0;
@@ -39,11 +39,11 @@ export class AnswerFaults {
 
   /** Queues a fault. */
   order(requests: FaultyRequests): void {
-    this.#pending.push({ of: requests, left: requests.times });
+    this.#pending.push({ requests, left: requests.times });
   }
 
-  /** Queues a `lost-answer` fault for one more request. Call it when the broker has refused the request that had the fault: the lost answer must belong to a request
-   * that succeeded. */
+  /** Queues a `lost-answer` fault once more. Called when the broker has answered the chosen request with an error, because the fault is meant to lose the
+   * answer to a successful request. */
   again(requests: FaultyRequests): void {
     this.order({ ...requests, times: 1 });
   }
@@ -55,15 +55,15 @@ export class AnswerFaults {
   /** Returns the first fault that matches a request, and counts it as used once; null if none matches. */
   take(api: { readonly name: string }, clientId: string | null, content: unknown): FaultyRequests | null {
     const found = this.#pending.find(
-      ({ of }) =>
-        of.api === api.name &&
+      ({ requests }) =>
+        requests.api === api.name &&
         clientId !== OWN_CLIENT &&
-        (of.clientId === null || of.clientId === clientId) &&
-        (of.topic === null || containsText(content, [of.topic.name, of.topic.id])),
+        (requests.clientId === null || requests.clientId === clientId) &&
+        (requests.topic === null || containsText(content, [requests.topic.name, requests.topic.id])),
     );
     if (found === undefined) return null;
     if (--found.left === 0) this.#pending = this.#pending.filter((each) => each !== found);
-    return found.of;
+    return found.requests;
   }
 }
 

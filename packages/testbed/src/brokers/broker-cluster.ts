@@ -11,8 +11,8 @@ import { PortBlock } from "./port-block.ts";
 import type { ClientConnections } from "./process-network.ts";
 import { type Logins, Secured, type Users } from "./secured.ts";
 
-/** The defaults of test clusters. A new group does not wait for more members. Topics have a partition for each broker, because kafkajs sleeps for 5 s when a broker
- * leads nothing, and notices neither a dead leader nor a disconnect meanwhile. Timestamps in the future are allowed, for tests that fake the date. */
+/** The defaults of test clusters. A new group does not wait for more members. Topics have a partition for each broker, because kafkajs sleeps for 5 s when a
+ * broker leads nothing, and notices neither a dead leader nor a disconnect meanwhile. Timestamps in the future are allowed, for tests that fake the date. */
 function testSettings(brokers: number): Settings {
   return {
     "group.initial.rebalance.delay.ms": 0,
@@ -22,7 +22,7 @@ function testSettings(brokers: number): Settings {
 }
 
 /** How long clients may take to disconnect after a test, and how often that is checked. */
-const LEAVE_MS = 10_000;
+const DISCONNECT_TIMEOUT_MS = 10_000;
 const POLL_MS = 100;
 
 interface Parts {
@@ -34,7 +34,7 @@ interface Parts {
   readonly secured: Secured | null;
 }
 
-/** Brokers of one cluster in this thread, with a client of its own for the calls of tests. */
+/** A test cluster whose brokers all run in the current thread. It has its own client, `ottla`, which carries out the test's calls. */
 export class BrokerCluster implements AsyncDisposable {
   readonly brokers: readonly Broker[];
   readonly ottla: Ottla;
@@ -55,7 +55,7 @@ export class BrokerCluster implements AsyncDisposable {
     this.logins = secured?.logins ?? null;
   }
 
-  /** Resolves when all brokers serve.
+  /** Resolves when all brokers accept requests.
    * @param users null for a cluster without encryption, authentication and ACLs */
   static async start(count: number, settings: Settings, users: Users | null = null): Promise<BrokerCluster> {
     const secured = users === null ? null : await Secured.create(users);
@@ -99,12 +99,12 @@ export class BrokerCluster implements AsyncDisposable {
     }
   }
 
-  /** For `@ottla/client`. */
+  /** The bootstrap addresses for `@ottla/client`. */
   get bootstrap(): string[] {
     return this.brokers.map(({ ports }) => `127.0.0.1:${ports.grpc}`);
   }
 
-  /** For Kafka's clients. */
+  /** The bootstrap addresses for Kafka's clients. */
   get kafkaBootstrap(): string[] {
     return this.brokers.map(({ ports }) => `127.0.0.1:${ports.kafka}`);
   }
@@ -118,17 +118,17 @@ export class BrokerCluster implements AsyncDisposable {
   broker(nodeId: number): Broker {
     const broker = this.brokers.find((each) => each.nodeId === nodeId);
     if (broker === undefined)
-      throw new Error(`There is no broker ${nodeId}: the cluster has ${this.brokers.map((each) => each.nodeId).join(", ")}`);
+      throw new Error(`There is no broker ${nodeId}: the node ids are ${this.brokers.map((each) => each.nodeId).join(", ")}`);
     return broker;
   }
 
-  /** Closes the cluster as soon as no client is connected, or after `LEAVE_MS`. A service that is stopped after its test needs running brokers to leave its
-   * group; without them kafkajs retries for minutes.
+  /** Closes the cluster as soon as no client is connected, or after `DISCONNECT_TIMEOUT_MS`. A service that is stopped after its test needs running brokers
+   * to leave its group; without them kafkajs retries for minutes.
    * @returns true if the cluster is already closed; otherwise `closed` is called later */
   async release(closed: () => void): Promise<boolean> {
     await this.ottla.close();
     await Promise.all(this.brokers.map((broker) => broker.heal()));
-    const endMs = performance.now() + LEAVE_MS;
+    const endMs = performance.now() + DISCONNECT_TIMEOUT_MS;
     const canClose = (): boolean => this.#clients.isEmpty || performance.now() > endMs;
     if (canClose()) {
       await this[Symbol.asyncDispose]();

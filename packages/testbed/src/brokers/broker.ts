@@ -8,6 +8,7 @@ import { Traffic } from "./traffic.ts";
 export interface BrokerPorts {
   readonly kafka: number;
   readonly grpc: number;
+  /** The port for traffic between nodes. */
   readonly node: number;
 }
 
@@ -25,11 +26,13 @@ interface Process {
   readonly clock: ProcessClock;
   readonly network: ProcessNetwork;
   readonly disk: MemoryDisk;
+  /** Interrupts or delays the messages to and from clients; `brokers` does the same for the other brokers. */
   readonly clients: Traffic;
   readonly brokers: Traffic;
   node: Node | null;
 }
 
+/** The real clock and other services of the operating system. */
 const machine = nodeHost();
 
 /** A real broker with real sockets. Its disk is in memory, and survives kills and restarts. */
@@ -52,7 +55,7 @@ export class Broker {
     return this.#process !== null;
   }
 
-  /** Starts its process. Resolves when the broker serves. */
+  /** Starts its process. Resolves when the broker accepts requests. */
   async start(): Promise<void> {
     if (this.#process !== null) return;
     if (this.#disk.dead) this.#disk = this.#disk.revive(new ManualClock());

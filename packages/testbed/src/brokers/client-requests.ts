@@ -31,21 +31,21 @@ interface ClientRequest {
 /** Injects the pending faults into the requests of `@ottla/client`.
  * @returns the session as the broker sees it */
 export function watchedSession(session: Session, { clock, faults }: { readonly clock: Clock; readonly faults: AnswerFaults }): Session {
-  const [read, decode] = [requestDecoders[session.service], responseDecoders[session.service]];
-  if (read === undefined || decode === undefined) return session;
+  const [decodeRequest, decodeResponse] = [requestDecoders[session.service], responseDecoders[session.service]];
+  if (decodeRequest === undefined || decodeResponse === undefined) return session;
   const clientId = session.attributes["ottla-client-id"] ?? null;
   /** The faults for answers that are still to come, by correlation id. */
   const responseFaults = new Map<number, FaultyRequests>();
 
   const requests = async function* (): AsyncGenerator<Uint8Array, void> {
     for await (const frame of session.frames) {
-      const request = faults.isEmpty ? null : read(frame);
+      const request = faults.isEmpty ? null : decodeRequest(frame);
       const injected = request ? faults.take({ name: request.api }, clientId, request.content) : null;
       const fault = injected?.fault;
       if (!request || injected === null || fault === undefined) yield frame;
       else if (fault.kind === "lost-request") session.close();
       else if (fault.kind === "error") {
-        const error = { errorCode: errors[fault.error].code, errorMessage: "A test has ordered this answer" };
+        const error = { errorCode: errors[fault.error].code, errorMessage: "A test has injected this error" };
         await session.send([request.refusal(error)]);
       } else {
         responseFaults.set(request.correlationId, injected);
@@ -66,7 +66,7 @@ export function watchedSession(session: Session, { clock, faults }: { readonly c
       if (responseFaults.size === 0) return session.send(frame);
       // The sender may use its buffers again as soon as this returns.
       const copy = frame.map((part) => part.slice());
-      const answer = decode(Buffer.concat(copy));
+      const answer = decodeResponse(Buffer.concat(copy));
       const injected = responseFaults.get(answer.correlationId);
       responseFaults.delete(answer.correlationId);
       if (injected?.fault.kind === "never") return undefined;

@@ -1,15 +1,16 @@
 import type { kafka } from "@ottla/protocol";
 
-/** What one connection fetches. */
+/** The partitions that one connection fetches. */
 interface Fetching {
   readonly clientId: string | null;
   /** Entries of the form "topic partition", with the topic's name or id. They are kept because incremental fetches list only changes. */
   readonly partitions: Set<string>;
+  /** The wall-clock time of the latest Fetch request. */
   latestMs: number;
 }
 
-/** Tracks which partitions Kafka's clients fetch, so that a test can wait for the first fetch. A consumer that starts at the end of a partition looks up that offset
- * only after its group is stable, and misses records written before then. */
+/** Tracks which partitions Kafka's clients fetch, so that a test can wait for the first fetch. A consumer that starts at the end of a partition looks up that
+ * offset only after its group is stable, and misses records written before then. */
 export class FetchedPartitions {
   readonly #connections = new Map<object, Fetching>();
   readonly #clientIds = new Set<string>();

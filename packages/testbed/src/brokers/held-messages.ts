@@ -30,7 +30,7 @@ class Outbox {
 }
 
 /** Yields the incoming frames, each once `traffic` lets it pass. The end of the connection is held back too, because a frozen process would not notice it. */
-async function* received(frames: AsyncIterable<Uint8Array>, traffic: Traffic): AsyncGenerator<Uint8Array, void> {
+async function* heldFrames(frames: AsyncIterable<Uint8Array>, traffic: Traffic): AsyncGenerator<Uint8Array, void> {
   for await (const frame of frames) {
     if (!traffic.isFree) await traffic.pass();
     yield frame;
@@ -38,7 +38,7 @@ async function* received(frames: AsyncIterable<Uint8Array>, traffic: Traffic): A
   await traffic.pass();
 }
 
-async function ended(closed: Promise<Reason>, traffic: Traffic): Promise<Reason> {
+async function heldClose(closed: Promise<Reason>, traffic: Traffic): Promise<Reason> {
   const reason = await closed;
   await traffic.pass();
   return reason;
@@ -53,8 +53,8 @@ export function heldSession(session: Session, traffic: Traffic): Session {
     attributes,
     peer,
     certificate,
-    frames: received(session.frames, traffic),
-    closed: ended(session.closed, traffic),
+    frames: heldFrames(session.frames, traffic),
+    closed: heldClose(session.closed, traffic),
     send: (frame) => outbox.send(frame),
     close: (reason) => session.close(reason),
   };
@@ -72,8 +72,8 @@ export function heldConnection(connection: FramedConnection, traffic: Traffic): 
     get arriving() {
       return connection.arriving;
     },
-    frames: received(connection.frames, traffic),
-    closed: ended(connection.closed, traffic),
+    frames: heldFrames(connection.frames, traffic),
+    closed: heldClose(connection.closed, traffic),
     send: (frame) => outbox.send(frame),
     limitFrames: (bytes) => connection.limitFrames(bytes),
     close: (reason) => connection.close(reason),

@@ -25,11 +25,13 @@ type AnyApi = kafka.Api<unknown, unknown>;
 
 /** Before this version of Fetch, max_wait_ms comes after a replica id of 4 bytes. */
 const FIRST_WITHOUT_REPLICA_ID = 15;
+/** The limit to which max_wait_ms is lowered; see {@link shortenWait}. */
 const FETCH_WAIT_MS = 100;
-/** Since this version of ApiVersions clients tell the name of their software. kafkajs uses earlier ones. */
+/** Since this version of ApiVersions clients send the name of their software. kafkajs uses earlier ones. */
 const FIRST_WITH_SOFTWARE_NAME = 3;
 
-const broken = { code: "ORDERED", message: "a test has broken the connection" };
+/** The reason with which an injected fault closes a connection. */
+const injectedClose = { code: "ORDERED", message: "a test has broken the connection" };
 
 /** Watches the requests of a Kafka client on their way to the broker, and injects the pending faults.
  * @returns the connection as the broker sees it */
@@ -102,7 +104,7 @@ class WatchedRequests {
     if (injected !== null) return this.#injectFault(injected, request, frame);
     if (api.name === "FindCoordinator")
       this.#responseHandlers.set(header.correlationId, (answer) => this.#answerCoordinator(request, answer));
-    // A client that has not told the name of its software is taken for kafkajs: see withoutDeadBrokers.
+    // A client that has not sent the name of its software is assumed to be kafkajs: see withoutDeadBrokers.
     if (api.name === "Metadata" && !this.#hasSoftwareName)
       this.#responseHandlers.set(header.correlationId, (answer) => this.#answerMetadata(request, answer));
     return frame;
@@ -114,12 +116,12 @@ class WatchedRequests {
     const { fault } = injected;
     switch (fault.kind) {
       case "lost-request":
-        connection.close(broken);
+        connection.close(injectedClose);
         return null;
       case "lost-answer":
         this.#responseHandlers.set(correlationId, async (answer) => {
           const { body } = kafka.decodeResponse(api, apiVersion, Buffer.concat(answer));
-          if (!hasError(body)) return connection.close(broken);
+          if (!hasError(body)) return connection.close(injectedClose);
           this.#watched.faults.again(injected);
           return connection.send(answer);
         });
@@ -134,10 +136,10 @@ class WatchedRequests {
         });
         return frame;
       case "error": {
-        const refusal = kafka.refusalOf(api, content, { code: errors[fault.error].code, message: "A test has ordered this answer" });
+        const refusal = kafka.refusalOf(api, content, { code: errors[fault.error].code, message: "A test has injected this error" });
         const answer = kafka.encodeResponse(api as AnyApi, apiVersion, correlationId, refusal);
         this.#responseHandlers.set(correlationId, () => connection.send(answer));
-        return harmlessRequest(header);
+        return placeholderRequest(header);
       }
     }
   }
@@ -157,9 +159,9 @@ class WatchedRequests {
   }
 }
 
-/** Removes dead brokers from a Metadata response, as if the cluster had noticed at once. This is for kafkajs only. It drops a lost broker by itself, and would see a
- * response that still lists it as another change. At each change it restarts all fetches, which takes up to 5 s, and a disconnect during that time blocks its process
- * for good. Other clients need the real list: librdkafka drops the records that wait for a broker that is no longer listed. */
+/** Removes dead brokers from a Metadata response, as if the cluster had noticed at once. This is for kafkajs only. It drops a lost broker by itself, and
+ * would see a response that still lists it as another change. At each change it restarts all fetches, which takes up to 5 s, and a disconnect during that
+ * time blocks its process for good. Other clients need the real list: librdkafka drops the records that wait for a broker that is no longer listed. */
 function withoutDeadBrokers(metadata: kafka.MetadataResponse, isRunning: (nodeId: number) => boolean): kafka.MetadataResponse {
   const brokers = metadata.brokers.filter(({ nodeId }) => isRunning(nodeId));
   if (brokers.length === metadata.brokers.length) return metadata;
@@ -202,11 +204,11 @@ function withCoordinator(body: unknown, coordinator: { readonly nodeId: number; 
 }
 
 /** An ApiVersions request that replaces a refused request. The error is sent in place of its response, which keeps the responses in request order. */
-function harmlessRequest({ correlationId, clientId }: kafka.RequestHeader): Uint8Array {
+function placeholderRequest({ correlationId, clientId }: kafka.RequestHeader): Uint8Array {
   return Buffer.concat(kafka.encodeRequest(kafka.apis.apiVersions, 0, { correlationId, clientId }, {}));
 }
 
 function correlationIdOf([head]: Frame): number {
-  assert(head !== undefined && head.byteLength >= 4, "an answer begins with the number of its request");
+  assert(head !== undefined && head.byteLength >= 4, "a response begins with its correlation id");
   return new DataView(head.buffer, head.byteOffset).getInt32(0);
 }

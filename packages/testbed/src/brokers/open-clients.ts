@@ -1,4 +1,4 @@
-/** The connections that clients have with the brokers of a cluster. */
+/** Counts the open client connections of a test cluster, so that the cluster can wait for clients to disconnect before it closes. */
 export class OpenClients {
   #count = 0;
 

@@ -1,6 +1,6 @@
 import { createServer, type Server } from "node:net";
 
-/** The blocks lie below the ephemeral ports of the operating system, so that a broker that was down finds its ports still free. */
+/** The blocks of ports are below the ephemeral ports of the operating system, so that a broker that was down finds its ports still free. */
 const FIRST_PORT = 10_240;
 const BLOCKS = 340;
 const BLOCK_PORTS = 64;

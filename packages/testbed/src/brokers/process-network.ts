@@ -34,7 +34,7 @@ interface ProcessNetworkOptions extends ClientConnections {
 
 /** The network of one broker's process: real sockets, which break when the process is killed. */
 export class ProcessNetwork implements Network {
-  // No lookup of clients on a container's host: the clients of a test broker run on the same machine.
+  // The argument turns off the detection of clients that connect from outside a container: the clients of a test broker run on the same machine.
   readonly #sockets = new GrpcNetwork(async () => () => false);
   readonly #options: ProcessNetworkOptions;
   readonly #listeners = new Set<Listener>();
@@ -48,12 +48,12 @@ export class ProcessNetwork implements Network {
   }
 
   async dial(peer: Address, service: string, options: DialOptions): Promise<Session> {
-    await this.#canDial(options.signal);
+    await this.#waitUntilReachable(options.signal);
     return heldSession(await this.#sockets.dial(peer, service, options), this.#options.brokers);
   }
 
   async probe(peer: Address, signal: AbortSignal): Promise<void> {
-    await this.#canDial(signal);
+    await this.#waitUntilReachable(signal);
     return this.#sockets.probe(peer, signal);
   }
 
@@ -63,23 +63,23 @@ export class ProcessNetwork implements Network {
     const held = services.map((service) => ({
       ...service,
       accept: (session: Session) => {
-        const isOfClient = traffic === clients;
-        if (isOfClient) opened(session);
-        const passing = heldSession(session, traffic);
-        const accept = (): ReturnType<Service["accept"]> => service.accept(isOfClient ? sessionWithFaults(passing) : passing);
+        const isClientSession = traffic === clients;
+        if (isClientSession) opened(session);
+        const heldBack = heldSession(session, traffic);
+        const accept = (): ReturnType<Service["accept"]> => service.accept(isClientSession ? sessionWithFaults(heldBack) : heldBack);
         return traffic.isFree ? accept() : traffic.pass().then(accept);
       },
     }));
-    return this.#opened(await this.#sockets.listen(at, held, options));
+    return this.#track(await this.#sockets.listen(at, held, options));
   }
 
   async listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
     const { clients, opened, withFaults } = this.#options;
-    const take = (connection: FramedConnection): void => {
+    const onConnection = (connection: FramedConnection): void => {
       opened(connection);
       accept(withFaults(heldConnection(connection, clients)));
     };
-    return this.#opened(await this.#sockets.listenFramed(at, take, options));
+    return this.#track(await this.#sockets.listenFramed(at, onConnection, options));
   }
 
   close(): Promise<void> {
@@ -93,14 +93,14 @@ export class ProcessNetwork implements Network {
   }
 
   /** Resolves when other brokers can be reached, or the signal aborts, which the sockets then report. */
-  async #canDial(signal: AbortSignal): Promise<void> {
+  async #waitUntilReachable(signal: AbortSignal): Promise<void> {
     const { brokers } = this.#options;
     if (brokers.isFree) return;
     const aborted = new Promise<void>((resolve) => onAbort(signal, resolve));
     if (!signal.aborted) await Promise.race([brokers.pass(), aborted]);
   }
 
-  #opened(listener: Listener): Listener {
+  #track(listener: Listener): Listener {
     this.#listeners.add(listener);
     return listener;
   }

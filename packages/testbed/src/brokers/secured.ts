@@ -3,7 +3,7 @@ import { Authority } from "@ottla/certificates";
 import type { Acl, SecurityOptions } from "@ottla/client";
 import type { Settings } from "@ottla/node";
 
-/** What a user may do. `*` stands for every topic or group. */
+/** The permissions of a user. `*` stands for every topic or group. */
 export interface Rights {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
@@ -14,7 +14,7 @@ export interface Rights {
 /** The users of a cluster by their names. */
 export type Users = Readonly<Record<string, Rights>>;
 
-/** How clients log in. */
+/** The credentials with which clients log in. */
 export interface Logins {
   /** The certificate of the CA that has signed the brokers' certificates, in PEM. */
   readonly ca: string;
@@ -73,7 +73,7 @@ export class Secured {
     };
   }
 
-  /** The ACLs that give the users their rights. */
+  /** The ACLs that give the users their permissions. */
   get rules(): Acl[] {
     return Object.entries(this.#users).flatMap(([name, { read = [], write = [], groups = [] }]) => {
       const principal = `User:${name}`;

@@ -1,7 +1,7 @@
 import type { Clock } from "@ottla/host";
 import type { Gate } from "./gate.ts";
 
-/** The connections between a broker and its clients, or between it and the other brokers: they can be interrupted and slowed down. */
+/** Decides when messages may pass between a test broker and its clients, or between it and the other brokers. Tests use it to interrupt or delay them. */
 export class Traffic {
   readonly #clock: Clock;
   readonly #process: Gate;

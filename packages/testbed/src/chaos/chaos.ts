@@ -12,8 +12,8 @@ export interface ChaosOptions {
   report(text: string): void;
 }
 
-/** Injects faults until the signal aborts: brokers die and come back, answers are late or lost, members are removed from their groups. The seed decides which faults
- * come and when.
+/** Injects faults until the signal aborts: brokers die and come back, answers are late or lost, members are removed from their groups. The seed decides which
+ * faults come and when.
  * @returns the number of faults injected */
 export async function runFaults(cluster: BrokerCluster, { seed, signal, report }: ChaosOptions): Promise<number> {
   let count = 0;
@@ -41,7 +41,7 @@ async function inject(
     case "share-answer":
       if (fault.kind === "share-answer" && !(await hasShareWorkers(cluster))) return undefined;
       cluster.faults.order({ api: fault.api, fault: fault.fault, times: 1, topic: null, clientId: null });
-      report(`the next ${fault.api} ${described(fault.fault)}`);
+      report(`the next ${fault.api} ${describeFault(fault.fault)}`);
       return true;
     case "remove-member": {
       const removed = await removeMember(cluster, fault.draw);
@@ -67,7 +67,7 @@ async function hasShareWorkers({ ottla }: BrokerCluster): Promise<boolean> {
   return (await ottla.admin().listGroups()).some(({ type, members }) => type === "share" && members > 0);
 }
 
-function described(fault: AnswerFault): string {
+function describeFault(fault: AnswerFault): string {
   switch (fault.kind) {
     case "error":
       return `is refused with ${fault.error}`;

@@ -8,6 +8,7 @@ export type PlannedFault = { readonly afterMs: number } & (
   | { readonly kind: "remove-member"; readonly draw: number }
 );
 
+/** The ranges for the pause before a fault, for how long a broker is down, and for the delay of an answer. */
 const AFTER_MS = { min: 200, max: 1500 };
 const DOWN_MS = { min: 100, max: 1500 };
 const LATE_MS = { min: 50, max: 1000 };
@@ -34,8 +35,8 @@ export const shareAnswers: readonly [FailedAnswer, ...FailedAnswer[]] = [
   { api: "ShareAcknowledge", fault: { kind: "lost-answer" } },
 ];
 
-/** Generates the endless series of faults for a seed. The broker with the highest id is never killed: it coordinates the groups, and clients take half a minute to find
- * another coordinator. */
+/** Generates the endless series of faults for a seed. The broker with the highest id is never killed: it coordinates the groups, and clients take half a
+ * minute to find another coordinator. */
 export function* plannedFaults(seed: number, brokers: number): Generator<PlannedFault, never> {
   const random = new SeededRandom(seed);
   const between = ({ min, max }: { min: number; max: number }): number => min + random.below(max - min + 1);
