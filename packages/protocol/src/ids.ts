@@ -13,7 +13,7 @@ const recent: { readonly bytes: Uint8Array; readonly uuid: Uuid }[] = [];
 /** @throws ProtocolError INVALID_REQUEST unless there are 16 bytes */
 export function uuidFromBytes(bytes: Uint8Array): Uuid {
   if (bytes.length !== UUID_BYTES)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot read an id from ${bytes.length} bytes: an id has ${UUID_BYTES}`);
+    throw new ProtocolError("INVALID_REQUEST", `Cannot read an id from ${bytes.length} bytes: expected ${UUID_BYTES}`);
   const last = bytes[UUID_BYTES - 1] as number;
   const cached = recent[last];
   if (cached !== undefined && sameBytes(cached.bytes, bytes)) return cached.uuid;

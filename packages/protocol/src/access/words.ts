@@ -25,7 +25,7 @@ export function operationWord(operation: number): string {
   return operationWords.get(operation) ?? `operation-${operation}`;
 }
 
-/** A resource as the commands of `ottla acl` take it: topic:orders, topic:orders-* for a prefix, or cluster. */
+/** A resource in the syntax of the `ottla acl` commands: topic:orders, topic:orders-* for a prefix, or cluster. */
 export function resourceWord({ resourceType, resource, prefixed }: Pick<Acl, "resourceType" | "resource" | "prefixed">): string {
   if (resourceType === resourceTypes.cluster && resource === CLUSTER_RESOURCE && !prefixed) return "cluster";
   // A literal name that ends in * gets a backslash, so that it is not read as a prefix.
@@ -42,7 +42,7 @@ export function principalWord(principal: string): string {
   return isKeyword || /[:,]/.test(name) ? principal : name;
 }
 
-/** An ACL as `ottla acl` takes it, ready to be copied into a shell: deny alice write topic:orders --from 10.0.0.0/8. */
+/** An ACL as arguments of `ottla acl`, ready to be copied into a shell: deny alice write topic:orders --from 10.0.0.0/8. */
 export function aclWords(acl: Acl): string {
   const words = [acl.deny ? "deny" : "allow", principalWord(acl.principal), operationWord(acl.operation), resourceWord(acl)];
   if (acl.host !== WILDCARD) words.push("--from", acl.host);

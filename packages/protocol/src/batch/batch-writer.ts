@@ -31,7 +31,7 @@ export interface WriterMemory {
 }
 
 const NO_BYTES = Buffer.alloc(0);
-const newMemory: WriterMemory = { take: (bytes) => Buffer.allocUnsafeSlow(bytes), give: () => {} };
+const defaultAllocator: WriterMemory = { take: (bytes) => Buffer.allocUnsafeSlow(bytes), give: () => {} };
 
 /** Encodes records into an uncompressed batch as they are appended, so that only their bytes are kept in memory until the batch is sent. */
 export class BatchWriter {
@@ -43,8 +43,8 @@ export class BatchWriter {
   #recordCount = 0;
   #isFinished = false;
 
-  /** @param recordBytes the expected size of all records; the writer takes more memory if they need it */
-  constructor(recordBytes: number, memory = newMemory) {
+  /** @param recordBytes the expected size of all records; the writer allocates more memory if they need it */
+  constructor(recordBytes: number, memory = defaultAllocator) {
     this.#memory = memory;
     this.#bytes = memory.take(BATCH_HEADER_BYTES + recordBytes + TEXT_SLACK_BYTES);
   }
@@ -69,9 +69,10 @@ export class BatchWriter {
     if (!this.takes(timestamp))
       throw new ProtocolError(
         "INVALID_TIMESTAMP",
-        `Cannot encode record ${this.#recordCount}: its timestamp ${timestamp} is no whole number of milliseconds within 2^53 of the first record's`,
+        `Cannot encode record ${this.#recordCount}: its timestamp ${timestamp} is not a whole number of milliseconds within 2^53 of the first record's`,
       );
     if (this.#recordCount === 0) this.#baseTimestamp = this.#maxTimestamp = timestamp;
+    // Text is first written as ASCII, which is faster. If it is not ASCII, it is converted to UTF-8 and written again.
     if (!this.#write(record)) this.#write(withUtf8Bytes(record));
     if (timestamp > this.#maxTimestamp) this.#maxTimestamp = timestamp;
     this.#recordCount++;

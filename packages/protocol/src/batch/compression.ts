@@ -11,7 +11,7 @@ export async function compress(codec: CodecName, data: Uint8Array, codecs: Codec
   try {
     return await codecs.compress(codec, data, level);
   } catch (error) {
-    throw unavailable(error) ?? error;
+    throw asUnsupportedCompression(error) ?? error;
   }
 }
 
@@ -26,17 +26,17 @@ export async function decompress(codec: CodecName, data: Uint8Array, codecs: Cod
     if (error instanceof ProtocolError) throw error;
     const what = messageOf(error);
     throw (
-      unavailable(error) ??
+      asUnsupportedCompression(error) ??
       new ProtocolError(
         "CORRUPT_MESSAGE",
-        `Cannot decompress ${data.length} bytes of ${codec} (at most ${maxOutputBytes} may come out): ${what}`,
+        `Cannot decompress ${data.length} bytes of ${codec} (the output limit is ${maxOutputBytes} bytes): ${what}`,
         { cause: error },
       )
     );
   }
 }
 
-function unavailable(error: unknown): ProtocolError | undefined {
+function asUnsupportedCompression(error: unknown): ProtocolError | undefined {
   return error instanceof CodecUnavailableError
     ? new ProtocolError("UNSUPPORTED_COMPRESSION_TYPE", error.message, { cause: error })
     : undefined;

@@ -28,7 +28,7 @@ export function openBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits:
 /** Checks the CRC of the batch at `at` and decodes its records.
  * @throws ProtocolError as {@link openBatch} does */
 export async function decodeBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits: DecodeLimits = {}): Promise<DecodedRecord[]> {
-  return decoded(await openBatch(bytes, at, codecs, limits));
+  return readAllRecords(await openBatch(bytes, at, codecs, limits));
 }
 
 /** The synchronous version of {@link decodeBatch} for uncompressed batches.
@@ -40,22 +40,22 @@ export function decodeBatchSync(bytes: Uint8Array, at = 0): DecodedRecord[] {
       "UNSUPPORTED_COMPRESSION_TYPE",
       `Cannot read the record batch at offset ${header.baseOffset} synchronously: it is compressed with ${header.codec}; use decodeBatch`,
     );
-  return decoded(new RecordPlaces(header, bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes));
+  return readAllRecords(new RecordPlaces(header, bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes));
 }
 
 function verifiedHeader(bytes: Uint8Array, at: number): BatchHeader {
   const header = readBatchHeader(bytes, at);
   if (batchCrcMatches(bytes, at)) return header;
   const left = bytes.length - at;
-  const what = header.sizeBytes > left ? `it has ${header.sizeBytes} bytes, ${left} are left` : "its CRC-32C is not that of its bytes";
+  const what = header.sizeBytes > left ? `its size is ${header.sizeBytes} bytes, but only ${left} are left` : "its CRC-32C does not match its bytes";
   throw new ProtocolError("CORRUPT_MESSAGE", `Cannot read the record batch at offset ${header.baseOffset}: ${what}`);
 }
 
-function decoded(places: RecordPlaces): DecodedRecord[] {
+function readAllRecords(cursor: RecordPlaces): DecodedRecord[] {
   const records: DecodedRecord[] = [];
-  const { bytes } = places;
-  while (places.next()) {
-    const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil, headers } = places;
+  const { bytes } = cursor;
+  while (cursor.next()) {
+    const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil, headers } = cursor;
     const key = keyFrom < 0 ? null : view(bytes, keyFrom, keyUntil);
     const value = valueFrom < 0 ? null : view(bytes, valueFrom, valueUntil);
     records.push({ offset, timestamp, key, value, headers });

@@ -40,20 +40,20 @@ export interface BatchHeader {
  * @throws ProtocolError CORRUPT_MESSAGE when there are fewer bytes, or when a field has an impossible value */
 export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
   if (bytes.length - at < BATCH_HEADER_BYTES)
-    throw corrupt(at, `${bytes.length - at} bytes are left, the header alone has ${BATCH_HEADER_BYTES}`);
+    throw corrupt(at, `only ${bytes.length - at} bytes are left, but the header needs ${BATCH_HEADER_BYTES}`);
   return readHeader(dataView(bytes), at);
 }
 
 /** The same as {@link readBatchHeader} when the 61 bytes are known to be present. */
 export function readHeader(view: DataView, at: number): BatchHeader {
   const magic = view.getInt8(at + field.magic);
-  if (magic !== MAGIC) throw corrupt(at, `format version ${magic}, known is ${MAGIC}`);
+  if (magic !== MAGIC) throw corrupt(at, `format version ${magic}, expected ${MAGIC}`);
   const batchLength = view.getInt32(at + field.batchLength);
   if (batchLength < BATCH_HEADER_BYTES - LENGTH_PREFIX_BYTES)
-    throw corrupt(at, `batch length ${batchLength}, the least is ${BATCH_HEADER_BYTES - LENGTH_PREFIX_BYTES}`);
+    throw corrupt(at, `batch length ${batchLength}, expected at least ${BATCH_HEADER_BYTES - LENGTH_PREFIX_BYTES}`);
   const attributes = view.getUint16(at + field.attributes);
   const codec = codecNames[attributes & attribute.codec];
-  if (codec === undefined) throw corrupt(at, `compression ${attributes & attribute.codec}, known are 0 to ${codecNames.length - 1}`);
+  if (codec === undefined) throw corrupt(at, `compression ${attributes & attribute.codec}, expected 0 to ${codecNames.length - 1}`);
 
   const baseOffset = readInt64(view, at + field.baseOffset);
   const lastOffsetDelta = view.getInt32(at + field.lastOffsetDelta);
@@ -63,8 +63,8 @@ export function readHeader(view: DataView, at: number): BatchHeader {
   const producerId = readInt64(view, at + field.producerId);
   const lastOffset = baseOffset + lastOffsetDelta;
   if (baseOffset < 0 || lastOffsetDelta < 0 || !Number.isSafeInteger(lastOffset))
-    throw corrupt(at, `offsets ${baseOffset} plus ${lastOffsetDelta}`);
-  if (recordCount < 0) throw corrupt(at, `${recordCount} records`);
+    throw corrupt(at, `base offset ${baseOffset} or last offset delta ${lastOffsetDelta} is out of range`);
+  if (recordCount < 0) throw corrupt(at, `the record count ${recordCount} is negative`);
   if (!Number.isSafeInteger(baseTimestamp) || !Number.isSafeInteger(maxTimestamp))
     throw corrupt(at, `timestamps ${baseTimestamp} and ${maxTimestamp}, beyond 2^53 - 1`);
   if (!Number.isSafeInteger(producerId)) throw corrupt(at, `producer id ${producerId}, beyond 2^53 - 1`);
@@ -112,7 +112,7 @@ export function* batches(bytes: Uint8Array): Generator<{ readonly header: BatchH
     if (end > bytes.length)
       throw new ProtocolError(
         "CORRUPT_MESSAGE",
-        `Cannot read the record batch at byte ${at}: it has ${header.sizeBytes} bytes, ${bytes.length - at} are left`,
+        `Cannot read the record batch at byte ${at}: its size is ${header.sizeBytes} bytes, but only ${bytes.length - at} are left`,
       );
     yield { header, bytes: view(bytes, at, end) };
     at = end;

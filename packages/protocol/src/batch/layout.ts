@@ -38,4 +38,5 @@ export const attribute = {
   deleteHorizon: 0x40,
 } as const;
 
+/** The codecs, indexed by their number in the attributes field. */
 export const codecNames: readonly (CodecName | "none")[] = ["none", "gzip", "snappy", "lz4", "zstd"];

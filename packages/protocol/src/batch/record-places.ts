@@ -32,7 +32,7 @@ export class RecordPlaces {
     this.bytes = bytes;
     this.#reader = new RecordReader(bytes, from, until, `the batch at offset ${header.baseOffset}`);
     if (header.recordCount * MIN_RECORD_BYTES > until - from)
-      throw this.#reader.corrupt(`${header.recordCount} of them are announced, ${until - from} bytes are there`);
+      throw this.#reader.corrupt(`the header declares ${header.recordCount} records, which do not fit into ${until - from} bytes`);
   }
 
   /** Moves to the next record; the first call moves to the first record.
@@ -51,7 +51,7 @@ export class RecordPlaces {
     const timestamp = baseTimestamp + reader.varint();
     const offsetDelta = reader.varint();
     if (offsetDelta < this.#minOffsetDelta || offsetDelta > lastOffsetDelta)
-      throw reader.corrupt(`record ${number} has offset delta ${offsetDelta}, possible are ${this.#minOffsetDelta} to ${lastOffsetDelta}`);
+      throw reader.corrupt(`record ${number} has offset delta ${offsetDelta}, expected ${this.#minOffsetDelta} to ${lastOffsetDelta}`);
     this.#minOffsetDelta = offsetDelta + 1;
     const keyLength = reader.skipNullableBytes();
     this.keyUntil = reader.at;

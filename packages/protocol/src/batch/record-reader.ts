@@ -26,7 +26,7 @@ export class RecordReader {
   enter(): void {
     const length = this.varint();
     const left = this.#recordsEnd - this.#at;
-    if (length < 1 || length > left) throw this.corrupt(`one at byte ${this.#at} of ${length} bytes, ${left} are left`);
+    if (length < 1 || length > left) throw this.corrupt(`the record at byte ${this.#at} has the invalid length ${length} (${left} bytes are left)`);
     this.#end = this.#at + length;
     this.#at++;
   }
@@ -42,14 +42,15 @@ export class RecordReader {
     this.#end = this.#recordsEnd;
   }
 
+  /** Ends the current record, and checks that all its bytes were read. */
   leave(): void {
-    if (this.#at !== this.#end) throw this.corrupt(`one that ends at byte ${this.#end}, and its fields at ${this.#at}`);
+    if (this.#at !== this.#end) throw this.corrupt(`a record ends at byte ${this.#end}, but its fields end at byte ${this.#at}`);
     this.#end = this.#recordsEnd;
   }
 
   /** Checks after the last record that no bytes are left. */
   finish(): void {
-    if (this.#at !== this.#end) throw this.corrupt(`${this.#end - this.#at} bytes follow the last one`);
+    if (this.#at !== this.#end) throw this.corrupt(`${this.#end - this.#at} bytes follow the last record`);
   }
 
   /** Reads a signed number of variable length, which must be a safe integer. */
@@ -108,7 +109,7 @@ export class RecordReader {
     const count = this.varint();
     // Each header has at least two bytes.
     if (count < 0 || 2 * count > this.#end - this.#at)
-      throw this.corrupt(`${count} headers at byte ${this.#at}, ${this.#end - this.#at} bytes are left`);
+      throw this.corrupt(`invalid header count ${count} at byte ${this.#at} (${this.#end - this.#at} bytes are left)`);
     return count;
   }
 
@@ -120,7 +121,7 @@ export class RecordReader {
 
   #skip(length: number): void {
     const left = this.#end - this.#at;
-    if (length < 0 || length > left) throw this.corrupt(`a length of ${length} at byte ${this.#at}, ${left} bytes are left`);
+    if (length < 0 || length > left) throw this.corrupt(`invalid length ${length} at byte ${this.#at} (${left} bytes are left)`);
     this.#at += length;
   }
 
@@ -131,7 +132,7 @@ export class RecordReader {
     let half = 0;
     // The lowest bit is the sign. The rest is at most 2^53, so the floating-point sum is exact.
     for (let scale = 0.5; scale <= 2 ** 62; scale *= 128) {
-      if (this.#at >= this.#end) throw this.corrupt(`cut off at byte ${this.#end}`);
+      if (this.#at >= this.#end) throw this.corrupt(`a number is cut off at byte ${this.#end}`);
       const byte = this.#bytes[this.#at++] as number;
       if (scale === 0.5) {
         low = byte & 1;

@@ -9,7 +9,7 @@ export interface RecordTimes {
   /** The earliest timestamp; Infinity if no record has one. */
   readonly earliest: number;
   readonly latest: number;
-  /** Whether a record has no key. */
+  /** Whether at least one record has no key. */
   readonly keyless: boolean;
 }
 

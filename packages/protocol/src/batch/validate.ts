@@ -18,7 +18,7 @@ export function validateBatch(bytes: Uint8Array, limits: { readonly maxBytes: nu
   const view = dataView(bytes);
   checkFrame(bytes, view, limits.maxBytes);
   if (!crcMatches(bytes, view, 0))
-    throw refusal("CORRUPT_MESSAGE", "its CRC-32C is not that of its bytes: they changed on the way, send it again");
+    throw refusal("CORRUPT_MESSAGE", "its CRC-32C does not match its bytes: it was corrupted in transit; send it again");
   checkCodec(view);
   const header = asInvalidRecord(() => readHeader(view, 0));
   checkNumbering(header);
@@ -28,11 +28,11 @@ export function validateBatch(bytes: Uint8Array, limits: { readonly maxBytes: nu
 }
 
 function checkFrame(bytes: Uint8Array, view: DataView, maxBytes: number): void {
-  if (bytes.length === 0) throw refusal("INVALID_RECORD", "there is none; send exactly one for each partition");
+  if (bytes.length === 0) throw refusal("INVALID_RECORD", "the request contains no batch; send exactly one for each partition");
   if (bytes.length > maxBytes)
     throw refusal(
       "MESSAGE_TOO_LARGE",
-      `it has ${bytes.length} bytes and the topic takes ${maxBytes}; send smaller batches or raise max.message.bytes of the topic`,
+      `it has ${bytes.length} bytes and the topic accepts at most ${maxBytes}; send smaller batches or raise max.message.bytes of the topic`,
     );
   // The version is checked before the size, because a short message set of an older format is smaller than the header of version 2. The position of the
   // version byte is the same in all formats.
@@ -40,10 +40,10 @@ function checkFrame(bytes: Uint8Array, view: DataView, maxBytes: number): void {
   if (magic !== MAGIC)
     throw refusal("INVALID_RECORD", `it has format version ${magic} and only ${MAGIC} is accepted; use a client of Kafka 0.11 or later`);
   if (bytes.length < BATCH_HEADER_BYTES)
-    throw refusal("CORRUPT_MESSAGE", `${bytes.length} bytes came, the header alone has ${BATCH_HEADER_BYTES}`);
+    throw refusal("CORRUPT_MESSAGE", `only ${bytes.length} bytes were received, but the header needs ${BATCH_HEADER_BYTES}`);
   const sizeBytes = LENGTH_PREFIX_BYTES + view.getInt32(field.batchLength);
   if (sizeBytes > bytes.length || sizeBytes < BATCH_HEADER_BYTES)
-    throw refusal("CORRUPT_MESSAGE", `its length says ${sizeBytes} bytes and ${bytes.length} came`);
+    throw refusal("CORRUPT_MESSAGE", `it declares a size of ${sizeBytes} bytes, but ${bytes.length} were received`);
   if (sizeBytes < bytes.length)
     throw refusal("INVALID_RECORD", `${bytes.length - sizeBytes} bytes follow it; send exactly one batch for each partition`);
 }
@@ -57,15 +57,15 @@ function checkNumbering(header: BatchHeader): void {
       "INVALID_RECORD",
       `it has ${recordCount} records and last offset delta ${lastOffsetDelta}, which must be ${recordCount - 1}`,
     );
-  const mostRecords = Math.floor((sizeBytes - BATCH_HEADER_BYTES) / MIN_RECORD_BYTES);
-  if (codec === "none" && recordCount > mostRecords)
-    throw refusal("INVALID_RECORD", `it says ${recordCount} records and its ${sizeBytes} bytes hold ${mostRecords} at most`);
+  const maxRecords = Math.floor((sizeBytes - BATCH_HEADER_BYTES) / MIN_RECORD_BYTES);
+  if (codec === "none" && recordCount > maxRecords)
+    throw refusal("INVALID_RECORD", `it declares ${recordCount} records, but at most ${maxRecords} fit into its ${sizeBytes} bytes`);
 }
 
 function checkAttributes(header: BatchHeader): void {
   if (header.isControl) throw refusal("INVALID_RECORD", "it is a control batch, which only a broker writes");
   if (header.timestampType === "append")
-    throw refusal("INVALID_TIMESTAMP", "it says that its time is that of its append, which only a broker sets");
+    throw refusal("INVALID_TIMESTAMP", "its timestamp type is LogAppendTime, which only a broker sets");
   if (header.attributes & attribute.deleteHorizon) throw refusal("INVALID_RECORD", "it has a delete horizon, which only compaction sets");
 }
 
@@ -81,7 +81,7 @@ function checkProducer(header: BatchHeader): void {
 function checkCodec(view: DataView): void {
   const codec = view.getUint16(field.attributes) & attribute.codec;
   if (codecNames[codec] === undefined)
-    throw refusal("UNSUPPORTED_COMPRESSION_TYPE", `it has compression ${codec}, known are 0 to ${codecNames.length - 1}`);
+    throw refusal("UNSUPPORTED_COMPRESSION_TYPE", `it has compression ${codec}, expected 0 to ${codecNames.length - 1}`);
 }
 
 /** Turns the errors of a reader into INVALID_RECORD, which clients do not retry: the CRC is correct, so sending the same batch again cannot help. */

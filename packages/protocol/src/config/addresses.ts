@@ -20,7 +20,7 @@ interface AddressOptions {
 /** A setting with a list of addresses: `host:port` or `NAME://host:port`, separated by commas. */
 export function addresses(options: AddressOptions): Setting<readonly Address[]> {
   const minPort = options.use === "listen" ? 0 : 1;
-  const allowed = `host:port (port ${minPort} to 65535, IPv6 in brackets as in [::1]:9093), optionally ${options.names.map((name) => `${name}://`).join(" or ")} before it, several with commas between them${options.allowEmpty ? ", or nothing" : ""}`;
+  const allowed = `host:port (port ${minPort} to 65535, IPv6 in brackets as in [::1]:9093), optionally prefixed with ${options.names.map((name) => `${name}://`).join(" or ")}, separated by commas${options.allowEmpty ? ", or empty" : ""}`;
   return {
     type: "list",
     default: options.default,
@@ -31,7 +31,7 @@ export function addresses(options: AddressOptions): Setting<readonly Address[]> 
       const parsed = splitList(text).flatMap((entry) => parseEntry(entry, options, minPort, warn));
       const seen = new Set<string>();
       for (const address of parsed.filter(({ port }) => port !== 0)) {
-        if (seen.has(formatAddress(address))) throw new InvalidValue(`names ${formatAddress(address)} twice; leave one of them`);
+        if (seen.has(formatAddress(address))) throw new InvalidValue(`names ${formatAddress(address)} twice; remove one of them`);
         seen.add(formatAddress(address));
       }
       if (parsed.length === 0 && !options.allowEmpty) throw new InvalidValue(`must be ${allowed}`);
@@ -49,10 +49,10 @@ function parseEntry(entry: string, options: AddressOptions, minPort: number, war
     return [];
   }
   if (name !== undefined && !options.names.includes(name)) {
-    const secure = /SSL|SASL|TLS|HTTPS/.test(name)
-      ? `; what the listener speaks is set by ${options.names[0]?.toLowerCase()}.security.protocol`
+    const protocolHint = /SSL|SASL|TLS|HTTPS/.test(name)
+      ? `; the listener's security protocol is set by ${options.names[0]?.toLowerCase()}.security.protocol`
       : "";
-    throw new InvalidValue(`has the listener name ${name}, which must be ${options.names.join(" or ")}${secure}`);
+    throw new InvalidValue(`has the listener name ${name}, which must be ${options.names.join(" or ")}${protocolHint}`);
   }
   return [parseEndpoint(rest, entry, options.use, minPort)];
 }
@@ -62,7 +62,7 @@ function parseEntry(entry: string, options: AddressOptions, minPort: number, war
 export function parseEndpoint(text: string, whole: string, use: "listen" | "advertise", minPort: number): Address {
   const address = parseAddress(text, whole, minPort);
   if (address.host !== "") return address;
-  if (use === "advertise") throw new InvalidValue(`has no host in "${whole}"; name the host that clients dial`);
+  if (use === "advertise") throw new InvalidValue(`has no host in "${whole}"; specify the host that clients connect to`);
   return { host: "0.0.0.0", port: address.port };
 }
 
@@ -73,7 +73,7 @@ function parseAddress(text: string, whole: string, minPort: number): Address {
     const colons = text.split(":").length - 1;
     const hint =
       colons > 1 && !text.includes("[")
-        ? "; an IPv6 address stands in brackets, as in [::1]:9093"
+        ? "; write an IPv6 address in brackets, as in [::1]:9093"
         : "; write host:port, such as 127.0.0.1:9093";
     throw new InvalidValue(`has the entry "${whole}", which is not host:port${hint}`);
   }
@@ -89,7 +89,7 @@ export function formatAddress({ host, port }: Address): string {
 
 /** A setting with a list of voters: `1@host:9095`, separated by commas. */
 export function voters(options: { default: readonly Voter[]; defaultText: string; doc: string }): Setting<readonly Voter[]> {
-  const allowed = "<node id>@host:port, such as 1@localhost:9095, several with commas between them";
+  const allowed = "<node id>@host:port, such as 1@localhost:9095, separated by commas";
   return {
     type: "list",
     default: options.default,
@@ -107,13 +107,13 @@ export function voters(options: { default: readonly Voter[]; defaultText: string
       const addressByNodeId = new Map<number, string>();
       const nodeIdByAddress = new Map<string, number>();
       for (const { nodeId, address } of parsed) {
-        const place = formatAddress(address);
+        const hostAndPort = formatAddress(address);
         if (addressByNodeId.has(nodeId))
-          throw new InvalidValue(`names node ${nodeId} twice, at ${addressByNodeId.get(nodeId)} and ${place}; each voter has its own id`);
-        if (nodeIdByAddress.has(place))
-          throw new InvalidValue(`has nodes ${nodeIdByAddress.get(place)} and ${nodeId} both at ${place}; each voter has its own address`);
-        addressByNodeId.set(nodeId, place);
-        nodeIdByAddress.set(place, nodeId);
+          throw new InvalidValue(`names node ${nodeId} twice, at ${addressByNodeId.get(nodeId)} and ${hostAndPort}; each voter needs its own id`);
+        if (nodeIdByAddress.has(hostAndPort))
+          throw new InvalidValue(`has nodes ${nodeIdByAddress.get(hostAndPort)} and ${nodeId} both at ${hostAndPort}; each voter needs its own address`);
+        addressByNodeId.set(nodeId, hostAndPort);
+        nodeIdByAddress.set(hostAndPort, nodeId);
       }
       return parsed;
     },

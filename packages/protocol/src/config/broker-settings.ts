@@ -13,12 +13,12 @@ export const brokerSettingTable = {
   leaderReplicationThrottledRate: long({
     default: unlimited,
     min: 1,
-    doc: "The most bytes per second that the broker sends, as a leader, to the replicas in leader.replication.throttled.replicas that are not in sync, all together.",
+    doc: "The maximum total rate, in bytes per second, at which the broker as a leader sends to out-of-sync replicas listed in leader.replication.throttled.replicas.",
   }),
   followerReplicationThrottledRate: long({
     default: unlimited,
     min: 1,
-    doc: "The most bytes per second that the broker gets, from all leaders together, for its replicas in follower.replication.throttled.replicas that are not in sync.",
+    doc: "The maximum total rate, in bytes per second, at which the broker fetches for its out-of-sync replicas listed in follower.replication.throttled.replicas.",
   }),
   logCleanerBackoffMs: long({
     default: 15_000,
@@ -29,17 +29,17 @@ export const brokerSettingTable = {
     default: 128 * 1024 * 1024,
     min: 1024 * 1024,
     max: 32 * 1024 * 1024 * 1024,
-    doc: "Memory in which compaction notes the last record of each key, in bytes. A key takes 30 bytes. The memory is used only while a log is compacted. A log with more keys is compacted in parts.",
+    doc: "Memory for compaction's map from each key to its last record, in bytes. Each key needs 30 bytes. The memory is used only while a log is compacted. A log with more keys is compacted in parts.",
   }),
   logCleanerIoMaxBytesPerSecond: double({
     default: Number.MAX_VALUE,
     min: 1,
     max: Number.MAX_VALUE,
-    doc: "The most bytes per second that compaction reads and writes.",
+    doc: "The maximum number of bytes per second that compaction reads and writes.",
   }),
 } as const;
 
-/** The values for one broker. Rates are in bytes per second; the largest number of a setting means no limit. */
+/** The values for one broker. Rates are in bytes per second; the maximum value means no limit. */
 export interface BrokerSettings extends ValuesOf<typeof brokerSettingTable> {}
 
 /** The settings by dotted name. */
@@ -60,16 +60,17 @@ export function checkBrokerConfig(name: string, value: string): void {
   if (ownLogSettings.has(name)) return checkTopicConfig(topicSettingName(name), value);
   const setting = brokerSettingRows.get(name) ?? inertBrokerSettings.get(name);
   const topicName = topicSettingName(name);
-  const sharedName = brokerSettingName(topicName);
-  if (sharedName !== topicName)
+  const clusterDefaultName = brokerSettingName(topicName);
+  // The two names differ if `name` is a topic setting or its broker-level default, such as segment.bytes or log.segment.bytes.
+  if (clusterDefaultName !== topicName)
     throw new ProtocolError(
       "INVALID_CONFIG",
-      `"${name}" cannot be set for one broker: set ${topicName} for a topic, or ${sharedName} for all brokers together`,
+      `"${name}" cannot be set for one broker: set ${topicName} for a topic, or ${clusterDefaultName} for all brokers together`,
     );
   if (setting === undefined)
     throw new ProtocolError(
       "INVALID_CONFIG",
-      `"${name}" cannot be set for one broker while it runs${didYouMean(name, [...brokerSettingRows.keys(), ...inertBrokerSettings.keys()])}; its other settings come from its file, environment and command line, and what topics have by default is set for all brokers together`,
+      `"${name}" cannot be set for one broker while it runs${didYouMean(name, [...brokerSettingRows.keys(), ...inertBrokerSettings.keys()])}; its other settings come from its file, environment and command line, and topic defaults are set for all brokers together`,
     );
   checkValue("Broker setting", name, setting, value);
 }

@@ -14,8 +14,9 @@ const suites: ReadonlyMap<string, string> = new Map([
   ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "ECDHE-RSA-AES128-GCM-SHA256"],
 ]);
 
+/** A setting with a list of TLS cipher suites. */
 export function cipherSuites(doc: string): Setting<readonly string[]> {
-  const allowed = `some of ${[...suites.keys()].join(", ")}, or nothing for all of them`;
+  const allowed = `some of ${[...suites.keys()].join(", ")}, or empty for all of them`;
   return list({
     default: [],
     defaultText: "(all of them)",

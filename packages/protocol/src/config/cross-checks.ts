@@ -10,7 +10,7 @@ export function checkCombinations(config: NodeConfig, problem: (key: NodeKey, te
   if (config.messageMaxBytes > largestBatch) {
     problem(
       "messageMaxBytes",
-      `must be at most ${largestBatch}, 64 KiB below grpc.max.message.bytes=${config.grpcMaxMessageBytes}; raise that or lower this`,
+      `must be at most ${largestBatch}, 64 KiB below grpc.max.message.bytes=${config.grpcMaxMessageBytes}; raise grpc.max.message.bytes or lower this setting`,
     );
   }
   if (config.queuedMaxRequestBytes < config.grpcMaxMessageBytes) {
@@ -28,18 +28,18 @@ export function checkCombinations(config: NodeConfig, problem: (key: NodeKey, te
   if (config.brokerSessionTimeoutMs < 2 * config.brokerHeartbeatIntervalMs) {
     problem("brokerSessionTimeoutMs", `must be at least twice broker.heartbeat.interval.ms=${config.brokerHeartbeatIntervalMs}`);
   }
-  for (const [key, who] of [
+  for (const [key, peer] of [
     ["advertisedListeners", "client"],
     ["grpcAdvertisedListeners", "client"],
     ["nodeAdvertisedListeners", "node"],
     ["controllerQuorumBootstrapServers", "node"],
   ] as const) {
     const wildcard = config[key].find(({ host }) => isWildcard(host));
-    if (wildcard) problem(key, `names ${wildcard.host}, which no ${who} can dial; name a host under which ${who}s reach it`);
+    if (wildcard) problem(key, `names ${wildcard.host}, which no ${peer} can connect to; specify a host that ${peer}s can reach`);
   }
   for (const { nodeId, address } of config.controllerQuorumVoters) {
     if (isWildcard(address.host))
-      problem("controllerQuorumVoters", `names ${address.host} for node ${nodeId}, which no node can dial; name its host`);
+      problem("controllerQuorumVoters", `names ${address.host} for node ${nodeId}, which no node can connect to; specify that node's host`);
   }
   checkListeners(config, problem, warn);
   checkSasl(config, problem, warn);
@@ -53,12 +53,12 @@ function checkRoles(config: NodeConfig, problem: (key: NodeKey, text: string) =>
   if (isVoter)
     problem(
       "processRoles",
-      `leaves out controller, but controller.quorum.voters names node ${nodeId}; add the role or take the node off the list`,
+      `does not include controller, but controller.quorum.voters names node ${nodeId}; add the role or remove the node from the list`,
     );
   else if (voters.length === 0 && servers.length === 0)
     problem(
       "processRoles",
-      "is broker alone, so this node needs controllers: name some in controller.quorum.bootstrap.servers, or the voters in controller.quorum.voters",
+      "has only the broker role, so this node needs controllers: list some in controller.quorum.bootstrap.servers, or the voters in controller.quorum.voters",
     );
 }
 

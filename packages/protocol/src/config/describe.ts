@@ -23,7 +23,7 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
     const override = overrides.get(name);
     const byDefault = setting.format(setting.default);
     const inherited = key === null ? byDefault : setting.format(fromNode[key]);
-    // flush.messages=1 means flush.policy=commit. It is the only case in which a setting with a null `key`, one without effect, changes anything.
+    // flush.messages=1 means flush.policy=commit. Otherwise a setting whose `key` is null is a Kafka setting that has no effect in Ottla.
     const viaFlushMessages = name === "flush.policy" && override === undefined && overrides.get("flush.messages") === "1";
     return row(name, setting, {
       value: override ?? (key === null ? byDefault : setting.format(effective[key])),
@@ -41,23 +41,23 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
 
 /** Describes the settings of a node. A duration in a larger unit, such as log.retention.hours, gets a value only if it converts to a whole number. */
 export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
-  const ofListeners = [...loaded.entries].flatMap(([name, { value }]) => {
+  const listenerRows = [...loaded.entries].flatMap(([name, { value }]) => {
     const found = listenerSetting(name);
     return found === null
       ? []
       : [row(name, found.setting, { value, source: ConfigSource.SOURCE_STATIC, readOnly: true, withoutEffect: false })];
   });
-  const ofNode = Object.entries(nodeSettings).flatMap(([key, each]) => {
+  const nodeRows = Object.entries(nodeSettings).flatMap(([key, each]) => {
     const setting = each as Setting<unknown>;
     const name = dottedName(key);
     const entry = loaded.entries.get(name);
     if (entry === undefined) throw new Error(`Cannot describe ${name}: the loaded configuration has no entry for it`);
     const source = entry.source === "default" ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
     const rest = { source, readOnly: true, withoutEffect: false };
-    const coarser = (setting.coarser ?? []).map((form) => row(form.name, setting, { value: divided(entry.value, form.factor), ...rest }));
+    const coarser = (setting.coarser ?? []).map((form) => row(form.name, setting, { value: toLargerUnit(entry.value, form.factor), ...rest }));
     return [row(name, setting, { value: entry.value, ...rest }), ...coarser];
   });
-  return [...ofNode, ...ofListeners];
+  return [...nodeRows, ...listenerRows];
 }
 
 /** Describes the settings of a broker that are stored in the cluster metadata.
@@ -77,18 +77,18 @@ export function describeBrokerConfig(stored: ReadonlyMap<string, string>): Descr
 /** Describes all settings of a group, whether the group exists or not, as Kafka's tools expect.
  * @param own the values stored for the group, which were checked when they were stored */
 export function describeGroupConfig(node: NodeConfig, own: ReadonlyMap<string, string>): DescribedConfig[] {
-  const inForce = new Map(Object.entries(groupConfig(node, own)).map(([key, value]) => [dottedName(key), String(value)]));
+  const effective = new Map(Object.entries(groupConfig(node, own)).map(([key, value]) => [dottedName(key), String(value)]));
   return [...groupSettingRows, ...inertGroupSettings].map(([name, setting]: [string, Setting<unknown>]) => {
     const byDefault = setting.format(setting.default);
-    const value = inForce.get(name) ?? own.get(name) ?? byDefault;
+    const value = effective.get(name) ?? own.get(name) ?? byDefault;
     const inherited = value === byDefault ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
     const source = own.has(name) ? ConfigSource.SOURCE_GROUP : inherited;
     return row(name, setting, { value, source, readOnly: false, withoutEffect: inertGroupSettings.has(name) });
   });
 }
 
-/** Converts a value to a larger unit; undefined if the result is no whole number. A negative value, such as -1 for no limit, is the same in every unit. */
-function divided(text: string, factor: number): string | undefined {
+/** Converts a value to a larger unit; undefined if the result is not a whole number. A negative value, such as -1 for no limit, is the same in every unit. */
+function toLargerUnit(text: string, factor: number): string | undefined {
   const value = BigInt(text);
   if (value < 0n) return text;
   return value % BigInt(factor) === 0n ? String(value / BigInt(factor)) : undefined;

@@ -21,11 +21,12 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
   }
 }
 
-/** Reads the value of a property. The values of Kafka's settings without effect are not checked. */
+/** Reads the value of a property. Values of unknown settings and of ignored Kafka settings are not checked. */
 function readValue({ name, value, written, problem }: Property, resolve: (text: string) => string): { value: string; problem?: string } {
   if (problem !== undefined) return { value, problem };
   if (!isSetting(name)) return { value };
   const read = readWrittenValue(written);
+  // The description of the problem quotes part of the value, so a secret gets a generic one.
   if ("problem" in read)
     return { value: written, problem: shownValue({ name, value: read.problem }) === HIDDEN ? HIDDEN_PROBLEM : read.problem };
   try {
@@ -38,7 +39,7 @@ function readValue({ name, value, written, problem }: Property, resolve: (text: 
 
 /** Says what may be wrong with the value of a secret without showing any of it. */
 const HIDDEN_PROBLEM =
-  "has a # or a lone backslash in its value; put quotes around it and write \\\\ for each backslash, or write ${file:/path} and keep it in a file";
+  "has a # or an unescaped backslash in its value; put quotes around it and write \\\\ for each backslash, or write ${file:/path} and keep it in a file";
 
 /** The value of a setting in a file, still with its escapes, or what is wrong with it. */
 type WrittenValue = { readonly text: string } | { readonly problem: string };
@@ -52,17 +53,17 @@ function readWrittenValue(raw: string): WrittenValue {
   const trimmed = raw.trim();
   // A key or certificate has its line breaks as \\n.
   if (trimmed.startsWith("-----BEGIN ")) return { text: trimmed };
-  const [, , inside = "", behind = ""] = quoted.exec(trimmed) ?? [];
-  const isQuoted = quoted.test(trimmed) && (behind === "" || /^[ \t\f]+#/.test(behind));
-  const comment = /(?:^|[ \t\f])#.*$/s.exec(isQuoted ? behind : raw)?.[0];
+  const [, , inside = "", afterQuote = ""] = quoted.exec(trimmed) ?? [];
+  const isQuoted = quoted.test(trimmed) && (afterQuote === "" || /^[ \t\f]+#/.test(afterQuote));
+  const comment = /(?:^|[ \t\f])#.*$/s.exec(isQuoted ? afterQuote : raw)?.[0];
   if (comment !== undefined)
     return {
-      problem: `has the comment "${comment.trim()}" behind the value; write it on a line of its own, or put quotes around a value that has a # in it`,
+      problem: `has the comment "${comment.trim()}" after the value; write it on a line of its own, or put quotes around a value that has a # in it`,
     };
   const text = isQuoted ? inside : raw;
   // The escapes are matched from left to right, so that `\\` and `\uXXXX` are skipped whole. Any other backslash before a letter or digit is refused.
-  const loneBackslash = text.match(/\\(?:u[0-9A-Fa-f]{4}|.)/gs)?.find((escape) => /^\\[A-Za-z0-9]$/.test(escape));
-  if (loneBackslash !== undefined)
-    return { problem: `has a lone backslash, ${loneBackslash}; write \\\\ for each backslash, or / in a path` };
+  const unescapedBackslash = text.match(/\\(?:u[0-9A-Fa-f]{4}|.)/gs)?.find((escape) => /^\\[A-Za-z0-9]$/.test(escape));
+  if (unescapedBackslash !== undefined)
+    return { problem: `has an unescaped backslash, ${unescapedBackslash}; write \\\\ for each backslash, or / in a path` };
   return { text };
 }

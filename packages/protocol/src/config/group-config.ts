@@ -12,7 +12,7 @@ const startOfShareGroup: Setting<string> = {
   type: "string",
   default: "latest",
   allowed: "earliest, latest, or by_duration: and a duration such as PT1H",
-  doc: "Where a share group begins to read a partition: at the first record, behind the last one, or at records of a duration ago.",
+  doc: "Where a share group begins to read a partition: at the first record (earliest), after the last record (latest), or a given duration before now (by_duration).",
   parse(text) {
     const value = text.trim();
     if (value === "earliest" || value === "latest") return value;
@@ -42,16 +42,16 @@ const groupSettingTable = {
     ...int({
       default: 45_000,
       min: 1,
-      doc: "A consumer whose partitions the controllers choose (KIP-848) is removed from the group after this time without a heartbeat, in milliseconds.",
+      doc: "A consumer that uses server-side assignment (KIP-848) is removed from the group after this time without a heartbeat, in milliseconds.",
     }),
     defaultText: "group.consumer.session.timeout.ms",
   },
   consumerHeartbeatIntervalMs: {
-    ...int({ default: 5_000, min: 1, doc: "Time between two heartbeats of such a consumer, in milliseconds." }),
+    ...int({ default: 5_000, min: 1, doc: "Time between two heartbeats of a consumer that uses server-side assignment (KIP-848), in milliseconds." }),
     defaultText: "group.consumer.heartbeat.interval.ms",
   },
   shareSessionTimeoutMs: {
-    ...int({ default: 45_000, min: 1, doc: "A member of a share group leaves it after this time without a heartbeat, in milliseconds." }),
+    ...int({ default: 45_000, min: 1, doc: "A member is removed from a share group after this time without a heartbeat, in milliseconds." }),
     defaultText: "group.share.session.timeout.ms",
   },
   shareHeartbeatIntervalMs: {
@@ -68,11 +68,11 @@ const groupSettingTable = {
     defaultText: "group.share.record.lock.duration.ms",
   },
   shareDeliveryCountLimit: {
-    ...int({ default: 5, min: 2, doc: "The most times that a share group delivers a record." }),
+    ...int({ default: 5, min: 2, doc: "The maximum number of times that a share group delivers a record." }),
     defaultText: "group.share.delivery.count.limit",
   },
   sharePartitionMaxRecordLocks: {
-    ...int({ default: 2_000, min: 100, doc: "The most records of a partition that members of a share group hold locked at a time." }),
+    ...int({ default: 2_000, min: 100, doc: "The maximum number of records per partition that a share group can have locked at a time." }),
     defaultText: "group.share.partition.max.record.locks",
   },
   shareAutoOffsetReset: startOfShareGroup,
@@ -86,21 +86,21 @@ const groupSettingTable = {
   }),
   shareRenewAcknowledgeEnable: bool({
     default: true,
-    doc: "Whether a member of a share group may keep a record for longer than one lock.",
+    doc: "Whether a member of a share group may renew the lock of a record, to process it for longer.",
   }),
   errorsDeadletterqueueTopicName: string({
     default: "",
     allowEmpty: true,
-    doc: "The dead-letter topic of a share group, for records that were rejected or have reached the delivery limit. The topic must allow it (errors.deadletterqueue.group.enable), and whoever sets this must have the right to write there. Empty: such records are only skipped.",
+    doc: "The dead-letter topic of a share group, for records that were rejected or have reached the delivery limit. The topic must allow it (errors.deadletterqueue.group.enable), and whoever sets this needs permission to write to it. If empty, such records are skipped.",
   }),
   errorsDeadletterqueueCopyRecordEnable: bool({
     default: false,
-    doc: "Whether the dead-letter topic gets the key, value and headers of a record, and not only headers that say where it is.",
+    doc: "Whether the dead-letter topic gets the key, value and headers of a record. If false, it only gets headers that point to the original record.",
   }),
 } as const;
 
 /** The settings of a node that groups inherit. */
-type Inherited = Pick<
+type NodeDefaultsForGroups = Pick<
   NodeConfig,
   | "groupConsumerSessionTimeoutMs"
   | "groupConsumerHeartbeatIntervalMs"
@@ -135,7 +135,7 @@ export function checkGroupConfig(name: string, value: string): void {
 
 /** The effective settings of a group.
  * @param own the overrides stored for the group, which were validated when they were stored */
-export function groupConfig(node: Inherited, own: ReadonlyMap<string, string>): GroupConfig {
+export function groupConfig(node: NodeDefaultsForGroups, own: ReadonlyMap<string, string>): GroupConfig {
   const table = groupSettingTable;
   const valueOf = <T>(key: keyof GroupConfig, setting: Setting<T>, inherited = setting.default): T => {
     const text = own.get(dottedName(key));

@@ -3,7 +3,7 @@ import { speaksTls } from "./listeners.ts";
 import type { NodeConfig } from "./node-settings.ts";
 import { clientAuthOf } from "./per-listener.ts";
 
-/** Who may use the HTTP API: the value of `http.api.enable`, or what `auto` means for this node. */
+/** Resolves `http.api.enable`, including `auto`. The HTTP API is open to programs on this machine ("local"), to everybody ("true"), or to nobody ("false"). */
 export function httpApiScope({ config, entries }: LoadedConfig): "local" | "true" | "false" {
   const { httpApiEnable: given } = config;
   if (given !== "auto") return given;

@@ -7,14 +7,14 @@ const unlimited = Number.MAX_SAFE_INTEGER;
  * value that matches what Ottla does: remote.storage.enable=true, for example, is refused, because users would rely on it. */
 export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map<string, Setting<unknown>>(
   Object.entries({
-    "compression.lz4.level": int({ default: 9, min: 1, max: 17, doc: "Level of lz4: the package that compresses has one only." }),
+    "compression.lz4.level": int({ default: 9, min: 1, max: 17, doc: "The lz4 level. Ottla's lz4 library has only one level." }),
     "file.delete.delay.ms": long({ default: 60_000, doc: "Delay before a removed segment's file is deleted." }),
     "flush.messages": long({ default: unlimited, min: 1, doc: "1 means flush.policy=commit; other numbers have no effect." }),
     "flush.ms": long({ default: unlimited, doc: "Use flush.policy=interval:<ms>." }),
     "internal.segment.bytes": int({
       default: 1_073_741_824,
       min: 1,
-      doc: "For tests of Kafka, which has no small segments otherwise: here segment.bytes may be 1024.",
+      doc: "Allows small segments in Kafka's own tests. Ottla does not need it: segment.bytes may be as low as 1024.",
     }),
     "local.retention.bytes": long({ default: -2, min: -2, doc: "Bytes kept locally with tiered storage." }),
     "local.retention.ms": long({ default: -2, min: -2, doc: "Time kept locally with tiered storage." }),
@@ -22,10 +22,10 @@ export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map
       default: 2_147_483_639,
       min: 1,
       max: 2_147_483_639,
-      doc: "The largest batch once it is decompressed: 64 MiB, whatever this says.",
+      doc: "The maximum size of a decompressed batch. In Ottla the limit is always 64 MiB.",
     }),
     "message.downconversion.enable": bool({ default: true, doc: "Conversion to old record formats." }),
-    "message.format.version": string({ default: "3.0-IV1", allowEmpty: false, doc: "The record format: version 2." }),
+    "message.format.version": string({ default: "3.0-IV1", allowEmpty: false, doc: "The record format. Ottla always uses version 2." }),
     "message.timestamp.difference.max.ms": long({
       default: unlimited,
       doc: "Use message.timestamp.before.max.ms and message.timestamp.after.max.ms.",
@@ -38,7 +38,7 @@ export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map
     "remote.storage.enable": bool({
       default: false,
       refused: "there is no tiered storage, and the log would stay on this cluster's disks",
-      doc: "Tiered storage: there is none.",
+      doc: "Enables tiered storage, which Ottla does not support.",
     }),
     "segment.index.bytes": int({ default: 10_485_760, min: 4, doc: "The size of an index file." }),
     "segment.jitter.ms": long({ default: 0, doc: "Random part of segment.ms." }),

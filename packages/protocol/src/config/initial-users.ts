@@ -9,7 +9,7 @@ export interface InitialUser {
 
 /** A setting with users and their passwords: `admin=password`, with commas or line breaks between them. It is never shown. */
 export function initialUsersSetting(doc: string): Setting<Secret> {
-  const allowed = "name=password, several with commas or line breaks between them";
+  const allowed = "name=password, separated by commas or line breaks";
   return {
     type: "password",
     default: new Secret(""),

@@ -114,8 +114,8 @@ const kafkaNames: ReadonlySet<string> = new Set(names.trim().split(/\s+/));
 
 /** For some of these settings, what to do in Ottla instead. */
 const advice: ReadonlyMap<string, string> = new Map([
-  ["follower.replication.throttled.rate", "it is kept with the cluster; set it with: ottla config alter --node ID"],
-  ["leader.replication.throttled.rate", "it is kept with the cluster; set it with: ottla config alter --node ID"],
+  ["follower.replication.throttled.rate", "it is stored in the cluster metadata; set it with: ottla config alter --node ID"],
+  ["leader.replication.throttled.rate", "it is stored in the cluster metadata; set it with: ottla config alter --node ID"],
   ["advertised.host.name", "set advertised.listeners"],
   ["advertised.port", "set advertised.listeners"],
   ["broker.id", "set node.id"],
@@ -123,27 +123,27 @@ const advice: ReadonlyMap<string, string> = new Map([
   ["controller.quorum.election.timeout.ms", "set controller.election.timeout.ms"],
   ["host.name", "set listeners"],
   ["inter.broker.listener.name", "brokers reach each other through node.listeners"],
-  ["log.cleaner.backoff.ms", "it is kept with the cluster; set it with: ottla config alter --node ID"],
-  ["log.cleaner.dedupe.buffer.size", "it is kept with the cluster; set it with: ottla config alter --node ID"],
+  ["log.cleaner.backoff.ms", "it is stored in the cluster metadata; set it with: ottla config alter --node ID"],
+  ["log.cleaner.dedupe.buffer.size", "it is stored in the cluster metadata; set it with: ottla config alter --node ID"],
   ["log.cleaner.enable", "topics with cleanup.policy=compact are always compacted"],
-  ["log.cleaner.io.max.bytes.per.second", "it is kept with the cluster; set it with: ottla config alter --node ID"],
+  ["log.cleaner.io.max.bytes.per.second", "it is stored in the cluster metadata; set it with: ottla config alter --node ID"],
   ["log.dir", "set data.dir"],
   ["log.dirs", "set data.dir"],
   ["log.flush.interval.messages", "set log.flush.policy"],
   ["log.flush.interval.ms", "set log.flush.policy"],
   ["log.message.timestamp.difference.max.ms", "set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms"],
-  ["max.connections.per.ip.overrides", "max.connections.per.ip holds for every address"],
+  ["max.connections.per.ip.overrides", "max.connections.per.ip applies to every address"],
   ["metadata.log.dir", "set data.dir"],
   ["port", "set listeners"],
-  ["sasl.jaas.config", "users are kept with the cluster; add them with: ottla user set"],
-  ["security.inter.broker.protocol", "nodes reach each other through node.listeners, and speak what node.security.protocol says"],
+  ["sasl.jaas.config", "users are stored in the cluster metadata; add them with: ottla user set"],
+  ["security.inter.broker.protocol", "nodes reach each other through node.listeners, with the protocol set by node.security.protocol"],
 ]);
 
 /** Explains why a setting of Kafka has no effect. Returns null if Kafka has no such setting. */
 export function ignoredKafkaSetting(name: string): string | null {
   if (!kafkaNames.has(name) && !name.startsWith("listener.name.")) return null;
   // A per-listener setting gets the advice of the general one, such as listener.name.sasl_ssl.plain.sasl.jaas.config, in which Kafka defines users.
-  const ofListener = name.startsWith("listener.name.") ? [...advice.keys()].find((each) => name.endsWith(`.${each}`)) : undefined;
-  const instead = advice.get(ofListener ?? name);
+  const generalName = name.startsWith("listener.name.") ? [...advice.keys()].find((each) => name.endsWith(`.${each}`)) : undefined;
+  const instead = advice.get(generalName ?? name);
   return `is a setting of Kafka that has no effect here${instead === undefined ? "" : `: ${instead}`}`;
 }

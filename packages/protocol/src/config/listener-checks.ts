@@ -8,13 +8,14 @@ import { clientAuthOf, configOfListener } from "./per-listener.ts";
 interface CheckedListener {
   /** The listener's name, as NAME in `listener.name.NAME.ssl.…`. */
   readonly name: string;
+  /** The setting under which problems with the listener's security protocol are reported. */
   readonly setting: NodeKey;
   /** The name of the setting with the listener's addresses, as written in a settings file, such as `grpc.listeners`. */
-  readonly dotted: string;
+  readonly addressSetting: string;
   readonly protocol: SecurityProtocol;
-  readonly at: readonly Address[];
+  readonly addresses: readonly Address[];
   /** What anybody who reaches the listener can do if it does not require authentication. */
-  readonly exposed: string;
+  readonly risk: string;
 }
 
 /** Checks that each listener has the certificates that its security protocol needs, and warns of listeners that are open to the network.
@@ -24,19 +25,19 @@ export function checkListeners(config: NodeConfig, problem: (key: NodeKey, text:
   warnOfNoEffect(config, warn);
   for (const listener of listenersOf(config)) {
     checkProtocol(listener, configOfListener(config, listener.name), problem);
-    for (const address of listener.at) if (!isLoopback(address.host)) warnOfOpen(listener, address, config, warn);
+    for (const address of listener.addresses) if (!isLoopback(address.host)) warnIfUnprotected(listener, address, config, warn);
   }
 }
 
 function listenersOf(config: NodeConfig): CheckedListener[] {
-  const records = "read and write all records";
-  const kafka = config.listeners.map((at): CheckedListener => ({
-    name: at.name,
+  const clientListenerRisk = "read and write all records";
+  const kafka = config.listeners.map((listener): CheckedListener => ({
+    name: listener.name,
     setting: "listeners",
-    dotted: "listeners",
-    protocol: config.listenerSecurityProtocolMap.get(at.name) ?? "PLAINTEXT",
-    at: [at],
-    exposed: records,
+    addressSetting: "listeners",
+    protocol: config.listenerSecurityProtocolMap.get(listener.name) ?? "PLAINTEXT",
+    addresses: [listener],
+    risk: clientListenerRisk,
   }));
   const { grpcListeners, grpcSecurityProtocol, httpListeners, httpSecurityProtocol, nodeListeners, nodeSecurityProtocol } = config;
   return [
@@ -44,26 +45,26 @@ function listenersOf(config: NodeConfig): CheckedListener[] {
     {
       name: "grpc",
       setting: "grpcSecurityProtocol",
-      dotted: "grpc.listeners",
+      addressSetting: "grpc.listeners",
       protocol: grpcSecurityProtocol,
-      at: grpcListeners,
-      exposed: records,
+      addresses: grpcListeners,
+      risk: clientListenerRisk,
     },
     {
       name: "node",
       setting: "nodeSecurityProtocol",
-      dotted: "node.listeners",
+      addressSetting: "node.listeners",
       protocol: nodeSecurityProtocol,
-      at: nodeListeners,
-      exposed: "take part in the cluster as if it were a node of it",
+      addresses: nodeListeners,
+      risk: "take part in the cluster as if it were a node of it",
     },
     {
       name: "http",
       setting: "httpSecurityProtocol",
-      dotted: "http.listeners",
+      addressSetting: "http.listeners",
       protocol: httpSecurityProtocol,
-      at: httpListeners,
-      exposed: "read health and metrics",
+      addresses: httpListeners,
+      risk: "read health and metrics",
     },
   ];
 }
@@ -75,14 +76,14 @@ function checkNames(config: NodeConfig, problem: (key: NodeKey, text: string) =>
     if (!protocols.has(name))
       problem(
         "listeners",
-        `has the listener ${name}, and listener.security.protocol.map does not say what it speaks; add ${name}:SSL or ${name}:PLAINTEXT there`,
+        `has the listener ${name}, but listener.security.protocol.map has no protocol for it; add ${name}:SSL or ${name}:PLAINTEXT there`,
       );
   }
   const advertisedOnly = advertisedListeners.find(({ name }) => !listeners.some((listener) => listener.name === name));
   if (advertisedOnly !== undefined)
     problem(
       "advertisedListeners",
-      `has ${advertisedOnly.name}, which is no name in listeners (${listeners.map(({ name }) => name).join(", ")})`,
+      `has ${advertisedOnly.name}, which is not defined in listeners (${listeners.map(({ name }) => name).join(", ")})`,
     );
 }
 
@@ -92,7 +93,7 @@ function warnOfNoEffect(config: NodeConfig, warn: (text: string) => void): void 
   const names = [...listeners.map(({ name }) => name.toLowerCase()), "grpc", "http", "node"];
   for (const name of ofListeners.keys())
     if (!names.includes(name))
-      warn(`listener.name.${name}.… has no effect, because no listener has this name; there are ${names.join(", ")}`);
+      warn(`listener.name.${name}.… has no effect, because no listener has this name; the listeners are ${names.join(", ")}`);
   for (const { name } of listeners)
     if (
       sslClientAuth !== "none" &&
@@ -100,7 +101,7 @@ function warnOfNoEffect(config: NodeConfig, warn: (text: string) => void): void 
       ofListeners.get(name.toLowerCase())?.sslClientAuth === undefined
     )
       warn(
-        `ssl.client.auth=${sslClientAuth} does not count at the listener ${name}, whose clients authenticate with SASL; to ask them for certificates too, set listener.name.${name.toLowerCase()}.ssl.client.auth`,
+        `ssl.client.auth=${sslClientAuth} is ignored on the listener ${name}, whose clients authenticate with SASL; to ask them for certificates too, set listener.name.${name.toLowerCase()}.ssl.client.auth`,
       );
 }
 
@@ -109,26 +110,26 @@ function checkProtocol(
   config: NodeConfig,
   problem: (key: NodeKey, text: string) => void,
 ): void {
-  const speaks = `makes the listener ${name} speak ${protocol}`;
+  const usesProtocol = `makes the listener ${name} use ${protocol}`;
   if (!speaksTls(protocol)) return;
   const prefix = config.ofListeners.has(name.toLowerCase()) ? `listener.name.${name.toLowerCase()}.` : "";
   if (config.sslKeystoreLocation === "" && config.sslKeystoreCertificateChain === "")
-    problem(setting, `${speaks}, which takes a certificate; set ${prefix}ssl.keystore.location (ottla cert makes certificates)`);
+    problem(setting, `${usesProtocol}, which requires a certificate; set ${prefix}ssl.keystore.location (ottla cert creates certificates)`);
   const checksPeerCertificates = name === "node" || clientAuthOf(config, name) !== "none";
   if (checksPeerCertificates && config.sslTruststoreLocation === "" && config.sslTruststoreCertificates === "")
-    problem(setting, `${speaks} and check certificates, which takes the authority that signs them; set ${prefix}ssl.truststore.location`);
+    problem(setting, `${usesProtocol} and check certificates, which requires the certificate of their CA; set ${prefix}ssl.truststore.location`);
 }
 
-function warnOfOpen(
-  { name, dotted, protocol, exposed }: CheckedListener,
+function warnIfUnprotected(
+  { name, addressSetting, protocol, risk }: CheckedListener,
   address: Address,
   config: NodeConfig,
   warn: (text: string) => void,
 ): void {
-  const opens = `${dotted} opens ${formatAddress(address)} to the network`;
-  const keep = "keep it inside a network you trust, or bind 127.0.0.1";
+  const opens = `${addressSetting} opens ${formatAddress(address)} to the network`;
+  const alternatives = "keep it inside a network you trust, or bind 127.0.0.1";
   if (protocol === "PLAINTEXT")
-    warn(`${opens} WITHOUT ENCRYPTION OR AUTHENTICATION: whoever reaches it can ${exposed}; secure it (docs/security.md), ${keep}`);
+    warn(`${opens} WITHOUT ENCRYPTION OR AUTHENTICATION: whoever reaches it can ${risk}; secure it (docs/security.md), ${alternatives}`);
   if (protocol === "SSL" && name !== "node" && configOfListener(config, name).sslClientAuth !== "required")
-    warn(`${opens} WITHOUT AUTHENTICATION: whoever reaches it can ${exposed}; set ssl.client.auth=required, ${keep}`);
+    warn(`${opens} WITHOUT AUTHENTICATION: whoever reaches it can ${risk}; set ssl.client.auth=required, ${alternatives}`);
 }

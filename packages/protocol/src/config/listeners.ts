@@ -14,7 +14,7 @@ const DEFAULT_NAME = "PLAINTEXT";
 export function listeners(options: { use: "listen" | "advertise"; defaultText: string; doc: string }): Setting<readonly NamedListener[]> {
   const { use } = options;
   const minPort = use === "listen" ? 0 : 1;
-  const allowed = `NAME://host:port (port ${minPort} to 65535, IPv6 in brackets), several with commas between them, each with a name of its own${use === "advertise" ? ", or nothing" : ""}`;
+  const allowed = `NAME://host:port (port ${minPort} to 65535, IPv6 in brackets), separated by commas, each with a unique name${use === "advertise" ? ", or empty" : ""}`;
   return {
     type: "list",
     default: [],
@@ -49,7 +49,7 @@ function parseListener(entry: string, use: "listen" | "advertise", minPort: numb
 function rejectDuplicates(parsed: readonly NamedListener[], key: (listener: NamedListener) => string, what: string): void {
   const seen = new Set<string>();
   for (const listener of parsed) {
-    if (seen.has(key(listener))) throw new InvalidValue(`has ${what} ${key(listener)} twice; each listener has its own`);
+    if (seen.has(key(listener))) throw new InvalidValue(`has ${what} ${key(listener)} twice; each listener needs its own`);
     seen.add(key(listener));
   }
 }
@@ -64,7 +64,7 @@ export function speaksTls(protocol: SecurityProtocol): boolean {
 
 /** A setting with the security protocol of each listener name: `NAME:PROTOCOL`, separated by commas. */
 export function protocolMap(options: { doc: string }): Setting<ReadonlyMap<string, SecurityProtocol>> {
-  const allowed = "NAME:PROTOCOL, several with commas between them; the protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL";
+  const allowed = "NAME:PROTOCOL, separated by commas; the protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL";
   return {
     type: "list",
     default: new Map(SECURITY_PROTOCOLS.map((name) => [name, name])),
@@ -77,7 +77,7 @@ export function protocolMap(options: { doc: string }): Setting<ReadonlyMap<strin
         const name = match?.[1]?.toUpperCase();
         const protocol = SECURITY_PROTOCOLS.find((each) => each === match?.[2]?.toUpperCase());
         if (name === undefined || protocol === undefined) throw new InvalidValue(`has the entry "${entry}", which is not ${allowed}`);
-        if (map.has(name)) throw new InvalidValue(`names ${name} twice; leave one of them`);
+        if (map.has(name)) throw new InvalidValue(`names ${name} twice; remove one of them`);
         map.set(name, protocol);
       }
       return map;

@@ -13,7 +13,7 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
   /** The effective values by dotted name, formatted as in Kafka. */
   readonly entries: ReadonlyMap<string, ConfigEntry>;
-  /** The files with passwords, and with private keys that no password protects. */
+  /** The paths of the files that contain passwords or unencrypted private keys. */
   readonly secretFiles: readonly string[];
 }
 
@@ -35,10 +35,10 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
   const setBy = new Map<string, Entry>();
   for (const [key, setting] of rows) {
     values[key] = setting.default;
-    const found = firstSet(dottedName(key), setting, collected);
+    const found = entryInFinestUnit(dottedName(key), setting, collected);
     if (found === null) continue;
     setBy.set(key, found.entry);
-    parse(found.entry, found.parse, collected, (value) => (values[key] = value));
+    parseEntry(found.entry, found.parse, collected, (value) => (values[key] = value));
   }
   const ofListeners = new Map<string, ListenerSettings>();
   const listenerEntries = new Map<string, ConfigEntry>();
@@ -50,7 +50,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     if (found === null) continue;
     const { key, setting } = found;
     const listener = entry.source === "environment" ? listenerOfVariable(found.listener, listeners) : found.listener;
-    parse(
+    parseEntry(
       entry,
       (warn) => setting.parse(entry.value, warn),
       collected,
@@ -90,23 +90,23 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
 
 /** The files with private keys that are not encrypted. */
 function unencryptedKeyFiles(config: NodeConfig): string[] {
-  const ofListeners = [...config.ofListeners.keys()].map((name) => configOfListener(config, name));
-  return [config, ...ofListeners].flatMap((each) => {
+  const listenerConfigs = [...config.ofListeners.keys()].map((name) => configOfListener(config, name));
+  return [config, ...listenerConfigs].flatMap((each) => {
     const password = each.sslKeystoreType === "PKCS12" ? each.sslKeystorePassword : each.sslKeyPassword;
     const file = each.sslKeystoreType === "PEM" && each.sslKeyLocation !== "" ? each.sslKeyLocation : each.sslKeystoreLocation;
     return file !== "" && password.isEmpty ? [file] : [];
   });
 }
 
-/** Parses the value of an entry. Whatever is wrong with it is added to the problems. */
-function parse(
+/** Parses the value of an entry with `parseValue` and passes the result to `set`. An invalid value is added to the problems instead. */
+function parseEntry(
   entry: Entry,
-  value: (warn: (text: string) => void) => unknown,
+  parseValue: (warn: (text: string) => void) => unknown,
   { problems, warnings }: CollectedSettings,
   set: (value: unknown) => void,
 ): void {
   try {
-    set(value((text) => warnings.add(`${entry.name}=${shownValue(entry)} (${entry.where}): ${text}`)));
+    set(parseValue((text) => warnings.add(`${entry.name}=${shownValue(entry)} (${entry.where}): ${text}`)));
   } catch (error) {
     if (!(error instanceof InvalidValue)) throw error;
     problems.push({ name: entry.name, value: shownValue(entry), source: entry.where, text: error.message });
@@ -117,7 +117,7 @@ const rows = Object.entries(nodeSettings) as [NodeKey, Setting<unknown>][];
 
 /** Finds the entry that applies to a setting with several units. As in Kafka the finest unit wins, whatever its source: log.retention.ms before .minutes before
  * .hours. */
-function firstSet(
+function entryInFinestUnit(
   name: string,
   setting: Setting<unknown>,
   { entries, warnings }: CollectedSettings,
@@ -137,18 +137,19 @@ function firstSet(
   };
 }
 
+/** Parses a value given in a larger unit, such as log.retention.hours, as a value of the setting `name`. */
 function parseCoarse(name: string, text: string, factor: number, setting: Setting<unknown>, warn: (text: string) => void): unknown {
-  const value = multiplied(text, factor);
+  const value = fromLargerUnit(text, factor);
   try {
     return setting.parse(value, warn);
   } catch (error) {
-    if (error instanceof InvalidValue) throw new InvalidValue(`makes ${name}=${value}, which ${error.message}`);
+    if (error instanceof InvalidValue) throw new InvalidValue(`is equivalent to ${name}=${value}, which ${error.message}`);
     throw error;
   }
 }
 
 /** Converts a value from a larger unit. A negative value, such as -1 for no limit, is the same in every unit. */
-function multiplied(text: string, factor: number): string {
+function fromLargerUnit(text: string, factor: number): string {
   const trimmed = text.trim();
   if (!/^-?\d{1,10}$/.test(trimmed)) throw new InvalidValue("must be a whole number, written in digits without a unit");
   return trimmed.startsWith("-") ? trimmed : String(BigInt(trimmed) * BigInt(factor));

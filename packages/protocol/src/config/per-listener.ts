@@ -27,7 +27,7 @@ export interface ListenerSetting {
 /** Splits `listener.name.NAME.SETTING` into the listener and the setting; null for any other name. */
 export function listenerSetting(name: string): ListenerSetting | null {
   if (!name.startsWith(PREFIX)) return null;
-  // The name of a listener may contain dots, so the first split that leaves a setting counts.
+  // The name of a listener may contain dots, so each dot is tried until the rest of the name is a known setting.
   for (let dot = name.indexOf(".", PREFIX.length); dot !== -1; dot = name.indexOf(".", dot + 1)) {
     const found = byName.get(name.slice(dot + 1));
     if (found !== undefined) return { listener: name.slice(PREFIX.length, dot).toLowerCase(), ...found };
@@ -35,7 +35,7 @@ export function listenerSetting(name: string): ListenerSetting | null {
   return null;
 }
 
-/** Finds the listener that an environment variable means, in which underscores stand for dots too: `sasl.ssl` for SASL_SSL.
+/** Finds the listener that an environment variable refers to. The variable's underscores were read as dots, so the listener SASL_SSL arrives as `sasl.ssl`.
  * @returns its name in lower case; `written` if there is no such listener */
 export function listenerOfVariable(written: string, listeners: readonly { readonly name: string }[]): string {
   const normalized = (name: string): string => name.toLowerCase().replace(/[._-]+/g, ".");

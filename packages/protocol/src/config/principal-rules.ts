@@ -17,7 +17,7 @@ const DEFAULT_RULE: PrincipalRule = { pattern: "(.*)", replacement: "$1", letter
 /** A setting with rules for the principals of certificates, in Kafka's syntax: `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`. This only splits the text. The patterns
  * are checked when a node starts, so that clients, which also import this package, need not load the regular expression engine. */
 export function principalRules(doc: string): Setting<readonly PrincipalRule[]> {
-  const allowed = "DEFAULT or RULE:pattern/replacement/, with L or U behind it or not, several with commas between them";
+  const allowed = "DEFAULT or RULE:pattern/replacement/, optionally followed by L or U; separate several rules by commas";
   return {
     type: "string",
     default: [DEFAULT_RULE],

@@ -49,7 +49,7 @@ function parseLine(logical: string, line: number): Property {
   const problem =
     badEscape === undefined
       ? {}
-      : { problem: `has the escape ${badEscape}; \\u takes four hexadecimal digits, and a backslash itself is written \\\\` };
+      : { problem: `has the escape ${badEscape}; \\u must be followed by four hexadecimal digits, and a backslash itself is written \\\\` };
   return { name: unescape(logical.slice(0, end)), value: unescape(rawValue), written: rawValue, line, ...problem };
 }
 

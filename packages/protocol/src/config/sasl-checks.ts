@@ -30,11 +30,11 @@ export function checkSasl(config: NodeConfig, problem: (key: NodeKey, text: stri
   for (const address of grpcAndHttp) warnOfCleartext("the listener", address, "passwords, tokens and ", warn);
 }
 
-/** @param secrets begins the list of what can be read, such as "passwords and "; may be empty */
+/** @param secrets the credentials that are exposed, as text to put before "all records", such as "passwords and "; may be empty */
 function warnOfCleartext(listener: string, address: Address, secrets: string, warn: (text: string) => void): void {
   if (isLoopback(address.host)) return;
   warn(
-    `${listener} at ${formatAddress(address)} authenticates clients WITHOUT ENCRYPTION: ${secrets}all records can be read on the way; let it speak SASL_SSL, or keep it inside a network you trust`,
+    `${listener} at ${formatAddress(address)} authenticates clients WITHOUT ENCRYPTION: ${secrets}all records can be read in transit; use SASL_SSL, or keep it inside a network you trust`,
   );
 }
 
@@ -44,6 +44,6 @@ function checkKeysUrl(text: string, problem: (key: NodeKey, text: string) => voi
     return problem("saslOauthbearerJwksEndpointUrl", "must be a URL that begins with https:// or file:///");
   if (url.protocol === "http:" && url.hostname !== "[::1]" && !isLoopback(url.hostname))
     warn(
-      `sasl.oauthbearer.jwks.endpoint.url=${text} is not encrypted: whoever changes the keys on the way can authenticate as anybody; use https`,
+      `sasl.oauthbearer.jwks.endpoint.url=${text} is not encrypted: an attacker who replaces the keys in transit can authenticate as anybody; use https`,
     );
 }

@@ -8,7 +8,7 @@ import { HIDDEN } from "./secret.ts";
 import { brokerSettingName } from "./setting-names.ts";
 import { dottedName, type Setting } from "./setting.ts";
 
-/** A setting as one of the sources gives it. */
+/** An unparsed setting from the file, the environment or a flag. */
 export interface Entry {
   readonly name: string;
   readonly value: string;
@@ -62,8 +62,8 @@ export function addEntry(entry: Entry, { entries, problems, warnings }: Collecte
 export function describeUnknown(name: string): string {
   // There are grpc.listeners and http.listeners, so some people look for kafka.listeners, which is called listeners.
   const bare = name.replace(/^kafka\./, "");
-  const own = brokerSettingName(bare);
-  return `is not a setting${isSetting(own) ? `; did you mean ${own}?` : didYouMean(bare, settingNames)}`;
+  const brokerName = brokerSettingName(bare);
+  return `is not a setting${isSetting(brokerName) ? `; did you mean ${brokerName}?` : didYouMean(bare, settingNames)}`;
 }
 
 /** The value for messages, which are logged: hidden if it is a secret, or if an unknown setting may be a misspelt password. */

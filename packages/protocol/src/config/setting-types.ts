@@ -66,7 +66,7 @@ export function double(options: { default: number; min: number; max: number; doc
 }
 
 /** A boolean.
- * @param options.refused why only false is allowed */
+ * @param options.refused if set, true is rejected, and this text is given as the reason */
 export function bool(options: { default: boolean; doc: string; refused?: string }): Setting<boolean> {
   const { refused } = options;
   return {
@@ -85,7 +85,7 @@ export function bool(options: { default: boolean; doc: string; refused?: string 
 }
 
 export function string(options: { default: string; allowEmpty: boolean; doc: string }): Setting<string> {
-  const allowed = options.allowEmpty ? "a text" : "a text that is not empty";
+  const allowed = options.allowEmpty ? "a string" : "a non-empty string";
   return {
     type: "string",
     default: options.default,
@@ -105,13 +105,15 @@ export function password(options: { doc: string }): Setting<Secret> {
   return {
     type: "password",
     default: new Secret(""),
-    allowed: "a text, which is never shown",
+    allowed: "a string, which is never shown",
     doc: options.doc,
     parse: (text) => new Secret(text),
     format: String,
   };
 }
 
+/** One of a fixed set of strings.
+ * @param options.refused a hint that is appended to the error for any other value */
 export function oneOf<const Values extends readonly [string, ...string[]]>(
   values: Values,
   options: { default: Values[number]; doc: string; refused?: string },
@@ -143,7 +145,7 @@ export function list(options: {
     type: "list",
     default: options.default,
     ...(options.defaultText === undefined ? {} : { defaultText: options.defaultText }),
-    allowed: options.allowed ?? "texts with commas between them",
+    allowed: options.allowed ?? "a comma-separated list",
     doc: options.doc,
     parse(text, warn) {
       const items = splitList(text);

@@ -16,17 +16,17 @@ export function isInternalTopic(name: string): boolean {
 /** @throws ProtocolError INVALID_TOPIC_EXCEPTION */
 export function checkTopicName(name: string): void {
   if (name === METADATA_TOPIC)
-    throw new ProtocolError("INVALID_TOPIC_EXCEPTION", `"${name}" is the log of the controllers, and no topic can have its name`);
+    throw new ProtocolError("INVALID_TOPIC_EXCEPTION", `"${name}" is reserved for the log of the controllers and cannot be a topic name`);
   const fault =
     name === ""
       ? "is empty"
       : name === "." || name === ".."
-        ? "is a directory's name"
+        ? "is a special directory name"
         : name.length > maxLength
           ? `has ${name.length} characters, the limit is ${maxLength}`
           : /^[A-Za-z0-9._-]+$/.test(name)
             ? null
-            : `holds ${JSON.stringify(/[^A-Za-z0-9._-]/u.exec(name)?.[0])}`;
+            : `contains ${JSON.stringify(/[^A-Za-z0-9._-]/u.exec(name)?.[0])}`;
   if (fault === null) return;
   const shown = name.length > 80 ? `${name.slice(0, 80)}…` : name;
   throw new ProtocolError(

@@ -7,7 +7,7 @@ import { InvalidValue, type Setting, type ValuesOf } from "./setting.ts";
 const node = nodeSettings;
 
 function throttledReplicas(doc: string): Setting<readonly string[]> {
-  const allowed = "partition:broker with commas between them, such as 0:1,1:2, or * for all";
+  const allowed = "partition:broker pairs separated by commas, such as 0:1,1:2, or * for all";
   const check = (items: readonly string[]): void => {
     if (!(items.length === 1 && items[0] === "*") && items.some((item) => !/^\d+:\d+$/.test(item)))
       throw new InvalidValue(`must be ${allowed}`);
@@ -26,7 +26,7 @@ export const topicSettingTable = {
     default: node.logRetentionMs.default,
     min: -1,
     minMeans: "for ever",
-    doc: "Segments whose newest record is older than this are deleted, in milliseconds. Records without timestamps count from the last write to their segment.",
+    doc: "Segments whose newest record is older than this are deleted, in milliseconds. For records without timestamps, the time of the last write to the segment is used.",
   }),
   retentionBytes: long({
     default: node.logRetentionBytes.default,
@@ -55,15 +55,15 @@ export const topicSettingTable = {
   compressionZstdLevel: node.compressionZstdLevel,
   messageTimestampType: oneOf(["CreateTime", "LogAppendTime"], {
     default: node.logMessageTimestampType.default,
-    doc: "Whether a record keeps the time its producer gave it or gets the time of its append.",
+    doc: "Whether a record keeps its producer's timestamp or gets the time at which the broker appends it.",
   }),
   messageTimestampBeforeMaxMs: long({
     default: node.logMessageTimestampBeforeMaxMs.default,
-    doc: "How far a record's own timestamp may lie before the broker's clock, in milliseconds.",
+    doc: "How far a record's own timestamp may be behind the broker's clock, in milliseconds.",
   }),
   messageTimestampAfterMaxMs: long({
     default: node.logMessageTimestampAfterMaxMs.default,
-    doc: "How far a record's own timestamp may lie after the broker's clock, in milliseconds.",
+    doc: "How far a record's own timestamp may be ahead of the broker's clock, in milliseconds.",
   }),
   minInsyncReplicas: int({
     default: node.minInsyncReplicas.default,
@@ -83,17 +83,17 @@ export const topicSettingTable = {
   }),
   uncleanLeaderElectionEnable: bool({
     default: false,
-    doc: "Whether a live replica that is not in sync becomes the leader when no replica with every acknowledged record has been available for 10 seconds. Records may be lost; an event says so.",
+    doc: "Whether a live replica that is not in sync becomes the leader when no replica with every acknowledged record has been available for 10 seconds. Records may be lost; the election is reported as a cluster event.",
   }),
   errorsDeadletterqueueGroupEnable: bool({
     default: false,
-    doc: "Whether share groups may bring records into the topic that they have given up.",
+    doc: "Whether share groups may use this topic as their dead-letter topic.",
   }),
   leaderReplicationThrottledReplicas: throttledReplicas(
     "Pairs of a partition and a broker. While the broker leads the partition, its leader.replication.throttled.rate limits what it sends to replicas that are not in sync.",
   ),
   followerReplicationThrottledReplicas: throttledReplicas(
-    "Pairs of a partition and a broker. While the broker's replica is not in sync, its follower.replication.throttled.rate limits what the replica gets.",
+    "Pairs of a partition and a broker. While the broker's replica is not in sync, its follower.replication.throttled.rate limits how fast the replica fetches.",
   ),
 } as const;
 

@@ -44,7 +44,7 @@ function messageFrom(type: string, json: unknown, path: string): object {
     const at = path === "" ? name : `${path}.${name}`;
     if (kind === undefined) {
       const fieldNames = Object.keys(fields);
-      throw invalid(`There is no ${at}${didYouMean(name, fieldNames) || `; known are ${list(fieldNames)}`}`);
+      throw invalid(`There is no ${at}${didYouMean(name, fieldNames) || `; the known fields are ${list(fieldNames)}`}`);
     }
     // As in protobuf's own JSON, null stands for a field that is left out.
     if (value !== null)
@@ -69,7 +69,7 @@ function valueFrom(type: string, json: unknown, path: string): unknown {
   switch (type) {
     case "string":
       if (typeof json === "string") return json;
-      throw wrongValue(path, json, "a text");
+      throw wrongValue(path, json, "a string");
     case "bool":
       if (typeof json === "boolean") return json;
       throw wrongValue(path, json, "true or false");
@@ -87,6 +87,7 @@ function valueFrom(type: string, json: unknown, path: string): unknown {
   }
 }
 
+/** Converts a decoded protobuf value to JSON: enumerations become names, and bytes become base64. */
 function jsonOf(type: string, value: unknown): unknown {
   const fields = clientFields[type];
   if (fields !== undefined)
@@ -108,10 +109,10 @@ function jsonOf(type: string, value: unknown): unknown {
   return value;
 }
 
-function wrongValue(path: string, json: unknown, wanted: string): ProtocolError {
+function wrongValue(path: string, json: unknown, expected: string): ProtocolError {
   const text = JSON.stringify(json) ?? "nothing";
   const shown = text.length > 100 ? `${text.slice(0, 100)}…` : text;
-  return invalid(`${path === "" ? "The request" : path} is ${shown}; it takes ${wanted}`);
+  return invalid(`${path === "" ? "The request" : path} is ${shown}; expected ${expected}`);
 }
 
 function invalid(message: string): ProtocolError {

@@ -28,8 +28,8 @@ const ERROR_CODE_TAG = 8;
 /** The gRPC status code NOT_FOUND. */
 const NOT_FOUND = 5;
 
-/** Answers one ServerReflectionRequest about the contract for clients, `proto/ottla/v1/client.proto`, whose descriptor is loaded at the first request. The
- * messages of v1 and v1alpha are the same.
+/** Answers one ServerReflectionRequest about the client API (the "contract"), `proto/ottla/v1/client.proto`, whose descriptor is loaded at the first
+ * request. The messages of v1 and v1alpha are the same.
  * @throws ProtocolError INVALID_REQUEST when the bytes are no such request
  * @see https://github.com/grpc/grpc-proto/blob/master/grpc/reflection/v1/reflection.proto */
 export async function answerReflection(request: Uint8Array): Promise<Uint8Array> {

@@ -74,5 +74,5 @@ function encode<W>(api: ApiTraits, message: Message<unknown, W>, version: number
 
 function assertKnown(api: ApiTraits, version: number): void {
   const [min, max] = api.versions;
-  assert(min <= version && version <= max, `${api.name} is known from version ${min} to ${max}, not in version ${version}`);
+  assert(min <= version && version <= max, `${api.name} has versions ${min} to ${max}, but not version ${version}`);
 }

@@ -8,19 +8,19 @@ const FORMER_AUTHORIZERS = ["kafka.security.authorizer.AclAuthorizer", "kafka.se
 /** The settings for authorization (ACLs). */
 export const accessSettings = {
   authorizerClassName: authorizer(
-    "Whether the rules of ottla acl are in force. If empty, every client may do everything. With acl, or the name of Kafka's StandardAuthorizer, a client may do only what a rule allows, or what super.users and allow.everyone.if.no.acl.found allow. Give every node of the cluster the same value.",
+    "Whether ACLs (see ottla acl) are enforced. If empty, every client may do everything. With acl, or the name of Kafka's StandardAuthorizer, a client may do only what an ACL allows, or what super.users and allow.everyone.if.no.acl.found allow. Give every node of the cluster the same value.",
   ),
   superUsers: principals(
-    "Who may do everything, whatever the rules say, such as User:admin;User:CN=ops,O=Example. A client that has not authenticated is User:ANONYMOUS.",
+    "The principals that may do everything regardless of ACLs, such as User:admin;User:CN=ops,O=Example. A client that has not authenticated is User:ANONYMOUS.",
   ),
   allowEveryoneIfNoAclFound: bool({
     default: false,
-    doc: "Whether every client may use a topic, a group or another resource for which there is no rule.",
+    doc: "Whether every client may use a topic, a group or another resource that has no ACL.",
   }),
 } as const;
 
 function authorizer(doc: string): Setting<"" | "acl"> {
-  const allowed = `acl or ${STANDARD_AUTHORIZER}, which mean the same, or nothing`;
+  const allowed = `acl or ${STANDARD_AUTHORIZER}, which mean the same, or empty`;
   return {
     type: "string",
     default: "",
@@ -30,7 +30,7 @@ function authorizer(doc: string): Setting<"" | "acl"> {
       const name = text.trim();
       if (name === "") return "";
       if (name === "acl" || name === STANDARD_AUTHORIZER || FORMER_AUTHORIZERS.includes(name)) return "acl";
-      throw new InvalidValue(`must be ${allowed}: authorizers of your own cannot be loaded`);
+      throw new InvalidValue(`must be ${allowed}: custom authorizers cannot be loaded`);
     },
     format: (value) => (value === "" ? "" : STANDARD_AUTHORIZER),
   };
@@ -38,7 +38,7 @@ function authorizer(doc: string): Setting<"" | "acl"> {
 
 /** A list of principals with semicolons between them, because names in certificates contain commas. */
 function principals(doc: string): Setting<readonly string[]> {
-  const allowed = "principals such as User:alice with semicolons between them, or nothing";
+  const allowed = "principals such as User:alice, separated by semicolons, or empty";
   return {
     type: "string",
     default: [],
@@ -52,7 +52,7 @@ function principals(doc: string): Setting<readonly string[]> {
       for (const name of names) {
         if (!/^User:./u.test(name)) throw new InvalidValue(`has the entry "${name}"; a principal begins with User:, as in User:${name}`);
         if (name === "User:*")
-          throw new InvalidValue("names User:*, which is no user; leave authorizer.class.name empty to allow everything");
+          throw new InvalidValue("names User:*, which is not a user; leave authorizer.class.name empty to allow everything");
         if (/,\s*User:/u.test(name)) throw new InvalidValue(`has the entry "${name}"; write semicolons between principals`);
       }
       return [...new Set(names)];

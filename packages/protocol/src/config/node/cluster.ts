@@ -2,7 +2,7 @@ import { addresses, voters } from "../addresses.ts";
 import { int, list, long, string } from "../setting-types.ts";
 import { InvalidValue } from "../setting.ts";
 
-function roles(items: readonly string[]): void {
+function checkRoles(items: readonly string[]): void {
   const unknown = items.find((item) => item !== "controller" && item !== "broker");
   if (unknown !== undefined) throw new InvalidValue(`has the role "${unknown}"; the roles are controller and broker`);
   if (items.length === 0) throw new InvalidValue("must be controller, broker, or both with a comma between them");
@@ -15,29 +15,29 @@ export const clusterSettings = {
     default: [],
     defaultText: "controller,broker; broker for a node that is not among controller.quorum.voters",
     allowed: "controller, broker, or both with a comma between them",
-    check: roles,
-    doc: "What this node does for its cluster: decide with the other controllers, keep partitions as a broker, or both.",
+    check: checkRoles,
+    doc: "The roles of this node. A controller manages the cluster metadata together with the other controllers; a broker stores partitions.",
   }),
   nodeId: int({
     default: 1,
-    doc: "The number of this node in its cluster. Written into the data directory at the first start; a directory of another node is refused.",
+    doc: "The id of this node in its cluster. It is written into the data directory at the first start; a node refuses to start with another node's directory.",
   }),
   controllerQuorumVoters: voters({
     default: [],
-    defaultText: "this node alone; nobody with controller.quorum.bootstrap.servers",
-    doc: "The controllers that found the cluster: of each its node id, and the host and port of its node listener. Give every node the same list. Once the cluster exists, the list only says where to look for it; ottla controller changes who votes.",
+    defaultText: "only this node; empty if controller.quorum.bootstrap.servers is set",
+    doc: "The initial controllers of the cluster, each with its node id and the host and port of its node listener. Give every node the same list. Once the cluster exists, the list is only used to find it; change the voters with ottla controller.",
   }),
   controllerQuorumBootstrapServers: addresses({
     default: [],
     names: ["NODE", "PLAINTEXT"],
     use: "advertise",
     allowEmpty: true,
-    doc: "Node listeners of an existing cluster, for a node that joins it: some of its controllers are enough.",
+    doc: "For a node that joins an existing cluster: the node listener addresses at which it finds the cluster. Listing some of the controllers is enough.",
   }),
   dataDir: string({
     default: "./ottla-data",
     allowEmpty: false,
-    doc: "The directory that holds everything this node keeps. Relative to the working directory.",
+    doc: "The directory in which this node stores all its data. A relative path is resolved against the working directory.",
   }),
 
   controllerHeartbeatIntervalMs: long({
@@ -50,7 +50,7 @@ export const clusterSettings = {
     default: 1000,
     min: 50,
     max: 600_000,
-    doc: "A voter stands for election when it has heard nothing from a leader for this time, or up to twice as long, in milliseconds. At least twice controller.heartbeat.interval.ms.",
+    doc: "A voter starts an election when it has not heard from a leader for a random time between this value and twice this value, in milliseconds. At least twice controller.heartbeat.interval.ms.",
   }),
   controllerLogCheckpointRecords: int({
     default: 10_000,
@@ -67,6 +67,6 @@ export const clusterSettings = {
     default: 2500,
     min: 50,
     max: 600_000,
-    doc: "A broker is fenced when it has been silent for this time, in milliseconds. At least twice broker.heartbeat.interval.ms.",
+    doc: "A broker is fenced when it has sent no heartbeat for this time, in milliseconds. At least twice broker.heartbeat.interval.ms.",
   }),
 } as const;

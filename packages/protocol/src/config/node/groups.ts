@@ -5,37 +5,37 @@ const hour = 60 * minute;
 
 /** The settings for groups, their committed offsets, transactions, and idempotent producers. */
 export const groupSettings = {
-  groupMinSessionTimeoutMs: int({ default: 6_000, min: 1, doc: "The shortest session timeout that a member of a group may ask for." }),
+  groupMinSessionTimeoutMs: int({ default: 6_000, min: 1, doc: "The shortest session timeout that a member of a group may request." }),
   groupMaxSessionTimeoutMs: int({
     default: 30 * minute,
     min: 1,
-    doc: "The longest session timeout that a member of a group may ask for.",
+    doc: "The longest session timeout that a member of a group may request.",
   }),
   groupInitialRebalanceDelayMs: int({
     default: 3_000,
     min: 0,
-    doc: "The most time that a new group waits for more members, in milliseconds. It begins earlier if nobody has joined for a tenth of a second.",
+    doc: "The maximum time that a new group waits for more members, in milliseconds. Its first rebalance begins earlier if nobody has joined for a tenth of a second.",
   }),
-  groupMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The most members that a group may have." }),
+  groupMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The maximum number of members of a group." }),
   groupConsumerSessionTimeoutMs: int({
     default: 45_000,
     min: 1,
-    doc: "A consumer whose partitions the controllers choose (KIP-848) is removed from its group after this time without a heartbeat, in milliseconds.",
+    doc: "A consumer that uses server-side assignment (KIP-848) is removed from its group after this time without a heartbeat, in milliseconds.",
   }),
   groupConsumerHeartbeatIntervalMs: int({
     default: 5_000,
     min: 1,
-    doc: "Time between two heartbeats of a consumer whose partitions the controllers choose (KIP-848), in milliseconds.",
+    doc: "Time between two heartbeats of a consumer that uses server-side assignment (KIP-848), in milliseconds.",
   }),
   groupConsumerMaxSize: int({
     default: 2_147_483_647,
     min: 1,
-    doc: "The most members of a group whose partitions the controllers choose (KIP-848).",
+    doc: "The maximum number of members of a group that uses server-side assignment (KIP-848).",
   }),
   groupShareSessionTimeoutMs: int({
     default: 45_000,
     min: 1,
-    doc: "A member of a share group leaves it after this time without a heartbeat, in milliseconds.",
+    doc: "A member is removed from a share group after this time without a heartbeat, in milliseconds.",
   }),
   groupShareHeartbeatIntervalMs: int({
     default: 5_000,
@@ -45,33 +45,33 @@ export const groupSettings = {
   groupShareMaxShareSessions: int({
     default: 2_000,
     min: 1,
-    doc: "The most members of share groups that fetch from one broker with Kafka's clients.",
+    doc: "The maximum number of share sessions on one broker. A share group member that uses a Kafka client has one on each broker that it fetches from.",
   }),
-  groupShareMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The most members of a share group." }),
+  groupShareMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The maximum number of members of a share group." }),
   groupShareRecordLockDurationMs: int({
     default: 30_000,
     min: 1_000,
     max: 3_600_000,
-    doc: "How long a member of a share group holds the lock of a record, in milliseconds. After that others may get it.",
+    doc: "How long a member of a share group holds the lock of a record, in milliseconds. After that the record may be delivered again.",
   }),
   groupShareDeliveryCountLimit: int({
     default: 5,
     min: 2,
-    doc: "The most times that a share group delivers a record. A record that is still not done after that is given up.",
+    doc: "The maximum number of times that a share group delivers a record. A record that is still not accepted after that is skipped, or moved to the group's dead-letter topic.",
   }),
   groupSharePartitionMaxRecordLocks: int({
     default: 2_000,
     min: 100,
-    doc: "The most records of a partition that members of one share group have at a time.",
+    doc: "The maximum number of records per partition that one share group can have locked at a time.",
   }),
   errorsDeadletterqueueTopicNamePrefix: string({
     default: "dlq.",
     allowEmpty: true,
-    doc: "How the names of topics begin into which share groups may bring records that they have given up. Empty: any name.",
+    doc: "The prefix that the name of a share group's dead-letter topic must have. If empty, any name is allowed.",
   }),
   errorsDeadletterqueueAutoCreateTopicsEnable: bool({
     default: false,
-    doc: "Whether the dead-letter topic of a share group is created when it is missing and has to take a record.",
+    doc: "Whether the dead-letter topic of a share group is created automatically if it does not exist when a record is written to it.",
   }),
   offsetsRetentionMinutes: int({
     default: 7 * 24 * 60,
@@ -87,7 +87,7 @@ export const groupSettings = {
   offsetsMaxCount: int({
     default: 1_000_000,
     min: 1,
-    doc: "The most committed offsets of all groups together. The controllers hold them in memory.",
+    doc: "The maximum number of committed offsets of all groups together. The controllers hold them in memory.",
   }),
   offsetMetadataMaxBytes: int({
     default: 4096,
@@ -98,7 +98,7 @@ export const groupSettings = {
   transactionMaxTimeoutMs: int({
     default: 15 * minute,
     min: 1,
-    doc: "The longest transaction timeout that a producer may ask for, in milliseconds. A transaction that lasts longer than its producer's timeout is aborted.",
+    doc: "The longest transaction timeout that a producer may request, in milliseconds. A transaction that lasts longer than its producer's timeout is aborted.",
   }),
   transactionalIdExpirationMs: int({
     default: 7 * 24 * hour,
@@ -108,7 +108,7 @@ export const groupSettings = {
   transactionalIdMaxCount: int({
     default: 100_000,
     min: 1,
-    doc: "The most transactional ids that the cluster knows; the controllers hold them in memory. A further one replaces the one that has been idle for longest.",
+    doc: "The maximum number of transactional ids in the cluster; the controllers hold them in memory. At the limit, a new id evicts the one that has been idle longest.",
   }),
   producerIdExpirationMs: long({
     default: 24 * hour,

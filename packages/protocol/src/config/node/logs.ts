@@ -26,23 +26,23 @@ function checkCleanupPolicy(items: readonly string[]): void {
 
 /** The settings for new topics and for the logs of partitions. */
 export const logSettings = {
-  numPartitions: int({ default: 1, min: 1, max: 10_000, doc: "The number of partitions of a topic that is created without one." }),
+  numPartitions: int({ default: 1, min: 1, max: 10_000, doc: "The number of partitions of a new topic, if the request does not specify it." }),
   defaultReplicationFactor: int({
     default: -1,
     min: -1,
     max: 32_767,
     except: 0,
     minMeans: "automatic: as many as there are nodes, at most 3",
-    doc: "The replication factor of a topic that is created without one.",
+    doc: "The replication factor of a new topic, if the request does not specify it.",
   }),
   minInsyncReplicas: int({
     default: -1,
     min: -1,
     except: 0,
     minMeans: "automatic: the majority of the replication factor",
-    doc: "How many replicas must hold a record before it is acknowledged to a producer with acks=all. Read when the cluster is founded; from then on changed for all nodes at once, by `ottla config alter --node default`.",
+    doc: "How many replicas must hold a record before it is acknowledged to a producer with acks=all. This value is read only when the cluster is created; later, change it for all nodes with `ottla config alter --node default`.",
   }),
-  autoCreateTopicsEnable: bool({ default: true, doc: "Whether a missing topic is created when a client asks for it and allows that." }),
+  autoCreateTopicsEnable: bool({ default: true, doc: "Whether a missing topic is created when a client requests it and allows auto-creation." }),
   messageMaxBytes: int({
     default: MiB + 12,
     min: 0,
@@ -52,14 +52,14 @@ export const logSettings = {
 
   compressionType: oneOf(["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"], {
     default: "producer",
-    doc: "How record batches are compressed on disk. producer: as the producer did. Any other value: with this codec, for which the broker compresses batches anew if the producer used another one.",
+    doc: "How record batches are compressed on disk. producer: keep the producer's codec. Any other value: use that codec; the broker recompresses batches that arrive with a different one.",
   }),
   compressionGzipLevel: int({
     default: -1,
     min: -1,
     max: 9,
     except: 0,
-    minMeans: "the codec's own",
+    minMeans: "the codec's default",
     doc: "The level at which the broker compresses with gzip.",
   }),
   compressionZstdLevel: int({ default: 3, min: -131_072, max: 22, doc: "The level at which the broker compresses with zstd." }),
@@ -87,7 +87,7 @@ export const logSettings = {
       { name: "log.retention.minutes", factor: minute },
       { name: "log.retention.hours", factor: hour },
     ],
-    doc: "Segments whose newest record is older than this are deleted, in milliseconds. Records without timestamps count from the last write to their segment.",
+    doc: "Segments whose newest record is older than this are deleted, in milliseconds. For records without timestamps, the time of the last write to the segment is used.",
   }),
   logRetentionBytes: long({
     default: -1,
@@ -105,11 +105,11 @@ export const logSettings = {
     default: 0.5,
     min: 0,
     max: 1,
-    doc: "How much of a log must be new since its last compaction before the next one, from 0 to 1. A low value saves space and costs reading and writing.",
+    doc: "The fraction of a log, from 0 to 1, that must have been written since its last compaction before it is compacted again. A low value saves space but costs more I/O.",
   }),
   logCleanerMinCompactionLagMs: long({
     default: 0,
-    doc: "The least time that a record is kept before compaction may remove it, in milliseconds.",
+    doc: "The minimum time that a record is kept before compaction may remove it, in milliseconds.",
   }),
   logCleanerMaxCompactionLagMs: long({
     default: Number.MAX_SAFE_INTEGER,
@@ -128,26 +128,26 @@ export const logSettings = {
   }),
   logFlushPolicy: flushPolicy({
     default: { kind: "commit" },
-    doc: "When records are synced to the disk. commit: before they are acknowledged. interval:<ms>: at this interval; a power failure may lose what was acknowledged since the last sync. os: when the operating system decides to. Read when the cluster is founded; from then on changed for all nodes at once, by `ottla config alter --node default`.",
+    doc: "When records are synced to the disk. commit: before they are acknowledged. interval:<ms>: at this interval; a power failure may lose what was acknowledged since the last sync. os: when the operating system decides to. This value is read only when the cluster is created; later, change it for all nodes with `ottla config alter --node default`.",
   }),
   logIndexIntervalBytes: int({ default: 4096, min: 0, doc: "Bytes of log between two entries of the offset index." }),
   logMessageTimestampType: oneOf(["CreateTime", "LogAppendTime"], {
     default: "CreateTime",
-    doc: "Whether a record keeps the time its producer gave it or gets the time of its append.",
+    doc: "Whether a record keeps its producer's timestamp or gets the time at which the broker appends it.",
   }),
   logMessageTimestampBeforeMaxMs: long({
     default: Number.MAX_SAFE_INTEGER,
-    doc: "How far a record's own timestamp may lie before the broker's clock, in milliseconds.",
+    doc: "How far a record's own timestamp may be behind the broker's clock, in milliseconds.",
   }),
   logMessageTimestampAfterMaxMs: long({
     default: hour,
-    doc: "How far a record's own timestamp may lie after the broker's clock, in milliseconds.",
+    doc: "How far a record's own timestamp may be ahead of the broker's clock, in milliseconds.",
   }),
   logMinFreeBytes: long({
     default: -1,
     min: -1,
     minMeans: "automatic: 2 % of the file system, at least 8 MiB and at most 256 MiB",
-    doc: "When the file system of data.dir has fewer free bytes than this, writes are refused. Reads go on.",
+    doc: "When the file system of data.dir has fewer free bytes than this, writes are refused. Reads continue.",
   }),
   logCacheBytes: long({
     default: 12 * MiB,
@@ -158,6 +158,6 @@ export const logSettings = {
     default: 1000,
     min: 16,
     max: 1_000_000,
-    doc: "The most segment files that stay open, and never more than half of the files that the process may open (ulimit -n). Others are opened when they are needed.",
+    doc: "The maximum number of segment files that are kept open. It is capped at half of the process's open file limit (ulimit -n). Other files are opened when they are needed.",
   }),
 } as const;

@@ -14,12 +14,12 @@ export const networkSettings = {
   listeners: listeners({
     use: "listen",
     defaultText: "PLAINTEXT://127.0.0.1:9092; a free port when grpc.listeners is set to another port than 9093",
-    doc: "Where Kafka's clients connect: NAME://host:port, as in Kafka. A client learns the address of each broker's listener that has the same name as its own. Loopback by default, because it has neither encryption nor authentication; SSL://:9092 opens it to the network with TLS. Port 0 picks a free one.",
+    doc: "Where Kafka's clients connect: NAME://host:port, as in Kafka. For each broker, a client is given the address of the listener with the same name as the one it connected to. Loopback by default, because the default listener has neither encryption nor authentication; SSL://:9092 opens it to the network with TLS. Port 0 picks a free port.",
   }),
   advertisedListeners: listeners({
     use: "advertise",
     defaultText: "(none)",
-    doc: "The addresses at which Kafka's clients reach this node, if they differ from listeners, as behind a container's port mapping or a proxy. If a listener is not named here, clients of this node learn the address at which their own connection arrives (localhost on the host of a Docker Desktop container), and clients of other nodes the address in listeners.",
+    doc: "The addresses at which Kafka's clients reach this node, if they differ from listeners, as behind a container's port mapping or a proxy. For a listener that is not listed here, this node advertises to each client the address at which that client's connection arrived (localhost for clients on the host of a Docker Desktop container), and other nodes advertise the address in listeners.",
   }),
   listenerSecurityProtocolMap: protocolMap({
     doc: "The protocol of each listener name, for your own names such as INTERNAL:PLAINTEXT,EXTERNAL:SSL. SSL is TLS, with the certificate of ssl.keystore.location or of listener.name.external.ssl.keystore.location.",
@@ -27,18 +27,18 @@ export const networkSettings = {
   socketRequestMaxBytes: int({
     default: 100 * MiB,
     min: KiB,
-    doc: "The largest request of a Kafka client, in bytes; a connection that announces a larger one is closed. Requests without records may have 16 MiB.",
+    doc: "The largest request of a Kafka client, in bytes; a connection that announces a larger one is closed. Requests without records are limited to 16 MiB.",
   }),
   grpcListeners: addresses({
     default: [{ host: "127.0.0.1", port: 9093 }],
     names: ["GRPC", "PLAINTEXT"],
     use: "listen",
     allowEmpty: false,
-    doc: "Where gRPC clients, such as @ottla/client, connect. Loopback by default; 0.0.0.0:9093 opens it to the network; set grpc.security.protocol too. Port 0 picks a free one.",
+    doc: "Where gRPC clients, such as @ottla/client, connect. Loopback by default; 0.0.0.0:9093 opens it to the network; set grpc.security.protocol too. Port 0 picks a free port.",
   }),
   grpcSecurityProtocol: oneOf(SECURITY_PROTOCOLS, {
     default: "PLAINTEXT",
-    doc: "The protocol of grpc.listeners, by Kafka's names: SSL is TLS, and the names with SASL require clients to authenticate. With PLAINTEXT or SASL_PLAINTEXT, a node that has ssl.keystore.location accepts connections with and without TLS, so that clients can move over one by one.",
+    doc: "The protocol of grpc.listeners, by Kafka's names: SSL is TLS, and the names with SASL require clients to authenticate. With PLAINTEXT or SASL_PLAINTEXT, a node that has ssl.keystore.location accepts connections with and without TLS, so that clients can migrate one by one.",
   }),
   grpcAdvertisedListeners: addresses({
     default: [],
@@ -46,26 +46,26 @@ export const networkSettings = {
     names: ["GRPC", "PLAINTEXT"],
     use: "advertise",
     allowEmpty: true,
-    doc: "The addresses at which gRPC clients reach this node, if they differ from grpc.listeners, as behind a container's port mapping or a proxy. Without it, a client keeps using the address that it dialled.",
+    doc: "The addresses at which gRPC clients reach this node, if they differ from grpc.listeners, as behind a container's port mapping or a proxy. Without it, a client keeps using the address that it connected to.",
   }),
   httpListeners: addresses({
     default: [{ host: "127.0.0.1", port: 9094 }],
     names: ["HTTP", "PLAINTEXT"],
     use: "listen",
     allowEmpty: true,
-    doc: "Where /healthz, /readyz and /metrics answer. On loopback, requests for public host names are refused, because web pages could send them. If empty, there is no HTTP listener. Port 0 picks a free one.",
+    doc: "Where /healthz, /readyz and /metrics are served. On loopback, requests for public host names are refused, because web pages could send them. If empty, there is no HTTP listener. Port 0 picks a free port.",
   }),
   httpApiEnable: oneOf(["auto", "local", "true", "false"], {
     default: "auto",
-    doc: "Who may use the HTTP API below /api. local: programs on this machine, whose requests no proxy has forwarded. true: everybody who reaches http.listeners; there it has the rights, quotas and authentication of the other listeners. auto: local, but false where http.listeners is set, because that port may have been opened for metrics alone. Where grpc.listeners asks clients who they are, the API does so too.",
+    doc: "Which clients may use the HTTP API under /api. local: only programs on this machine, and not through a proxy. true: everybody who can reach http.listeners, with the same ACLs, quotas and authentication as on the other listeners. auto: like local, but like false if http.listeners is set, because that port may have been opened only for metrics. If grpc.listeners requires authentication, so does the API.",
   }),
   httpApiReadOnly: bool({
     default: false,
-    doc: "Whether the HTTP API, and the page in the browser with it, only reads: it writes no records and changes nothing, whatever rights its user has.",
+    doc: "Whether the HTTP API, and with it the web console, is read-only: it then writes no records and changes nothing, regardless of the user's permissions.",
   }),
   httpApiOrigins: list({
     default: [],
-    doc: "Web pages that may use the HTTP API, by their origin, such as https://dashboard.example. Those of other origins are refused.",
+    doc: "Web pages that may use the HTTP API, by their origin, such as https://dashboard.example. Requests from other origins are refused.",
   }),
   httpSecurityProtocol: oneOf(SECURITY_PROTOCOLS, {
     default: "PLAINTEXT",
@@ -73,15 +73,15 @@ export const networkSettings = {
   }),
   nodeListeners: addresses({
     default: [],
-    defaultText: "127.0.0.1:9095; another port and host by controller.quorum.voters",
+    defaultText: "127.0.0.1:9095, or derived from this node's entry in controller.quorum.voters",
     names: ["NODE", "PLAINTEXT"],
     use: "listen",
     allowEmpty: false,
-    doc: "Where the other nodes of the cluster reach this one; it is not for clients. Without it: the port that controller.quorum.voters names for this node, on loopback if the host there is loopback, otherwise on every interface. A node that is not named there uses 127.0.0.1:9095, or a free port when grpc.listeners is set. Port 0 picks a free one.",
+    doc: "Where the other nodes of the cluster reach this one; it is not for clients. By default the node listens on the port of its entry in controller.quorum.voters: on loopback if the host there is loopback, otherwise on every interface. A node that is not named there uses 127.0.0.1:9095, or a free port when grpc.listeners is set. Port 0 picks a free port.",
   }),
   nodeSecurityProtocol: oneOf(["PLAINTEXT", "SSL"], {
     default: "PLAINTEXT",
-    doc: "The protocol between the nodes of the cluster. SSL is TLS on both sides: a peer whose certificate does not name the node that it says it is (URI urn:ottla:node:ID) is refused. With PLAINTEXT, nodes that have ssl.keystore.location and ssl.truststore.location already use TLS with each other where both can: a cluster moves over in two rolling restarts, first with the certificates, then with SSL.",
+    doc: "The protocol between the nodes of the cluster. SSL is mutual TLS: a peer is refused unless its certificate contains the node id that it claims (URI urn:ottla:node:ID). With PLAINTEXT, two nodes still use TLS if both have ssl.keystore.location and ssl.truststore.location. So a cluster migrates in two rolling restarts: first add the certificates, then set SSL.",
   }),
   nodeAdvertisedListeners: addresses({
     default: [],
@@ -94,21 +94,21 @@ export const networkSettings = {
   brokerRack: string({
     default: "",
     allowEmpty: true,
-    doc: "The rack or zone of this node, reported to clients with the metadata. Replicas are spread over racks, and replica.selector.class lets clients read in their own.",
+    doc: "The rack or zone of this node, reported to clients with the metadata. Replicas are spread over racks, and replica.selector.class lets consumers read from a replica in their own rack.",
   }),
   replicaSelectorClass: oneOf([LEADER_SELECTOR, RACK_AWARE_SELECTOR], {
     default: LEADER_SELECTOR,
-    doc: `Where consumers that name their rack (client.rack) read, by the names of Kafka's classes: always at the leader, or, with ${RACK_AWARE_SELECTOR}, at an in-sync replica in their rack. Set it on all nodes, with broker.rack.`,
+    doc: `Selects the replica from which consumers with a client.rack read. The values are Kafka's class names. By default they read from the leader; with ${RACK_AWARE_SELECTOR}, from an in-sync replica in their rack. Set it on all nodes, together with broker.rack.`,
   }),
   maxConnections: int({
     default: 10_000,
     min: 1,
-    doc: "The most client connections at a time, counted separately for Kafka's clients and for gRPC clients. Further ones are refused.",
+    doc: "The maximum number of client connections at a time, counted separately for Kafka's clients and for gRPC clients. Further connections are refused.",
   }),
   maxConnectionsPerIp: int({
     default: 2_147_483_647,
     min: 1,
-    doc: "The most connections of Kafka's clients from one address at a time. They count towards max.connections. Further ones are refused.",
+    doc: "The maximum number of connections of Kafka's clients from one address at a time. They count towards max.connections. Further connections are refused.",
   }),
   connectionsMaxIdleMs: long({
     default: 10 * minute,
@@ -129,33 +129,33 @@ export const networkSettings = {
   queuedMaxRequests: int({
     default: 500,
     min: 1,
-    doc: "The most client requests that the node works on at a time. When it has that many, it stops reading from clients. Requests that only wait, for records, replicas, the controllers or their client, do not count.",
+    doc: "The maximum number of client requests that the node works on at a time. At the limit it stops reading from clients. Requests do not count while they wait for records, replicas, the controllers or their client.",
   }),
   queuedMaxRequestBytes: long({
     default: 256 * MiB,
     min: MiB,
-    doc: "The most bytes of client requests that the node holds. When it has that many, it stops reading from clients. Requests of Kafka's clients that are still arriving may take half as much again. At least grpc.max.message.bytes.",
+    doc: "The maximum number of bytes of client requests that the node holds. At the limit it stops reading from clients. Partly received requests of Kafka's clients may use another 50 % on top of this. At least grpc.max.message.bytes.",
   }),
   fetchMaxBytes: int({
     default: 55 * MiB,
     min: KiB,
-    doc: "The most bytes in the response to a fetch, whatever the client allows. A first batch that is larger is sent whole.",
+    doc: "The maximum size of a fetch response in bytes, even if the client allows more. A first batch that is larger is sent whole.",
   }),
   maxIncrementalFetchSessionCacheSlots: int({
     default: 1000,
     min: 0,
-    doc: "The most fetch sessions of Kafka's clients (KIP-227). A client without one names all its partitions in each request.",
+    doc: "The maximum number of fetch sessions of Kafka's clients (KIP-227). A client without one names all its partitions in each request.",
   }),
   readySyncTimeoutMs: long({
     default: 60 * minute,
     max: 2_147_483_647,
-    doc: "How long a broker that has started may wait until its replicas are in sync, in milliseconds. Until then /readyz answers 503, so that whoever restarts one node after the other waits too; clients are served meanwhile. After this time it is ready all the same, and says which replicas are behind. 0: ready as soon as it serves clients.",
+    doc: "How long a broker waits after startup for its replicas to be in sync before it reports ready, in milliseconds. Meanwhile it serves clients, but /readyz returns 503, so that a rolling restart waits. After this time it reports ready anyway, and says which replicas are behind. 0: ready as soon as it serves clients.",
   }),
   shutdownTimeoutMs: long({
     default: 30_000,
     min: 100,
     max: 2_147_483_647,
-    doc: "The most time that an orderly stop of the node may take, in milliseconds.",
+    doc: "The maximum time that a clean shutdown of the node may take, in milliseconds.",
   }),
   logLevel: oneOf(["debug", "info", "warn", "error", "silent"], { default: "info", doc: "The least severe message that is logged." }),
 } as const;

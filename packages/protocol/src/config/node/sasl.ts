@@ -10,24 +10,24 @@ export const saslSettings = {
   saslEnabledMechanisms: list({
     default: [...OFFERED_MECHANISMS].slice(0, 3),
     allowed: `some of ${[...OFFERED_MECHANISMS].join(", ")}, with commas between them`,
-    doc: "The SASL mechanisms that Kafka's clients may use at listeners that speak SASL_PLAINTEXT or SASL_SSL. OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url.",
+    doc: "The SASL mechanisms that Kafka's clients may use on listeners with SASL_PLAINTEXT or SASL_SSL. OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url.",
     check(items, warn) {
       for (const item of items)
-        if (!OFFERED_MECHANISMS.has(item)) warn(`${item} is not offered here; there are ${[...OFFERED_MECHANISMS].join(", ")}`);
+        if (!OFFERED_MECHANISMS.has(item)) warn(`${item} is not supported; the supported mechanisms are ${[...OFFERED_MECHANISMS].join(", ")}`);
     },
   }),
   saslInitialUsers: initialUsersSetting(
-    "The first users with their passwords, such as admin=PASSWORD. The controllers add them as long as the cluster has no user at all; afterwards the setting has no effect and can be taken away. ottla user adds others. A password with a comma is set with ottla user.",
+    "The first users with their passwords, such as admin=PASSWORD. The controllers add them as long as the cluster has no user at all; afterwards the setting has no effect and can be removed. Use ottla user to add more users, or to set a password that contains a comma.",
   ),
   saslServerMaxReceiveSize: int({
     default: 524_288,
     min: 1024,
-    doc: "The largest message of a Kafka client that authenticates, in bytes.",
+    doc: "The largest message that a Kafka client may send during authentication, in bytes.",
   }),
   connectionsMaxReauthMs: long({
     default: 0,
     max: 2_147_483_647,
-    doc: "The longest time between two authentications of a Kafka client (KIP-368), in milliseconds. After that its next request closes the connection. 0: it authenticates again only when its token expires. Until then a former password stays valid for the connection. gRPC clients connect again instead.",
+    doc: "The longest time between two authentications of a Kafka client (KIP-368), in milliseconds. After that its next request closes the connection. 0: a client re-authenticates only when its token expires. A connection stays valid after a password change until the client has to re-authenticate. gRPC clients reconnect instead.",
   }),
   connectionFailedAuthenticationDelayMs: int({
     default: 100,
@@ -49,23 +49,23 @@ export const saslSettings = {
     default: 100,
     min: 1,
     max: 2_147_483_647,
-    doc: "The least time between two attempts to read the keys for tokens, in milliseconds; it doubles while they fail.",
+    doc: "The minimum time between two attempts to read the keys for tokens, in milliseconds; it doubles while they fail.",
   }),
   saslOauthbearerJwksEndpointRetryBackoffMaxMs: long({
     default: 10_000,
     min: 1,
     max: 2_147_483_647,
-    doc: "The most time between two attempts to read the keys for tokens, in milliseconds.",
+    doc: "The maximum time between two attempts to read the keys for tokens, in milliseconds.",
   }),
   saslOauthbearerExpectedIssuer: string({
     default: "",
     allowEmpty: true,
-    doc: "The issuer (iss) that tokens must name; empty: any whose keys are known.",
+    doc: "The issuer (iss) that tokens must have. If empty, any token signed with a known key is accepted.",
   }),
   saslOauthbearerExpectedAudience: list({
     default: [],
     defaultText: "(any)",
-    doc: "Tokens must be made for one of these audiences (aud).",
+    doc: "Tokens must be issued for one of these audiences (aud).",
   }),
   saslOauthbearerExpectedScope: list({
     default: [],
@@ -75,7 +75,7 @@ export const saslSettings = {
   saslOauthbearerClockSkewSeconds: int({
     default: 30,
     max: 3600,
-    doc: "The most seconds by which the clock of the tokens' issuer may differ from this machine's.",
+    doc: "The maximum difference between the clocks of the token issuer and this machine, in seconds.",
   }),
   saslOauthbearerScopeClaimName: string({ default: "scope", allowEmpty: false, doc: "The claim with the scopes of a token." }),
   saslOauthbearerSubClaimName: string({

@@ -6,7 +6,7 @@ import { readText } from "../../text.ts";
 
 const TWO_28 = 2 ** 28;
 
-/** Reads the fields of a message and of nested ones from untrusted bytes. The parameter `field` names the message and the field for error messages. */
+/** Reads the fields of a protobuf message and of nested ones from untrusted bytes. The parameter `field` names the message and the field for error messages. */
 export class Reader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -89,7 +89,7 @@ export class Reader {
     this.#varint(field);
     // `#middle` begins at bit 28, so 2^25 there is 2^53.
     if (this.#high !== 0 || this.#middle >= 2 ** 25)
-      throw malformed(field, `a value above ${Number.MAX_SAFE_INTEGER}, which this implementation does not hold`);
+      throw malformed(field, `a value above ${Number.MAX_SAFE_INTEGER}, which this implementation does not support`);
     return this.#low + this.#middle * TWO_28;
   }
 
@@ -98,7 +98,7 @@ export class Reader {
     const half = (this.#low >>> 1) + this.#middle * 2 ** 27;
     const value = this.#low % 2 === 0 ? half : -half - 1;
     if (this.#high !== 0 || !Number.isSafeInteger(value))
-      throw malformed(field, `a value beyond ±${Number.MAX_SAFE_INTEGER}, which this implementation does not hold`);
+      throw malformed(field, `a value beyond ±${Number.MAX_SAFE_INTEGER}, which this implementation does not support`);
     return value;
   }
 
@@ -152,7 +152,7 @@ export class Reader {
   /** Advances by `length` bytes and returns the position of the first one. */
   #take(length: number, field: string): number {
     const from = this.#at;
-    if (length > this.#end - from) throw malformed(field, `${length} bytes announced at byte ${from}, ${this.#end - from} left`);
+    if (length > this.#end - from) throw malformed(field, `${length} bytes expected at byte ${from}, but only ${this.#end - from} are left`);
     this.#at = from + length;
     return from;
   }

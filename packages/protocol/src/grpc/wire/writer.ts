@@ -6,6 +6,7 @@ import { MAX_DEPTH, MAX_UINT32 } from "./limits.ts";
 /** Bytes of this size or more are not copied into the scratch buffer. */
 const REFERENCE_FROM_BYTES = 1024;
 const SCRATCH_BYTES = 16 * 1024;
+/** A scratch buffer that has grown beyond this size is dropped after the message. */
 const KEEP_SCRATCH_BYTES = 1024 * 1024;
 
 interface LargeBytes {
@@ -14,8 +15,9 @@ interface LargeBytes {
   readonly scratchAfter: number;
 }
 
-/** Writes a message from its end to its start: a value, then its length, then its tag. The length of a nested message is therefore known when it is written, without
- * a first pass for the sizes. Large bytes are copied only once, by `finish`. The parameter `field` names the message and the field for error messages. */
+/** Writes a protobuf message from its end to its start: a value, then its length, then its tag. The length of a nested message is therefore known when it
+ * is written, without a first pass for the sizes. Large bytes are copied only once, by `finish`.
+ * The parameter `field` names the message and the field for error messages. */
 export class Writer {
   #scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
   #at = SCRATCH_BYTES;
@@ -189,7 +191,7 @@ export class Writer {
 
 function checked(value: number, least: number, greatest: number, field: string): number {
   if (!Number.isInteger(value) || value < least || value > greatest)
-    throw unwritable(field, `${value} is no whole number from ${least} to ${greatest}`);
+    throw unwritable(field, `${value} is not a whole number from ${least} to ${greatest}`);
   return value;
 }
 

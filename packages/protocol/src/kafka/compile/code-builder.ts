@@ -40,6 +40,7 @@ export class CodeBuilder {
   }
 }
 
+/** A field of a struct, and how the version that is being compiled encodes it. If both flags are false, that version does not have the field. */
 export interface VersionField extends Field<unknown> {
   readonly name: string;
   /** Whether this version has it as an ordinary field. */
@@ -48,11 +49,11 @@ export interface VersionField extends Field<unknown> {
   readonly inTags: boolean;
 }
 
-export function versionFields(fields: Fields, source: CodeBuilder): VersionField[] {
+export function versionFields(fields: Fields, code: CodeBuilder): VersionField[] {
   return Object.entries(fields).map(([name, entry]) => {
     const field = fieldOf(entry);
-    const present = field.since <= source.version && source.version <= field.until;
-    return { ...field, name, plain: present && field.tag === undefined, inTags: present && field.tag !== undefined && source.flexible };
+    const present = field.since <= code.version && code.version <= field.until;
+    return { ...field, name, plain: present && field.tag === undefined, inTags: present && field.tag !== undefined && code.flexible };
   });
 }
 
@@ -61,7 +62,7 @@ export const byTag = (a: VersionField, b: VersionField): number => (a.tag as num
 const methods = { string: "String", bytes: "Bytes", records: "Bytes", array: "Count" } as const;
 
 /** The name of the Reader and Writer method for a value with a length prefix, such as `compactNullableString`. */
-export function sized(type: Type<unknown> & { readonly kind: keyof typeof methods }, source: CodeBuilder): string {
-  const words = [source.flexible ? "compact" : "", source.version >= type.nullableFrom ? "Nullable" : "", methods[type.kind]].join("");
+export function sized(type: Type<unknown> & { readonly kind: keyof typeof methods }, code: CodeBuilder): string {
+  const words = [code.flexible ? "compact" : "", code.version >= type.nullableFrom ? "Nullable" : "", methods[type.kind]].join("");
   return words.charAt(0).toLowerCase() + words.slice(1);
 }

@@ -4,6 +4,7 @@ const NO_ID = "0".repeat(32);
 const EMPTY_ARRAY: readonly unknown[] = Object.freeze([]);
 const NO_BYTES = new Uint8Array(0);
 
+/** Normalizes an entry of a struct's schema: a bare type becomes a field that exists in all versions. */
 export function fieldOf(entry: Type<unknown> | Field<unknown>): Field<unknown> {
   return "type" in entry ? entry : { type: entry, since: 0, until: Infinity, tag: undefined, fallback: undefined };
 }

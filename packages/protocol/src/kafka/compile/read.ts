@@ -13,26 +13,26 @@ export function compileRead<T>(type: Type<unknown>, version: number, flexible: b
 
 /** Adds a function that reads a struct, and returns its name. In the generated code `r` is the Reader. */
 function structReader(fields: Fields, path: string, code: CodeBuilder): string {
-  const all = versionFields(fields, code).map((slot) => ({ ...slot, local: code.name("f") }));
+  const all = versionFields(fields, code).map((field) => ({ ...field, local: code.name("f") }));
   const lines: string[] = [];
-  for (const slot of all) {
-    const value = slot.plain ? expression(slot.type, path + slot.name, lines, code) : code.constant(defaultOf(slot));
-    lines.push(`let ${slot.local} = ${value};`);
+  for (const field of all) {
+    const value = field.plain ? expression(field.type, path + field.name, lines, code) : code.constant(defaultOf(field));
+    lines.push(`let ${field.local} = ${value};`);
   }
-  const field = JSON.stringify(`${path}tags`);
+  const tagsPath = JSON.stringify(`${path}tags`);
   if (code.flexible) {
     const cases: string[] = [];
-    for (const slot of all.filter(({ inTags }) => inTags).sort(byTag)) {
+    for (const field of all.filter(({ inTags }) => inTags).sort(byTag)) {
       const body: string[] = [];
-      const value = expression(slot.type, path + slot.name, body, code);
-      cases.push(`case ${slot.tag}: { ${body.join(" ")} ${slot.local} = ${value}; break; }`);
+      const value = expression(field.type, path + field.name, body, code);
+      cases.push(`case ${field.tag}: { ${body.join(" ")} ${field.local} = ${value}; break; }`);
     }
     lines.push(
       "let unknown;",
-      `for (let left = r.tagCount(${field}), tag = -1; left > 0; left--) {`,
-      `tag = r.tag(tag, ${field}); const outer = r.enter(${field});`,
+      `for (let left = r.tagCount(${tagsPath}), tag = -1; left > 0; left--) {`,
+      `tag = r.tag(tag, ${tagsPath}); const outer = r.enter(${tagsPath});`,
       `switch (tag) { ${cases.join(" ")} default: unknown = r.keep(unknown, tag); }`,
-      `r.leave(outer, ${field}); }`,
+      `r.leave(outer, ${tagsPath}); }`,
     );
   }
   const members = all.map(({ name, local }) => `${name}: ${local}`).join(", ");
@@ -80,19 +80,19 @@ function arrayExpression(type: ArrayType, path: string, lines: string[], code: C
 
 const scalarBytes = { bool: 1, int8: 1, int16: 2, uint16: 2, int32: 4, int64: 8, saturatingInt64: 8, float64: 8, uuid: 16 } as const;
 
-/** The minimum size of a value. The number of items of an array is checked with it before the items are read. */
-export function minEncodedBytes(type: Type<unknown>, source: CodeBuilder): number {
+/** The minimum size of a value. The reader uses it to reject an array whose item count cannot fit into the remaining bytes. */
+export function minEncodedBytes(type: Type<unknown>, code: CodeBuilder): number {
   switch (type.kind) {
     case "string":
-      return source.flexible ? 1 : 2;
+      return code.flexible ? 1 : 2;
     case "bytes":
     case "records":
     case "array":
-      return source.flexible ? 1 : 4;
+      return code.flexible ? 1 : 4;
     case "struct": {
-      if (source.version >= type.nullableFrom) return 1;
-      let sum = source.flexible ? 1 : 0;
-      for (const slot of versionFields(type.fields as Fields, source)) if (slot.plain) sum += minEncodedBytes(slot.type, source);
+      if (code.version >= type.nullableFrom) return 1;
+      let sum = code.flexible ? 1 : 0;
+      for (const field of versionFields(type.fields as Fields, code)) if (field.plain) sum += minEncodedBytes(field.type, code);
       return sum;
     }
     default:

@@ -15,30 +15,31 @@ export function compileWrite<W>(type: Type<unknown>, version: number, flexible: 
 function structWriter(fields: Fields, path: string, code: CodeBuilder): string {
   const lines: string[] = [];
   const all = versionFields(fields, code);
-  for (const slot of all) if (slot.plain) lines.push(statement(slot.type, memberOf(slot, code), path + slot.name, code));
-  if (code.flexible) tagBuffer(all.filter(({ inTags }) => inTags).sort(byTag), path, lines, code);
+  for (const field of all) if (field.plain) lines.push(statement(field.type, fieldValue(field, code), path + field.name, code));
+  if (code.flexible) addTaggedFields(all.filter(({ inTags }) => inTags).sort(byTag), path, lines, code);
   const name = code.name("write");
   code.add(`function ${name}(w, v) {\n${lines.join("\n")}\n}`);
   return name;
 }
 
-function memberOf(slot: VersionField, code: CodeBuilder): string {
-  const optional = slot.since > 0 || slot.until !== Infinity || slot.fallback !== undefined;
-  return optional ? `(v.${slot.name} === undefined ? ${code.constant(defaultOf(slot))} : v.${slot.name})` : `v.${slot.name}`;
+/** Returns the source text of an expression for a field's value in `v`, with its default if an optional field is left out. */
+function fieldValue(field: VersionField, code: CodeBuilder): string {
+  const optional = field.since > 0 || field.until !== Infinity || field.fallback !== undefined;
+  return optional ? `(v.${field.name} === undefined ? ${code.constant(defaultOf(field))} : v.${field.name})` : `v.${field.name}`;
 }
 
 /** Adds source text that writes the tagged fields: those of the schema that differ from their defaults, and the unknown ones, in the order of their tags. */
-function tagBuffer(tags: readonly VersionField[], path: string, lines: string[], code: CodeBuilder): void {
+function addTaggedFields(tags: readonly VersionField[], path: string, lines: string[], code: CodeBuilder): void {
   lines.push(`const unknown = v.unknownTags === undefined ? ${code.constant(noTags)} : v.unknownTags; let next = 0;`);
-  const present = tags.map((slot) => ({ slot, name: code.name("p") }));
-  for (const { slot, name } of present) lines.push(`const ${name} = ${differs(slot, `v.${slot.name}`, code)};`);
+  const present = tags.map((field) => ({ field, name: code.name("p") }));
+  for (const { field, name } of present) lines.push(`const ${name} = ${differsFromDefault(field, `v.${field.name}`, code)};`);
   lines.push(`w.uvarint(unknown.length${present.map(({ name }) => ` + (${name} ? 1 : 0)`).join("")});`);
-  for (const { slot, name } of present) {
+  for (const { field, name } of present) {
     const from = code.name("t");
-    const body = statement(slot.type, `v.${slot.name}`, path + slot.name, code);
+    const body = statement(field.type, `v.${field.name}`, path + field.name, code);
     lines.push(
-      `next = w.unknownTags(unknown, next, ${slot.tag});`,
-      `if (${name}) { const ${from} = w.beginTag(${slot.tag}); ${body} w.endTag(${from}); }`,
+      `next = w.unknownTags(unknown, next, ${field.tag});`,
+      `if (${name}) { const ${from} = w.beginTag(${field.tag}); ${body} w.endTag(${from}); }`,
     );
   }
   lines.push("w.unknownTags(unknown, next, Infinity);");
@@ -47,11 +48,11 @@ function tagBuffer(tags: readonly VersionField[], path: string, lines: string[],
 const noTags: readonly unknown[] = Object.freeze([]);
 
 /** Returns the source text of a condition: whether the value is present and differs from its default. */
-function differs(slot: VersionField, value: string, code: CodeBuilder): string {
-  const fallback = defaultOf(slot);
-  if (slot.type.kind === "array" && fallback !== null) return `(${value} !== undefined && ${value}.length > 0)`;
-  if (slot.type.kind !== "struct" || fallback === null) return `(${value} !== undefined && ${value} !== ${code.constant(fallback)})`;
-  const members = Object.entries(slot.type.fields as Fields).map(
+function differsFromDefault(field: VersionField, value: string, code: CodeBuilder): string {
+  const fallback = defaultOf(field);
+  if (field.type.kind === "array" && fallback !== null) return `(${value} !== undefined && ${value}.length > 0)`;
+  if (field.type.kind !== "struct" || fallback === null) return `(${value} !== undefined && ${value} !== ${code.constant(fallback)})`;
+  const members = Object.entries(field.type.fields as Fields).map(
     ([name, entry]) => `${value}.${name} !== ${code.constant(defaultOf(fieldOf(entry)))}`,
   );
   return `(${value} !== undefined && (${members.join(" || ")} || ${value}.unknownTags !== undefined))`;

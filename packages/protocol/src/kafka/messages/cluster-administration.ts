@@ -42,7 +42,7 @@ export const unregisterBroker = defineApi({
   response: struct(outcome),
 });
 
-/** New in version 1: resources of every type. Version 0 lists client metrics only. */
+/** New in version 1: resources of every type. Version 0 lists only client metrics, which are resource type 16. */
 export const listConfigResources = defineApi({
   key: 74,
   name: "ListConfigResources",

@@ -3,7 +3,7 @@ import type { Infer, Input } from "../infer.ts";
 import { array, bool, int16, int32, int8, nullable, since, string, struct, withDefault } from "../schema.ts";
 import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
 
-/** See KIP-700. New in version 1: brokers or controllers. 2: fenced brokers as well. */
+/** See KIP-700. New in version 1: the request chooses whether brokers or controllers are listed. 2: can include fenced brokers. */
 const request = struct({
   includeClusterAuthorizedOperations: bool,
   endpointType: since(1, int8, 1),
