@@ -1,5 +1,5 @@
-/** The message of an error. Node rejects a connect to a name with several addresses with an AggregateError whose own message is empty; the messages of
- * its parts are joined then. */
+/** The message of an error. If connecting to a host with several addresses fails, Node.js throws an AggregateError with an empty message; in that case the
+ * messages of its inner errors are joined. */
 export function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof AggregateError && error.message === "") return [...new Set(error.errors.map(messageOf))].join(", ");

@@ -59,7 +59,7 @@ export interface CertifiedConnection {
   readonly certificates: readonly Uint8Array[];
   /** Resolves when the connection has ended; never rejects. */
   readonly closed: Promise<void>;
-  /** Breaks the connection at once. */
+  /** Aborts the connection at once. */
   destroy(): void;
 }
 
@@ -102,7 +102,7 @@ export interface PeerCertificate {
 export interface Session {
   /** The name of the service, such as `ottla.v1.Client/Produce`. */
   readonly service: string;
-  /** The attributes that the peer sent: on the accepting side those of the dial, on the dialling side those of the answer. */
+  /** The attributes that the peer sent: on the accepting side those passed to `dial`, on the dialling side those that `accept` returned. */
   readonly attributes: Attributes;
   /** The name or address of the peer, for logs and error messages. */
   readonly peer: string;
@@ -112,7 +112,7 @@ export interface Session {
    * soon as `send` returns, because it copies them. Rejects with {@link NetworkError} when the session has ended. */
   send(frame: Frame): Promise<void>;
   /** The messages of the peer; can be iterated once. Unread messages slow the peer down. The iteration ends with the session, and `closed` tells why.
-   * On the accepting side it also ends when a foreign gRPC client half-closes the stream: that client still expects answers, until `close` is
+   * On the accepting side it also ends when a third-party gRPC client half-closes the stream: that client still expects answers, until `close` is
    * called. */
   readonly frames: AsyncIterable<Uint8Array>;
   /** Resolves when the session has ended; never rejects. */
@@ -124,14 +124,14 @@ export interface Session {
 export interface Listener {
   /** The address it listens on. For port 0 it names the port that the system picked. */
   readonly address: Address;
-  /** Stops accepting at once, waits up to `graceMs` for open connections to end, then breaks those that are left. */
+  /** Stops accepting at once, waits up to `graceMs` for open connections to end, then aborts those that are left. */
   close(graceMs: number): Promise<void>;
 }
 
 export interface Service {
   readonly name: string;
-  /** True for a health check service: its sessions are accepted even when the listener has reached `maxSessions`. Otherwise a probe would take a busy node
-   * for a dead one. */
+  /** True for a health check service: its sessions are accepted even when the listener has reached `maxSessions`. Otherwise a probe would mistake a
+   * busy node for a dead one. */
   readonly forProbes?: boolean;
   /** Called for each new session. Returns the attributes that are sent to the dialling side, or throws {@link NetworkError} to refuse the session. Return a
    * promise to delay the answer until the client is authenticated. */
@@ -171,7 +171,7 @@ export interface FramedConnection {
   readonly arriving: { readonly bytes: number; readonly received: number } | null;
   /** Resolves when the connection has ended; never rejects. */
   readonly closed: Promise<Reason>;
-  /** Limits the messages that begin from now on, as `maxFrameBytes` of the listener does. */
+  /** Sets the maximum size of further incoming messages, in place of the listener's `maxFrameBytes`. */
   limitFrames(bytes: number): void;
   /** Closes the connection and drops unread messages. Without a reason, messages already sent are delivered first. With a reason, the connection is aborted
    * at once; the reason appears in {@link closed} and is not sent to the client. Idempotent. */
@@ -184,7 +184,9 @@ export interface MemoryBudget {
   readonly limit: number;
   /** @returns the bytes taken, or null if the budget does not have them now */
   tryTake(bytes: number): number | null;
+  /** Waits until the budget has the bytes, and resolves to the bytes taken. */
   take(bytes: number, signal: AbortSignal): Promise<number>;
+  /** Returns bytes to the budget. */
   give(bytes: number): void;
 }
 
@@ -196,7 +198,7 @@ export interface FramedListenOptions {
   readonly tls?: ListenTls;
   /** The budget for messages above {@link LARGE_FRAME_BYTES}, taken before memory is allocated. The reader of a message releases its bytes with `give`. */
   readonly largeFrameBudget: MemoryBudget;
-  /** Called with the first bytes of something that is no valid message. Returns what it is, such as "an HTTP request", as the reason for closing. */
+  /** Called with the first bytes of data that is not a valid message. Returns a description, such as "an HTTP request", as the reason for closing. */
   describeMalformed(head: Uint8Array): string;
   /** Returns a reply in the protocol that a malformed message appears to use, such as an HTTP error, to send before the connection is closed; null for none. */
   readonly malformedReply?: (head: Uint8Array) => Uint8Array | null;
@@ -213,10 +215,13 @@ export interface DialOptions {
   readonly signal: AbortSignal;
   /** Omit for a plaintext connection. */
   readonly tls?: DialTls;
-  /** Sessions to one peer share a TCP connection only within a lane. Bulk data gets a lane of its own, so that it does not delay heartbeats. */
+  /** A name that groups sessions: sessions to one peer share a TCP connection only if they have the same lane. Bulk data gets a lane of its own, so that
+   * it does not delay heartbeats. */
   readonly lane?: string;
 }
 
+/** The network as a node or client uses it: sessions (gRPC streams) between nodes and clients, and length-prefixed TCP connections for the Kafka
+ * protocol. There is a real and a simulated implementation. */
 export interface Network {
   /** The host name of this machine. */
   readonly hostName: string;

@@ -7,7 +7,7 @@ export const WINDOW_BYTES = 1 << 20;
 export interface SentMessage {
   /** How many bytes were sent before this message. */
   readonly start: number;
-  /** The transport still reads the parts, so the sender must not change them. */
+  /** True while the transport still reads the message's buffers, so that the sender must not change them. */
   held: boolean;
   resolve: () => void;
   reject: (error: NetworkError) => void;
@@ -19,27 +19,29 @@ export class SendWindow {
   #consumedBytes = 0;
   #waiting: SentMessage[] = [];
 
+  /** Counts a message as sent. Pass the result to {@link waitUntilInWindow}. */
   add(bytes: number, held: boolean): SentMessage {
     const start = this.#sentBytes;
     this.#sentBytes += bytes;
     return { start, held, resolve: () => {}, reject: () => {} };
   }
 
-  /** Resolves once the message is within the window and its sender may change its parts again. */
+  /** Resolves once the message is within the window and its sender may change its buffers again. */
   whenWithin(sending: SentMessage): Promise<void> {
     if (this.#canResolve(sending)) return Promise.resolve();
     return new Promise((resolve, reject) => this.#waiting.push(Object.assign(sending, { resolve, reject })));
   }
 
+  /** Called when the transport has copied the message and no longer reads its buffers. */
   release(sending: SentMessage): void {
     sending.held = false;
-    this.#settle();
+    this.#resolveWaiting();
   }
 
   /** Called when the receiver has consumed this number of further bytes. */
   consumed(bytes: number): void {
     this.#consumedBytes += bytes;
-    this.#settle();
+    this.#resolveWaiting();
   }
 
   /** Lets all waiting senders go on: the session is closed without an error and delivers what was sent. */
@@ -58,7 +60,7 @@ export class SendWindow {
     return !held && start - this.#consumedBytes < WINDOW_BYTES;
   }
 
-  #settle(): void {
+  #resolveWaiting(): void {
     for (let first = this.#waiting[0]; first !== undefined && this.#canResolve(first); first = this.#waiting[0]) {
       this.#waiting.shift();
       first.resolve();

@@ -2,10 +2,10 @@ import type { Attributes, Frame, PeerCertificate, Service, Session } from "./net
 import { WINDOW_BYTES } from "./send-window.ts";
 import { WindowedSession } from "./windowed-session.ts";
 
-/** Delivers the messages of one direction in their order. A simulated one may delay or drop them. */
+/** Carries the messages of one direction, by calling each `deliver` in order. The wire of a simulated network may delay or drop them. */
 export type Wire = (deliver: () => void) => void;
 
-/** Creates both ends of a session within this process. It behaves as a remote one: frames are ordered, copied, and limited by a flow-control window.
+/** Creates both ends of a session within this process. It behaves like a remote session: frames are ordered, copied, and limited by a flow-control window.
  * @param dialled the attributes that the accepting side reads
  * @param accepted the attributes that the dialling side reads */
 export function createSessionPair(
@@ -100,6 +100,7 @@ export class PairedSession extends WindowedSession {
   }
 }
 
+/** Copies the parts of a frame into one new array. */
 export function joinCopied(frame: Frame): Uint8Array<ArrayBuffer> {
   let length = 0;
   for (const part of frame) length += part.byteLength;

@@ -16,7 +16,7 @@ export interface Store {
 }
 
 export interface StoreFactory {
-  /** Opens a store. With `create` it makes a new, empty one and rejects if the directory already holds a store. Without `create` it rejects if there is no
+  /** Opens a store. With `create` it creates an empty one and rejects if the directory already holds a store. Without `create` it rejects if there is no
    * store, and leaves the directory as it is. */
   open(directory: string, options: { create: boolean }): Promise<Store>;
   /** Opens a store for data that can be rebuilt, and creates it if there is none. Its batches are not synced: a power failure may remove the last ones. */

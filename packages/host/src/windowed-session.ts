@@ -2,7 +2,8 @@ import { FrameQueue } from "./frame-queue.ts";
 import { type Attributes, type Frame, NetworkError, type PeerCertificate, type Reason, type Session } from "./network.ts";
 import { SendWindow } from "./send-window.ts";
 
-/** The part of a session that does not depend on how its frames travel: the flow-control window, the inbox, and the reason why it ended. */
+/** Base class of sessions (bidirectional message streams). It has the parts that do not depend on the transport: the flow-control window, the inbox of
+ * received frames, and the reason why the session ended. */
 export abstract class WindowedSession implements Session {
   readonly service: string;
   readonly peer: string;
@@ -41,7 +42,7 @@ export abstract class WindowedSession implements Session {
     this.tellPeer(reason);
   }
 
-  /** Ends this side with the first reason that it is given. Frames that have arrived can still be read. */
+  /** Ends this side of the session; only the first call has an effect. Frames that have arrived can still be read. */
   end(reason: Reason): void {
     if (this.ended !== null) return;
     this.ended = reason;

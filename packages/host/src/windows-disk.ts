@@ -124,11 +124,12 @@ export class WindowsDisk implements Disk {
       } catch (error) {
         this.#temporary.delete(path);
         if (hasCode(error, DISK_FULL_CODES)) return null; // deletions must go on when the disk is full
-        if (!hasCode(error, ["EEXIST"])) throw error; // left by a crash, or another process syncs the same directory
+        if (!hasCode(error, ["EEXIST"])) throw error; // on EEXIST try the next name: a crash or another process has left this one
       }
     }
   }
 
+  /** Runs an operation that changes directory entries, with retries, and counts it for `syncDirectory`. */
   async #change<T>(run: () => Promise<T>, retriableCodes = HELD_CODES): Promise<T> {
     try {
       return await this.#retryWhileHeld(run, retriableCodes);

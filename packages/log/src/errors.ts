@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 
 /** The log refuses appends because a write or a sync failed. Its records can still be read. */
 export class LogFailedError extends ProtocolError {
-  /** The operating system's error code of the failed operation, such as ENOSPC. SYNC: a sync failed, and only a restart helps. */
+  /** The operating system's error code of the failed operation, such as ENOSPC; or "SYNC" if a sync failed, after which only a restart helps. */
   readonly reason: string;
 
   constructor(message: string, reason: string, cause?: unknown) {

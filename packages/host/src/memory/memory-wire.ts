@@ -1,6 +1,6 @@
 import type { Clock } from "../clock.ts";
 
-/** A fault of the network from one machine to another. */
+/** A fault that a test injects into the simulated network, in the direction from one machine to another. */
 export interface NetworkFault {
   /** The delay of every frame, and of both directions of a dial. */
   readonly delayMs?: number | (() => number);
@@ -10,13 +10,14 @@ export interface NetworkFault {
   readonly refused?: boolean;
 }
 
-/** One direction of a session. Messages keep their order whatever the delays, and wait while the network is stalled. */
+/** One direction of a session in the simulated network. Messages keep their order whatever the delays, and wait while the network is stalled. */
 export class MemoryWire {
   readonly #clock: Clock;
   readonly #fault: () => NetworkFault;
   #waiting: (() => void)[] = [];
   #cut = false;
   #releasing = false;
+  /** When the last message that was sent is due to arrive. No later message may arrive before it. */
   #lastDueMs = 0;
 
   constructor(clock: Clock, fault: () => NetworkFault) {
@@ -24,6 +25,7 @@ export class MemoryWire {
     this.#fault = fault;
   }
 
+  /** Sends one message: calls `deliver` when the message arrives. */
   carry(deliver: () => void): void {
     const { delayMs = 0 } = this.#fault();
     const nowMs = this.#clock.monotonicMs();

@@ -16,7 +16,7 @@ export class SeededRandom implements Random {
 
   below(bound: number): number {
     if (!Number.isInteger(bound) || bound < 1 || bound > 2 ** 32)
-      assert.fail(`a random number below ${bound} was asked, 1 to 2^32 can be given`);
+      assert.fail(`Cannot draw a random number below ${bound}: the bound must be an integer from 1 to 2^32`);
     // Numbers of the last, incomplete range of `bound` values are drawn again, because they would make small results more likely.
     const limit = 2 ** 32 - (2 ** 32 % bound);
     let drawn = this.#next();

@@ -6,7 +6,7 @@ import type { SeededRandom } from "./seeded-random.ts";
 const text = (key: Uint8Array): string => Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
 const bytes = (key: string): Uint8Array => new Uint8Array(Buffer.from(key, "latin1"));
 
-/** The entries of one store. Its batches are atomic. */
+/** The entries of one simulated key-value store, which stands in for LevelDB in tests. Batches of writes are atomic, and crashes can be simulated. */
 export class StoreContent {
   #entries = new Map<string, Uint8Array>();
   #sorted: string[] | null = null;
@@ -36,6 +36,7 @@ export class StoreContent {
     }
   }
 
+  /** Starts writing a batch. It takes effect in `finish`. */
   begin(batch: readonly StoreOperation[]): void {
     this.#inFlight.add(batch);
   }
@@ -47,19 +48,21 @@ export class StoreContent {
       this.#unsynced.push(batch);
     }
     this.#apply(batch);
-    if (durably) this.#synced();
+    if (durably) this.#markAllDurable();
   }
 
+  /** Simulates a power failure. `keep` says which of the unsynced and unfinished batches survive. */
   crash(keep: KeepUnsynced, random: SeededRandom): void {
     if (this.#durable !== null && keep !== "all") {
       this.#entries = this.#durable;
       const kept = keep === "random" ? random.below(this.#unsynced.length + 1) : 0;
       for (const batch of this.#unsynced.slice(0, kept)) this.#apply(batch);
     }
-    this.#synced();
+    this.#markAllDurable();
     this.#settleInFlight(keep, random);
   }
 
+  /** Simulates a killed process: finished batches survive, and each unfinished one is kept or lost at random. */
   killed(random: SeededRandom): void {
     this.#settleInFlight("random", random);
   }
@@ -95,13 +98,14 @@ export class StoreContent {
     return true;
   }
 
+  /** Drops all entries. */
   empty(): void {
     this.#entries = new Map();
     this.#sorted = null;
     this.#undo = [];
   }
 
-  #synced(): void {
+  #markAllDurable(): void {
     this.#durable = null;
     this.#unsynced = [];
   }

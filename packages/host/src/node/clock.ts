@@ -1,11 +1,12 @@
 import type { Clock, Timer } from "../clock.ts";
 import { CoalescedTimers } from "./coalesced-timers.ts";
 
-/** The longest delay that setTimeout takes. For a longer one it fires at once. */
+/** The longest delay that setTimeout accepts. For a longer one it fires at once. */
 const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
 
 const coalescedTimers = new CoalescedTimers();
 
+/** The real clock and timers of Node.js. Simulations use a manual clock instead. */
 export const nodeClock: Clock = {
   monotonicMs() {
     const nowMs = performance.now();

@@ -4,7 +4,7 @@ import { isInContainer } from "./container.ts";
 
 export interface ExposedFile {
   readonly path: string;
-  /** The uid of this process, if another user owns the file, so that fixing its mode needs a chown first; otherwise null. */
+  /** Null if this process can fix the file's mode itself. Otherwise another user owns the file, and this is the uid to chown it to: that of this process. */
   readonly newOwner: number | null;
 }
 
@@ -23,15 +23,16 @@ export async function exposedFiles(
   for (const path of paths) {
     // A missing file is reported by the code that reads it.
     const found = await stat(path).catch(() => null);
-    if (found === null || (found.mode & OTHERS_READ) === 0 || !(await isReachedByOthers(dirname(await realpath(path))))) continue;
+    if (found === null || (found.mode & OTHERS_READ) === 0 || !(await canOthersEnter(dirname(await realpath(path))))) continue;
     exposed.push({ path, newOwner: user === 0 || user === found.uid ? null : user });
   }
   return exposed;
 }
 
-async function isReachedByOthers(folder: string): Promise<boolean> {
+/** Whether every user may enter this folder and all its parents. */
+async function canOthersEnter(folder: string): Promise<boolean> {
   const { mode } = await stat(folder);
   if ((mode & OTHERS_EXECUTE) === 0) return false;
   const parent = dirname(folder);
-  return parent === folder || isReachedByOthers(parent);
+  return parent === folder || canOthersEnter(parent);
 }

@@ -13,7 +13,8 @@ const isWindows = process.platform === "win32";
 /** How many files the C runtime of Windows opens at most. */
 const WINDOWS_OPEN_FILES = 8192;
 
-/** The machine on which this process runs. Close its network when you no longer need it; the other parts hold no resources. */
+/** The real {@link Host}: the clock, disk, network and codecs of this machine. Close its network when you no longer need it; the other parts hold no
+ * resources. */
 export function nodeHost(): Host {
   const disk = isWindows ? new WindowsDisk(new NodeDisk(), nodeClock) : new NodeDisk();
   return {

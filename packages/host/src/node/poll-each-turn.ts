@@ -2,7 +2,8 @@
  * `turn`. */
 const TURNS_PER_ITERATION = 64;
 
-/** Calls `turn` in one immediate after the other until it returns a value. Between two calls all pending promises of this process settle. */
+/** Calls `turn` repeatedly, each time from a `setImmediate` callback, until it returns a value. Between two calls all pending promise callbacks run. The
+ * simulated clock uses this to run its events one at a time. */
 export function pollEachTurn<T>(turn: () => T | undefined): Promise<T> {
   return new Promise((resolve, reject) => {
     let isSettled = false;

@@ -18,7 +18,10 @@ export function nodeRandom(): Random {
   };
   return {
     below(bound) {
-      assert(Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 32, `a random number below ${bound} was asked, 1 to 2^32 can be given`);
+      assert(
+        Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 32,
+        `Cannot draw a random number below ${bound}: the bound must be an integer from 1 to 2^32`,
+      );
       // Numbers of the last, incomplete range of `bound` values are drawn again, because they would make small results more likely.
       const limit = 2 ** 32 - (2 ** 32 % bound);
       let drawn = next32();

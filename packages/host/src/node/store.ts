@@ -15,7 +15,7 @@ const SCAN_BYTES = 1 << 18;
 /** The size of LevelDB's write buffer for a cache. With the default of 4 MB, writing a gigabyte of larger values takes seven times as long. */
 const CACHE_WRITE_BYTES = 32 << 20;
 
-/** Stores in LevelDB. The package is loaded when the first store is opened. */
+/** Key-value stores backed by LevelDB. The package `level` is loaded when the first store is opened. */
 export function levelStores(disk: Disk): StoreFactory {
   // The file CURRENT names LevelDB's manifest. A directory without it holds no store.
   const exists = (directory: string): Promise<boolean> => disk.exists(path.join(directory, "CURRENT"));
@@ -29,7 +29,7 @@ export function levelStores(disk: Disk): StoreFactory {
         if (create) await makeDirectories(directory);
         const { Level } = await import("level");
         const db: Db = new Level(directory, { keyEncoding: "view", valueEncoding: "view", createIfMissing: create, errorIfExists: create });
-        await openWhenFree(db, { createIfMissing: create, errorIfExists: create });
+        await openWithRetry(db, { createIfMissing: create, errorIfExists: create });
         if (create) {
           await disk.syncDirectory(directory);
           await disk.syncDirectory(path.dirname(directory));
@@ -43,7 +43,7 @@ export function levelStores(disk: Disk): StoreFactory {
       try {
         const { Level } = await import("level");
         const db: Db = new Level(directory, { keyEncoding: "view", valueEncoding: "view", writeBufferSize: CACHE_WRITE_BYTES });
-        await openWhenFree(db);
+        await openWithRetry(db);
         return new LevelStore(directory, db, { sync: false });
       } catch (error) {
         const cause = levelCause(error);
@@ -65,7 +65,8 @@ export function levelStores(disk: Disk): StoreFactory {
   };
 }
 
-function openWhenFree(db: Db, options: { createIfMissing?: boolean; errorIfExists?: boolean } = {}): Promise<void> {
+/** Opens the database. On Windows it retries for a moment while another process has one of its files open. */
+function openWithRetry(db: Db, options: { createIfMissing?: boolean; errorIfExists?: boolean } = {}): Promise<void> {
   return retryWhileHeld(
     () => db.open(options),
     (error) => hasCode(levelCause(error), "LEVEL_IO_ERROR"),

@@ -5,11 +5,11 @@ import type { Latest } from "./latest-offsets.ts";
 import type { Pace } from "./pace.ts";
 import type { SourceBatch } from "./segment-source.ts";
 
-/** How many records are checked before {@link Pace.isDue} is read again. */
+/** How many records are processed between two checks of whether compaction should yield to the event loop. */
 const STEP_RECORDS = 128;
 const NO_RECORDS = new Uint8Array(0);
 
-/** What the owner of the log knows of its transactions and producers. */
+/** The state of producers and transactions that compaction needs. The broker provides it. */
 export interface Producers {
   /** Whether the transaction of this batch was aborted. */
   isAborted(header: BatchHeader): boolean;
@@ -19,6 +19,7 @@ export interface Producers {
 }
 
 export interface CompactionRules {
+  /** The result of compaction's first pass: the last offset of each key, and the offsets that are superseded. */
   readonly latest: Latest;
   readonly startOffset: number;
   readonly producers: Producers;
@@ -36,6 +37,7 @@ export async function compactBatch(batch: SourceBatch, rules: CompactionRules): 
   const { producers, codecs } = rules;
   // A transaction marker expires like a tombstone, unless it is its producer's last one.
   if (header.isControl) return producers.isLast(header) || !rules.removesTombstone(header.baseOffset) ? bytes : null;
+  // The result if no record is kept: the batch is left out, except that a producer's last batch stays without its records.
   const emptied = (): Uint8Array | null =>
     producers.isLast(header) ? compactedBatch(bytes, { bytes: NO_RECORDS, codec: "none", count: 0, maxTimestamp: -1 }) : null;
   const { baseOffset, lastOffset, recordCount } = header;
@@ -62,7 +64,7 @@ interface KeptRecords {
   count: number;
   maxTimestamp: number;
   sizeBytes: number;
-  /** The start and the end of each run of records that are kept. */
+  /** The byte ranges of consecutive kept records, as a flat list: start, end, start, end, … */
   readonly runs: number[];
 }
 

@@ -29,6 +29,7 @@ export interface CompactionOptions extends CompactableLimits {
   mayRemoveTombstone(offset: number): boolean;
 }
 
+/** The result of a compaction of the offsets from `from` to `until`. */
 export interface Compacted {
   readonly from: number;
   /** Exclusive. */
@@ -79,11 +80,11 @@ export class Compaction {
     if (until <= from) return null;
     // From here on every truncation of the log lowers this value, which `#isValid` checks.
     core.lowestTruncation = Infinity;
-    const firstNew = Math.max(from, core.startOffset);
-    const superseded = new SupersededOffsets(firstNew, until, mapBytes * SUPERSEDED_PART);
-    using map = new OffsetMap(mapBytes - superseded.sizeBytes, until - firstNew, secret);
+    const firstDirtyOffset = Math.max(from, core.startOffset);
+    const superseded = new SupersededOffsets(firstDirtyOffset, until, mapBytes * SUPERSEDED_PART);
+    using map = new OffsetMap(mapBytes - superseded.sizeBytes, until - firstDirtyOffset, secret);
     const latest = { map, superseded };
-    this.#until = await this.#noteLatest(segments, from, until, latest);
+    this.#until = await this.#findLatestOffsets(segments, from, until, latest);
     const expiredBelowOffset = expiredTombstones(core.compaction, nowMs, deleteRetentionMs);
     const rules: CompactionRules = {
       latest,
@@ -117,15 +118,15 @@ export class Compaction {
     return { from, until: this.#until, readBytes: this.#readBytes, formerBytes, bytes };
   }
 
-  /** False once the compaction was stopped, or the log truncated below `#until`: the truncated records may be the ones that superseded those which this
-   * compaction drops. */
+  /** False once the compaction was stopped, or the log was truncated below `#until`. Compaction drops a record because a later one has the same
+   * key, and the truncation may have removed that later record. */
   get #isValid(): boolean {
     return !this.#stopped && this.#core.lowestTruncation >= this.#until;
   }
 
   /** The first pass: fills `latest` with the last offset of each key.
    * @returns the offset up to which the log can be compacted */
-  async #noteLatest(segments: readonly Segment[], from: number, until: number, latest: Latest): Promise<number> {
+  async #findLatestOffsets(segments: readonly Segment[], from: number, until: number, latest: Latest): Promise<number> {
     for (const segment of segments) {
       if (segment.endOffset <= from) continue;
       const source = await this.#open(segment);
@@ -228,6 +229,7 @@ export class Compaction {
 
   #open(segment: Segment): Promise<SegmentSource> {
     const { shared, epochs, damage } = this.#core;
+    // The damaged ranges of this segment whose loss an operator has accepted. They are read as empty batches.
     const accepted = damage.filter(({ segmentBase, status }) => segmentBase === segment.base && status === "accepted");
     return SegmentSource.open(shared.disk, this.#core.filePath(segment), segment, epochs, accepted);
   }
@@ -238,7 +240,7 @@ class LackOfSpaceError extends Error {
   constructor({ name, shared: { path, space } }: LogCore, spareBytes: number) {
     const { freeBytes, limitBytes } = space.space;
     super(
-      `Cannot compact all of log ${name}: a segment needs more than the ${Math.round(spareBytes / 1e6)} MB that ${path} can spare (${freeBytes} bytes are free, log.min.free.bytes keeps ${limitBytes}); free some space`,
+      `Cannot compact all of log ${name}: a segment needs more than the ${Math.round(spareBytes / 1e6)} MB that ${path} can spare (${freeBytes} bytes are free, log.min.free.bytes is ${limitBytes}); free some space`,
     );
     this.name = "LackOfSpaceError";
   }
@@ -249,11 +251,11 @@ function fits(next: Segment, former: readonly Segment[], output: CompactedSegmen
   const [first] = former;
   if (first === undefined) return true;
   // Retention deletes a segment when its newest record expires, so a merged one must not span more time than any other.
-  const deletes = settings.retentionMs >= 0 || settings.retentionBytes >= 0;
+  const hasRetention = settings.retentionMs >= 0 || settings.retentionBytes >= 0;
   return (
     next.base === former.at(-1)?.endOffset &&
     output.sizeBytes + next.sizeBytes <= Math.min(settings.segmentBytes, spareBytes) &&
     next.endOffset - first.base <= MAX_OFFSETS_OF_SEGMENT &&
-    (!deletes || next.createdMs - first.createdMs <= settings.segmentMs)
+    (!hasRetention || next.createdMs - first.createdMs <= settings.segmentMs)
   );
 }

@@ -41,6 +41,7 @@ export function compactable(core: LogCore, limits: CompactableLimits): Compactab
  * the first damaged segment, because a repair may bring its records back. */
 export function closedSegments(core: LogCore, { upTo, minLagMs, nowMs }: CompactableLimits): Segment[] {
   const { segments, durable, damage, active } = core;
+  // Damage whose loss an operator has accepted does not hold up compaction.
   const unreadable = damage.filter(({ status }) => status !== "accepted");
   const end = segments.findIndex(
     (segment) =>

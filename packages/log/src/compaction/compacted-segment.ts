@@ -37,7 +37,7 @@ export class CompactedSegment {
 
   /** Adds a batch. Its bytes are copied. */
   async add(batch: Uint8Array, header: Pick<BatchHeader, "lastOffset" | "maxTimestamp">): Promise<void> {
-    if (this.#removed !== null) await this.#coverRemoved();
+    if (this.#removed !== null) await this.#putEmptyBatch();
     await this.#put(batch, header);
   }
 
@@ -48,13 +48,13 @@ export class CompactedSegment {
       removed.lastOffset = lastOffset;
       return;
     }
-    if (removed !== null) await this.#coverRemoved();
+    if (removed !== null) await this.#putEmptyBatch();
     this.#removed = { baseOffset, lastOffset, leaderEpoch };
   }
 
   /** Writes the buffered batches and syncs the file. The caller must still sync the directory. */
   async finish(): Promise<Segment> {
-    if (this.#removed !== null) await this.#coverRemoved();
+    if (this.#removed !== null) await this.#putEmptyBatch();
     await this.#flush();
     await this.#file.sync();
     await this.#close();
@@ -77,7 +77,8 @@ export class CompactedSegment {
     await this.#file.close();
   }
 
-  async #coverRemoved(): Promise<void> {
+  /** Adds one empty batch that covers the offsets of the removed batches. */
+  async #putEmptyBatch(): Promise<void> {
     const removed = this.#removed;
     this.#removed = null;
     if (removed === null) return;

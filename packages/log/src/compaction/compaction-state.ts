@@ -1,17 +1,17 @@
-/** All records below `offset` were compacted at `timeMs` for the first time. */
+/** One finished compaction: by `timeMs`, all records below `offset` had been compacted at least once. */
 export interface Cleaning {
   readonly offset: number;
   /** By the wall clock. */
   readonly timeMs: number;
 }
 
-/** What compaction has done to a log. */
+/** The compaction progress of a log, which is saved with the log's state. */
 export interface CompactionState {
   /** The finished compactions, in order of offset and time. Records from the offset of the last one on were never compacted. */
   readonly cleanings: readonly Cleaning[];
   /** Below this offset tombstones and transaction markers may be missing. */
   readonly tombstonesRemovedTo: number;
-  /** Below this offset batches may lack records. */
+  /** Below this offset a batch may have fewer records than offsets, because compaction has removed some. */
   readonly sparseTo: number;
   /** The segment swap in progress: the compacted segment from `base` to `endOffset` may still have its temporary file name, and the files of the segments
    * that it replaces may still exist. */

@@ -13,7 +13,7 @@ export class KeyHasher {
 
   /** @param secret 8 random bytes */
   constructor(secret: Uint8Array) {
-    assert(secret.length === 8, `a secret of ${secret.length} bytes`);
+    assert(secret.length === 8, `the hash secret must have 8 bytes, not ${secret.length}`);
     const words = new DataView(secret.buffer, secret.byteOffset);
     this.#secret0 = words.getInt32(0);
     this.#secret1 = words.getInt32(4);

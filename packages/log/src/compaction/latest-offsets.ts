@@ -7,7 +7,7 @@ import type { Pace } from "./pace.ts";
 import type { SegmentSource } from "./segment-source.ts";
 import type { SupersededOffsets } from "./superseded-offsets.ts";
 
-/** After this many bytes read, {@link Pace.countBytes} is called. */
+/** How many bytes are read between two calls of {@link Pace.countBytes}, which throttles compaction. */
 export const PACE_EVERY_BYTES = 64 << 10;
 
 /** The result of the first pass of a compaction, which reads the keys of the records. The second pass rewrites the segments with it. */
@@ -37,26 +37,27 @@ export async function noteLatest(
     if (header.isControl || header.recordCount === 0 || (header.isTransactional && producers.isAborted(header))) continue;
     const read = recordsOf(batch, codecs);
     const records = read instanceof Promise ? await read : read;
-    if (records !== null && !(await noteBatch(header, records, latest, pace))) return header.baseOffset;
+    if (records !== null && !(await addBatchKeys(header, records, latest, pace))) return header.baseOffset;
   }
 }
 
-/** @returns false if the map had no room for all keys of the batch */
-async function noteBatch(header: BatchHeader, { bytes, start }: BatchRecords, { map, superseded }: Latest, pace: Pace): Promise<boolean> {
+/** Adds the keys of one batch to the map.
+ * @returns false if the map had no room for all keys of the batch */
+async function addBatchKeys(header: BatchHeader, { bytes, start }: BatchRecords, { map, superseded }: Latest, pace: Pace): Promise<boolean> {
   const scanner = new RecordScanner(header, bytes, start, bytes.length);
   const keys = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const supersede = (offset: number): void => superseded.add(offset);
   for (;;) {
-    const isLast = gatherSome(scanner, keys, map);
+    const isLast = gatherKeys(scanner, keys, map);
     if (!map.noteGathered(supersede)) return false;
     if (isLast) return true;
     if (pace.isDue) await pace.pause();
   }
 }
 
-/** Hashes the keys of up to {@link KEYS_AT_ONCE} records for the map.
+/** Hashes the keys of up to {@link KEYS_AT_ONCE} records and queues them in the map, until `storeGathered` inserts them.
  * @returns whether the last record, or a corrupt one, was reached */
-function gatherSome(scanner: RecordScanner, keys: DataView, map: OffsetMap): boolean {
+function gatherKeys(scanner: RecordScanner, keys: DataView, map: OffsetMap): boolean {
   try {
     for (let step = 0; step < KEYS_AT_ONCE; step++) {
       if (!scanner.next()) return true;

@@ -9,7 +9,7 @@ const TWO_32 = 2 ** 32;
 /** The maximum load factor. Beyond it, linear probing becomes slow. */
 const MAX_LOAD = 0.8;
 const MIN_SLOTS = 16;
-/** The most keys that can be gathered before {@link OffsetMap.noteGathered} stores them. */
+/** The most keys that can be gathered before {@link OffsetMap.storeGathered} stores them. */
 export const KEYS_AT_ONCE = 128;
 const NO_ROOM = -2;
 /** Limit of {@link Table.base}: base and offset together must remain an exact integer. */
@@ -18,7 +18,7 @@ const MAX_BASE = 2 ** 52;
 /** Memory that successive maps reuse without clearing it. */
 interface Table {
   readonly memory: SharedArrayBuffer;
-  /** The largest number that earlier maps have stored. The next map adds it to its offsets, so every slot with a number up to it is free. */
+  /** The largest number that earlier maps stored. The next map adds it to its offsets, so the old entries (numbers up to `base`) count as free slots. */
   base: number;
 }
 
@@ -34,7 +34,8 @@ function takeTable(bytes: number): Table {
     : { memory: new SharedArrayBuffer(bytes), base: 0 };
 }
 
-/** Maps each key to its last offset, in a fixed amount of memory: it stores only the hashes of keys. */
+/** Maps each record key to its last offset, for log compaction. It needs a fixed amount of memory, because it stores only the hashes of keys. Keys are
+ * inserted in groups (`gather`, then `storeGathered`), so that their cache misses overlap. */
 export class OffsetMap implements Disposable {
   readonly #hasher: KeyHasher;
   readonly #slots: number;
@@ -49,7 +50,7 @@ export class OffsetMap implements Disposable {
   readonly #hashes = new Int32Array((KEYS_AT_ONCE + 1) * HASH_WORDS);
   readonly #offsets = new Float64Array(KEYS_AT_ONCE);
   #gathered = 0;
-  /** Receives the result of {@link #fetchSlots}, so that the compiler cannot remove its reads. */
+  /** Receives the result of {@link #prefetchSlots}, so that the compiler cannot remove its reads. */
   readonly #fetched = new Int32Array(1);
 
   /** @param maxKeys the most keys that can occur; the map is no larger than they need
@@ -73,7 +74,7 @@ export class OffsetMap implements Disposable {
     return this.#size;
   }
 
-  /** Adds a key to the batch that {@link noteGathered} stores. The batch takes {@link KEYS_AT_ONCE} keys, with rising offsets. */
+  /** Queues a key and its offset until {@link storeGathered} inserts them. At most {@link KEYS_AT_ONCE} keys can be queued, in order of offset. */
   gather(bytes: DataView, keyStart: number, keyLength: number, offset: number): void {
     this.#hasher.hash(bytes, keyStart, keyLength, this.#hashes, this.#gathered * HASH_WORDS);
     this.#offsets[this.#gathered++] = offset;
@@ -85,7 +86,7 @@ export class OffsetMap implements Disposable {
   noteGathered(supersede: (offset: number) => void): boolean {
     const count = this.#gathered;
     this.#gathered = 0;
-    this.#fetchSlots(count);
+    this.#prefetchSlots(count);
     for (let key = 0; key < count; key++) {
       const former = this.#put(key * HASH_WORDS, this.#offsets[key] as number);
       if (former === NO_ROOM) return false;
@@ -102,7 +103,7 @@ export class OffsetMap implements Disposable {
   }
 
   /** Prefetches the slots of the gathered keys. These reads do not depend on each other, so the processor loads the slots in parallel. */
-  #fetchSlots(count: number): void {
+  #prefetchSlots(count: number): void {
     let sum = 0;
     for (let key = 0; key < count; key++) sum ^= this.#words[this.#firstSlot(this.#hashes[key * HASH_WORDS] as number)] as number;
     this.#fetched[0] = sum;

@@ -1,6 +1,7 @@
 import type { Clock, Timer } from "@ottla/host";
 
-/** The longest time that compaction works before it yields to the event loop. A turn of the event loop may take 5 ms, including garbage collection. */
+/** The longest time that compaction works before it yields to the event loop. The aim is that no turn of the event loop takes over 5 ms,
+ * including garbage collection. */
 const SLICE_MS = 2;
 /** After a slice of work, this many turns of the event loop are timed to find out whether the process is busy. The first is not counted, because it also
  * runs the backlog that built up during the slice. */
@@ -66,10 +67,12 @@ export class Pace {
     const endMs = this.#clock.monotonicMs();
     const workedMs = endMs - this.#sliceStartMs;
     await this.#wait(0);
-    const watchedMs = this.#clock.monotonicMs();
+    const watchStartMs = this.#clock.monotonicMs();
     for (let turn = 1; turn < WATCHED_TURNS; turn++) await this.#wait(0);
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - watchedMs > IDLE_MS) await this.#wait(YIELD_FACTOR * Math.min(workedMs, 2 * SLICE_MS) - (nowMs - endMs));
+    const isBusy = nowMs - watchStartMs > IDLE_MS;
+    // The work counts as at most two slices, and the time that has passed since it ended counts towards the pause.
+    if (isBusy) await this.#wait(YIELD_FACTOR * Math.min(workedMs, 2 * SLICE_MS) - (nowMs - endMs));
     this.#sliceStartMs = this.#clock.monotonicMs();
   }
 

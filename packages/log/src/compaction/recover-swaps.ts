@@ -4,9 +4,11 @@ import { EpochCache } from "../log/epoch-cache.ts";
 import { compactedBaseOf, compactedName, segmentBaseOf, segmentName } from "../segment/segment.ts";
 import { SegmentSource, UnreadableSegmentError } from "./segment-source.ts";
 
-/** Finishes segment swaps that a crash interrupted (see {@link swapSegments}) when the saved state of the log, which normally records the swap, is damaged
- * or outdated. A compacted file is used if some of the old segments are missing, because those are removed only after the file is complete. If all old
- * segments still exist, they are kept, because the compacted file may be incomplete. */
+/** Finishes segment swaps that a crash interrupted. In a swap, compaction replaces old segments by one compacted file. The saved state of the log normally
+ * records a swap in progress; this function is for when that state is damaged or outdated.
+ *
+ * A compacted file is used if some of the old segments are missing, because those are removed only after the file is complete. If all old segments still
+ * exist, they are kept, because the compacted file may be incomplete. */
 export async function recoverSwapsWithoutState(shared: Shared, path: string): Promise<void> {
   const { disk, logger } = shared;
   const names = await disk.list(path).catch((error: unknown) => {

@@ -21,15 +21,15 @@ export interface Replacement {
   readonly maxTimestamp: number;
 }
 
-/** Chooses from the batches of another replica those that belong into a damaged range. Returns null if their offsets or epochs do not match, or if neither
- * log is compacted: then their size must match too, and `findRepairTarget` applies.
+/** Selects the batches of another replica that belong in a damaged range of this log. Returns null if their offsets or epochs do not match. Also returns null
+ * if neither log is compacted: then the batches have the same size as the damaged ones and are repaired in place (`findRepairTarget`).
  * @param from the first offset of the range */
 export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: Uint8Array, from: number): Replacement | null {
   const range = damage.find((each) => each.from === from && each.status === "damaged");
   if (range === undefined) return null;
   const chosen: Uint8Array[] = [];
   let [first, next, maxTimestamp] = [-1, -1, -1];
-  // Whether one of the two logs is compacted here: this one is below `sparseTo`, the other one if a batch has fewer records than offsets.
+  // Whether either log is compacted in this range. This log is compacted below `sparseTo`; the other replica's is if a batch has fewer records than offsets.
   let isSparse = range.from < compaction.sparseTo;
   for (const { header, bytes: batch } of batches(bytes)) {
     const { baseOffset, lastOffset, leaderEpoch, recordCount, producerId } = header;
@@ -99,18 +99,19 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       ? { ...other, startPosition: other.startPosition + shiftBytes, endPosition: other.endPosition + shiftBytes }
       : other;
   });
-  const hasMark = core.durable.segmentBase === segment.base;
+  // The durable mark is the position up to which the log is synced.
+  const containsMark = core.durable.segmentBase === segment.base;
   // Recovery must not look for the durable mark at its former position.
-  if (hasMark) await marks.lower(core.name, markAtSegmentStart(segment.base));
+  if (containsMark) await marks.lower(core.name, markAtSegmentStart(segment.base));
   const durable =
-    hasMark && core.durable.segmentBase === segment.base ? { ...core.durable, position: rewritten.sizeBytes, headerCrc: null } : null;
+    containsMark && core.durable.segmentBase === segment.base ? { ...core.durable, position: rewritten.sizeBytes, headerCrc: null } : null;
   const sparseTo = Math.max(core.compaction.sparseTo, range.until);
   await swapSegments(core, [segment], rewritten, {
     compaction: { ...core.compaction, sparseTo },
     damage: shifted.sort((a, b) => a.from - b.from),
     durable,
   });
-  if (hasMark) await marks.set(core.name, core.durable);
+  if (containsMark) await marks.set(core.name, core.durable);
   core.notifyProgress();
 }
 

@@ -8,7 +8,7 @@ import { Window } from "../segment/window.ts";
 /** The delta of a batch's last offset is a signed 32-bit number. */
 export const MAX_OFFSETS_OF_BATCH = 2 ** 31;
 
-/** The bytes of a segment did not verify. */
+/** Thrown when a segment file is missing or contains an invalid batch. */
 export class UnreadableSegmentError extends Error {}
 
 export interface SourceBatch {
@@ -17,15 +17,16 @@ export interface SourceBatch {
   readonly bytes: Uint8Array;
 }
 
-/** Reads the batches of a full segment in order, and verifies each. It opens its own file handle, so that a long compaction does not tie up one of the
- * handles that readers share. */
+/** Reads the batches of a closed segment in order for compaction, and verifies each. It opens its own file handle, so that a long compaction does not tie
+ * up one of the handles that readers share. */
 export class SegmentSource {
   readonly #file: DiskFile;
+  /** The read buffer. */
   readonly #window: Window;
   readonly #sizeBytes: number;
   readonly #epochs: EpochCache;
   /** The damaged ranges whose loss an operator has accepted. */
-  readonly #accepted: readonly DamageRange[];
+  readonly #acceptedLosses: readonly DamageRange[];
   #offset: number;
   #position = 0;
 
@@ -34,7 +35,7 @@ export class SegmentSource {
     this.#window = new Window(file, from.sizeBytes);
     this.#sizeBytes = from.sizeBytes;
     this.#epochs = epochs;
-    this.#accepted = accepted;
+    this.#acceptedLosses = accepted;
     this.#offset = from.base;
   }
 
@@ -65,7 +66,7 @@ export class SegmentSource {
   /** The next batch; null at the end. Returns synchronously if the batch is already in the read buffer.
    * @throws UnreadableSegmentError */
   next(): SourceBatch | null | Promise<SourceBatch | null> {
-    const lost = this.#accepted.find(
+    const lost = this.#acceptedLosses.find(
       ({ from, until, startPosition }) => from <= this.#offset && this.#offset < until && startPosition === this.#position,
     );
     if (lost !== undefined) return this.#emptyBatchFor(lost);

@@ -27,11 +27,11 @@ export class SupersededOffsets {
     if (!this.knows(offset)) return;
     const at = offset - this.from;
     const word = Math.floor(at / WORD_BITS);
-    // A shift takes only the lowest five bits of `at`. `at % 32` would be much slower, because offsets are not 32-bit integers.
+    // A shift uses only the lowest five bits of `at`. `at % 32` would be much slower, because offsets are not 32-bit integers.
     this.#words[word] = (this.#words[word] as number) | (1 << at);
   }
 
-  /** @param offset an offset for which {@link knows} is true */
+  /** @param offset an offset for which {@link covers} is true */
   has(offset: number): boolean {
     const at = offset - this.from;
     return (((this.#words[Math.floor(at / WORD_BITS)] as number) >>> at) & 1) === 1;

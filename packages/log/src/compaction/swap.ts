@@ -11,12 +11,13 @@ import type { CompactionState } from "./compaction-state.ts";
 export interface SwapChanges {
   readonly compaction: Omit<CompactionState, "swap">;
   readonly damage: DamageRange[];
-  /** The new durable mark, if the mark is in the rewritten segment, where its byte position has changed; otherwise null. */
+  /** The new durable mark (the position up to which the log is synced) if it is in the rewritten segment, where byte positions have changed;
+   * otherwise null. */
   readonly durable: Mark | null;
 }
 
 /** Replaces segments by the compacted one that was made from them. The swap takes effect when the state of the log is saved: a power failure before that
- * leaves the old segments, and one after it leaves the new segment. The new file and its temporary name must be durable. */
+ * leaves the old segments, and one after it leaves the new segment. The new file, which has a temporary name, and its directory must be synced already. */
 export async function swapSegments(
   core: LogCore,
   former: readonly Segment[],
@@ -26,7 +27,7 @@ export async function swapSegments(
   const { disk, indexes, cache } = core.shared;
   const { base, endOffset } = segment;
   for (const each of former) await removeIndexFiles(disk, core.path, each.base);
-  // From here on readers use the new file, which still has its temporary name.
+  // From here on readers use the new file. `isCompacted` means that it still has its temporary name.
   segment.isCompacted = true;
   core.segments = core.segments.flatMap((each) => (each === former[0] ? segment : former.includes(each) ? [] : each));
   core.damage = damage;

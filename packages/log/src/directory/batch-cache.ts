@@ -38,6 +38,7 @@ class Queue<T> {
     // The slot is cleared, so that the removed item can be garbage-collected.
     this.#items[this.#head] = undefined;
     this.#head++;
+    // The array is shortened only once at least 64 slots, and half of it, are unused.
     if (this.#head < 64 || this.#head * 2 < this.#items.length) return;
     this.#items.splice(0, this.#head);
     this.#head = 0;
@@ -51,7 +52,7 @@ class Queue<T> {
 /** The cached batches of one log. They are always the newest ones, without a gap. */
 export class CachedLog {
   readonly batches = new Queue<CachedBatch>();
-  /** Batches beyond this offset are not written yet and must stay in the cache. */
+  /** Batches beyond this offset are not written to disk yet and must stay in the cache. */
   writtenOffset = 0;
 }
 
@@ -74,7 +75,7 @@ export class BatchCache {
    * @returns the cached copy, which does not change before the log has written it */
   add(log: CachedLog, baseOffset: number, nextOffset: number, batch: Uint8Array): Uint8Array {
     const copied = this.#copy(batch);
-    const bytes = copied?.bytes ?? withoutFrame(batch);
+    const bytes = copied?.bytes ?? detachFromMessage(batch);
     const cached = {
       log,
       baseOffset,
@@ -120,7 +121,7 @@ export class BatchCache {
 
   /** Removes the batches that end after `offset`, because the log was truncated there. */
   cut(log: CachedLog, offset: number): void {
-    const before = this.#ring;
+    const ringBefore = this.#ring;
     for (
       let last = log.batches.at(log.batches.length - 1);
       last !== undefined && last.nextOffset > offset;
@@ -132,7 +133,7 @@ export class BatchCache {
       if (last.ring === this.#ring && last.nextOffset > log.writtenOffset) this.#ring = null;
     }
     // Batches in the abandoned ring buffer are evicted, because each would keep all of it in memory.
-    if (before !== null && this.#ring === null) while (this.#shift());
+    if (ringBefore !== null && this.#ring === null) while (this.#evictOldest());
   }
 
   /** Removes the batches that end at or below `offset`, because compaction has changed them on the disk. */
@@ -144,12 +145,13 @@ export class BatchCache {
     this.trim();
   }
 
+  /** Evicts the oldest batches until the cache is within its limit, as far as they are written to disk. */
   trim(): void {
-    while (this.#bytes > this.#limitBytes || this.#order.at(0)?.dropped === true) if (!this.#shift()) return;
+    while (this.#bytes > this.#limitBytes || this.#order.at(0)?.dropped === true) if (!this.#evictOldest()) return;
   }
 
   /** Evicts the oldest batch. Returns false if there is none or it is not written yet. */
-  #shift(): boolean {
+  #evictOldest(): boolean {
     const oldest = this.#order.at(0);
     if (oldest === undefined || (!oldest.dropped && oldest.nextOffset > oldest.log.writtenOffset)) return false;
     this.#order.shift();
@@ -171,12 +173,12 @@ export class BatchCache {
     this.#ring ??= new Ring(this.#limitBytes);
     for (;;) {
       const copied = this.#ring.copy(batch);
-      if (copied !== null || !this.#shift()) return copied;
+      if (copied !== null || !this.#evictOldest()) return copied;
     }
   }
 }
 
 /** Copies a batch that is a small part of a large message, so that the cache does not keep the whole message in memory. */
-function withoutFrame(batch: Uint8Array): Uint8Array {
+function detachFromMessage(batch: Uint8Array): Uint8Array {
   return batch.length * 2 >= batch.buffer.byteLength ? batch : batch.slice();
 }

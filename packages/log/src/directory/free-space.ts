@@ -26,14 +26,14 @@ export interface FreeSpaceOptions {
   readonly logger: Logger;
 }
 
-/** Watches the free space of the file system, and keeps a {@link Reserve}. */
+/** Watches the free space of the file system, and keeps a {@link Reserve}: a file whose space is released when the disk is full. */
 export class FreeSpace {
   readonly #options: FreeSpaceOptions;
   readonly #reserve: Reserve;
   #space: Space = { freeBytes: 0, limitBytes: 0, low: false, full: false };
   #timer: Timer | null = null;
   #polling: Promise<void> | null = null;
-  #wroteBytes = 0;
+  #bytesSincePoll = 0;
   #usesReserve = false;
   #closed = false;
 
@@ -61,10 +61,11 @@ export class FreeSpace {
 
   /** Counts written bytes, and measures again before they can take the free space below the next threshold (`low` or `full`). */
   wrote(bytes: number): void {
-    this.#wroteBytes += bytes;
+    this.#bytesSincePoll += bytes;
     const { freeBytes, limitBytes, low, full } = this.#space;
+    // Half of the distance to the next threshold, with a minimum so that it is not measured too often.
     const pollAfterBytes = low ? Math.max(MIB / 8, (freeBytes - fullBelow(limitBytes)) / 2) : Math.max(MIB, (freeBytes - limitBytes) / 2);
-    if (!full && this.#wroteBytes >= pollAfterBytes) void this.poll();
+    if (!full && this.#bytesSincePoll >= pollAfterBytes) void this.poll();
   }
 
   /** Measures how many bytes compaction may write. It leaves the space that appends need; while appends are refused anyway, it may use half of the
@@ -84,7 +85,7 @@ export class FreeSpace {
         return await write();
       } catch (error) {
         if (!isDiskFull(error) || left === 0 || !(await this.#reserve.releasePart())) throw error;
-        this.#noteFull();
+        this.#onDiskFull();
       }
     }
   }
@@ -103,7 +104,7 @@ export class FreeSpace {
     } catch (error) {
       this.#options.logger.warn(
         { err: error, path: this.#options.directory },
-        "Cannot measure the free space; the last known value stays in force",
+        "Cannot measure the free space; the last known value is used",
       );
     }
     this.#schedulePoll();
@@ -111,7 +112,7 @@ export class FreeSpace {
 
   async #measure(): Promise<void> {
     const { disk, directory, minFreeBytes, logger } = this.#options;
-    this.#wroteBytes = 0;
+    this.#bytesSincePoll = 0;
     const { freeBytes, totalBytes } = await disk.space(directory);
     const limitBytes = resolveMinFreeBytes(minFreeBytes, totalBytes);
     const low = freeBytes < limitBytes;
@@ -137,7 +138,7 @@ export class FreeSpace {
     this.#usesReserve = false;
   }
 
-  #noteFull(): void {
+  #onDiskFull(): void {
     void this.poll();
     if (this.#usesReserve) return;
     this.#usesReserve = true;

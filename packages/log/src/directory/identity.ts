@@ -15,7 +15,7 @@ export function hasIdentity(disk: Disk, directory: string): Promise<boolean> {
   return disk.exists(`${directory}/${IDENTITY_FILE}`);
 }
 
-/** Reads the id of the directory, or creates one. A damaged id is replaced by a new one, so that other nodes do not count on the logs of the old directory.
+/** Reads the id of the directory, or creates one. A damaged id is replaced by a new one, so that other nodes do not assume that the logs are intact.
  * @throws NewerFormatError */
 export async function readIdentity(disk: Disk, directory: string, random: Random, logger: Logger): Promise<Uuid> {
   const path = `${directory}/${IDENTITY_FILE}`;

@@ -6,7 +6,7 @@ import type { FreeSpace } from "./free-space.ts";
 const format: FileFormat = { magic: "OTTLAINC", version: 1 };
 const FILE = "incarnations.list";
 const UUID_BYTES = 16;
-/** The list of node starts is shortened to this length once it is four times as long and the newest start is registered. */
+/** How many starts are kept when the list is shortened. That happens once it has four times as many and the newest start is registered. */
 const MIN_KEPT = 16;
 /** The maximum length of the list. It only gets this long if the controllers never confirm a registration; then the list is cleared. */
 const MAX_LISTED = 65_536;

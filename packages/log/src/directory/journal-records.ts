@@ -7,7 +7,7 @@ export const journalFormat: FileFormat = { magic: "OTTLASTA", version: 1 };
 const recordMagic = ascii("OREC");
 const RECORD_HEADER_BYTES = 12;
 
-/** The content of a state journal. */
+/** The content of a state journal: the file to which the states of all logs of a directory are appended. */
 export interface JournalContent {
   /** The latest encoded record of each log that still exists, by log name. */
   readonly live: Map<string, Uint8Array>;
@@ -27,18 +27,18 @@ export function frame(payload: Uint8Array): Uint8Array {
     .done();
 }
 
-/** Parses a state journal. An invalid record at or beyond `mark`, the length that is known to be synced, is the torn end of the file, where reading stops.
- * Below the mark it is damage, and the records after it are still used. */
-export function parseJournal(bytes: Uint8Array, path: string, mark: number): JournalContent {
+/** Parses a state journal. An invalid record at or beyond `syncedBytes`, the length that is known to be synced, is the torn end of the file, where
+ * reading stops. An invalid record before that is damage, and the records after it are still used. */
+export function parseJournal(bytes: Uint8Array, path: string, syncedBytes: number): JournalContent {
   const live = new Map<string, Uint8Array>();
   const states = new Map<string, LogState>();
-  if (!hasHeader(bytes, journalFormat, path)) return { live, states, damaged: bytes.length > 0 || mark > 0, goodBytes: 0 };
+  if (!hasHeader(bytes, journalFormat, path)) return { live, states, damaged: bytes.length > 0 || syncedBytes > 0, goodBytes: 0 };
   let goodBytes = FILE_HEADER_BYTES;
   let damaged = false;
   for (let at = FILE_HEADER_BYTES; at < bytes.length;) {
     const found = recordAt(bytes, at);
     if (found === null) {
-      if (goodBytes >= mark) break;
+      if (goodBytes >= syncedBytes) break;
       // The length of a damaged record cannot be trusted, so the next record is searched for byte by byte.
       at++;
       continue;
@@ -54,7 +54,7 @@ export function parseJournal(bytes: Uint8Array, path: string, mark: number): Jou
       states.set(found.name, found.state);
     }
   }
-  return { live, states, damaged: damaged || goodBytes < mark, goodBytes };
+  return { live, states, damaged: damaged || goodBytes < syncedBytes, goodBytes };
 }
 
 function recordAt(bytes: Uint8Array, at: number): { record: Uint8Array; name: string; state: LogState | null } | null {

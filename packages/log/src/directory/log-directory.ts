@@ -13,10 +13,11 @@ import type { LogDirectoryOptions } from "./options.ts";
 import { logName, openShared, removedName, type Shared } from "./open-shared.ts";
 
 const CHECKPOINT_MS = 60_000;
+/** How many logs are opened, checkpointed or closed at the same time. */
 const MAX_CONCURRENT_LOGS = 64;
 
-/** A directory with logs. It owns the resources that they share: the durable marks, the journal of log states, the cache of recent batches, the open files,
- * the free-space monitor, and the marker of a clean shutdown. */
+/** A directory with logs. It owns the resources that they share: the durable marks (how far each log is synced), the journal of log states, the cache of
+ * recent batches, the open files, the free-space monitor, and the marker of a clean shutdown. */
 export class LogDirectory implements AsyncDisposable {
   readonly path: string;
   /** The id of the directory, created at the first open. */
@@ -32,7 +33,7 @@ export class LogDirectory implements AsyncDisposable {
   readonly #removals = new Set<Promise<void>>();
   #checkpointTimer: Timer | null = null;
   #checkpointing: Promise<void> | null = null;
-  #failed = false;
+  #closeFailed = false;
   #closing: Promise<void> | null = null;
 
   private constructor(
@@ -49,7 +50,7 @@ export class LogDirectory implements AsyncDisposable {
     this.cleanShutdown = cleanShutdown;
     this.#logNames = found;
     this.#hasFailed = hasFailed;
-    this.#armCheckpoint();
+    this.#scheduleCheckpoint();
   }
 
   /** @throws NewerFormatError when a file in it was written by a newer version of Ottla */
@@ -95,10 +96,10 @@ export class LogDirectory implements AsyncDisposable {
    * all changes that one synchronous piece of code makes */
   async openLog(name: string, settings: LogSettings, onProgress: (log: Log) => void): Promise<Log> {
     if (!logName.test(name) || name.length > MAX_NAME_BYTES) {
-      throw new Error(`Cannot open a log named "${name}": a name has 1 to ${MAX_NAME_BYTES} ASCII letters, digits, - or _`);
+      throw new Error(`Cannot open a log named "${name}": a name must consist of 1 to ${MAX_NAME_BYTES} ASCII letters, digits, - or _`);
     }
     if (this.#closing !== null) throw new Error(`Cannot open log ${name}: ${this.path} is closed`);
-    if (this.#logs.has(name)) throw new Error(`Cannot open log ${name}: it is open already`);
+    if (this.#logs.has(name)) throw new Error(`Cannot open log ${name}: it is already open`);
     const opening = this.#limiter.run(() => this.#open(name, settings, onProgress));
     this.#logs.set(name, opening);
     try {
@@ -128,10 +129,10 @@ export class LogDirectory implements AsyncDisposable {
       this.#logs.delete(name);
     }
     const { disk, marks, states } = this.#shared;
-    const gone = `${this.path}/${removedName(name)}`;
+    const trashPath = `${this.path}/${removedName(name)}`;
     try {
-      await disk.removeDirectory(gone);
-      await disk.rename(`${this.path}/${name}`, gone);
+      await disk.removeDirectory(trashPath);
+      await disk.rename(`${this.path}/${name}`, trashPath);
       await this.#shared.syncNames();
     } catch (error) {
       if (!isMissing(error)) throw error;
@@ -139,10 +140,11 @@ export class LogDirectory implements AsyncDisposable {
     await marks.clear(name);
     await states.remove(name);
     this.#logNames.delete(name);
-    this.#removeSoon(gone);
+    this.#removeSoon(trashPath);
   }
 
-  /** Flushes and closes every log. If a marker is given and no log has failed, the next open needs no recovery. */
+  /** Flushes and closes every log. If `marker` is given and no log has failed, it is saved as the marker of a clean shutdown, so that the next open needs no
+   * recovery. */
   close(marker?: { brokerEpoch: number }): Promise<void> {
     this.#closing ??= this.#close(marker);
     return this.#closing;
@@ -161,7 +163,7 @@ export class LogDirectory implements AsyncDisposable {
     await this.#incarnations.idle();
     await files.close();
     await space.close();
-    const clean = marker !== undefined && !this.#failed && !this.#hasFailed();
+    const clean = marker !== undefined && !this.#closeFailed && !this.#hasFailed();
     try {
       await states.close();
       await marks.close();
@@ -174,7 +176,7 @@ export class LogDirectory implements AsyncDisposable {
 
   async #closeLog(log: Log): Promise<void> {
     await log.close();
-    if (!log.closedClean) this.#failed = true;
+    if (!log.closedClean) this.#closeFailed = true;
   }
 
   #removeSoon(path: string): void {
@@ -186,11 +188,11 @@ export class LogDirectory implements AsyncDisposable {
     this.#removals.add(removal);
   }
 
-  #armCheckpoint(): void {
+  #scheduleCheckpoint(): void {
     this.#checkpointTimer = this.#shared.clock.after(CHECKPOINT_MS, () => {
       this.#checkpointing = this.#checkpoint().finally(() => {
         this.#checkpointing = null;
-        if (this.#closing === null) this.#armCheckpoint();
+        if (this.#closing === null) this.#scheduleCheckpoint();
       });
     });
   }

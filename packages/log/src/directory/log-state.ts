@@ -10,7 +10,7 @@ export interface LogState {
   /** The recovery point: all batches before it are durable, and recovery starts there. */
   readonly point: LogPosition;
   readonly epochs: readonly EpochEntry[];
-  /** The segments at the time of saving. Beyond the recovery point the segment files may have more. */
+  /** The segments at the time of saving. The segment files may contain more batches, after the recovery point. */
   readonly segments: readonly SegmentSummary[];
   readonly damage: readonly DamageRange[];
   /** Whether unsynced batches may have been acknowledged; see `RelaxedDurability`. */
@@ -18,8 +18,10 @@ export interface LogState {
   readonly compaction: CompactionState;
 }
 
+/** The kinds of record in the state journal: the state of a log, and the removal of a log. */
 const STATE = 1;
 const REMOVED = 2;
+/** The encoded size of one entry of each list. */
 const EPOCH_BYTES = 12;
 const SEGMENT_BYTES = 40;
 const DAMAGE_BYTES = 41;
@@ -74,7 +76,7 @@ export function encodeRemoved(name: string): Uint8Array {
 }
 
 /** Decodes a record of the journal. `state` is null for a removed log.
- * @throws RangeError when the bytes are no valid record */
+ * @throws RangeError when the bytes are not a valid record */
 export function decodeState(record: Uint8Array): { name: string; state: LogState | null } {
   const fields = new FieldReader(record);
   const kind = fields.u8();
@@ -106,6 +108,6 @@ export function decodeState(record: Uint8Array): { name: string; state: LogState
 
 function damageStatusOf(code: number): DamageStatus {
   const status = damageStatuses[code];
-  if (status === undefined) throw new RangeError(`damage of unknown status ${code}`);
+  if (status === undefined) throw new RangeError(`a damaged range has the unknown status ${code}`);
   return status;
 }

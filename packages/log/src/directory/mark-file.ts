@@ -11,8 +11,10 @@ const GROW_SLOTS = 64;
 const JOIN_BYTES = 2048;
 
 interface Slot {
+  /** The byte position in the file. */
   readonly at: number;
   readonly name: string;
+  /** Incremented with each write of a copy, so that the newer of the two copies can be recognized. */
   sequence: number;
 }
 
@@ -25,6 +27,7 @@ export class MarkFile {
   #image: Uint8Array;
   readonly #slots = new Map<string, Slot>();
   readonly #marks = new Map<string, Mark>();
+  /** The byte positions of the free slots. */
   #free: number[] = [];
   #dirty: Slot[] = [];
   #waiting: { resolve: () => void; reject: (error: unknown) => void }[] = [];
@@ -122,7 +125,7 @@ export class MarkFile {
     const existing = this.#slots.get(name);
     if (existing !== undefined) return existing;
     const at = this.#free.pop();
-    assert(at !== undefined, `a free slot of ${this.#image.length} bytes`);
+    assert(at !== undefined, `the file of durable marks (${this.#image.length} bytes) has no free slot after growing`);
     const slot = { at, name, sequence: 0 };
     this.#slots.set(name, slot);
     return slot;
@@ -171,6 +174,7 @@ export class MarkFile {
     try {
       if (this.#failure !== null) throw this.#failure;
       const writes: Promise<void>[] = [];
+      // Each iteration writes one run of changed slots that are close together.
       for (let at = 0; at < dirty.length;) {
         const from = dirty[at]?.at ?? 0;
         let until = from + SLOT_BYTES;

@@ -19,8 +19,8 @@ export const MARK_BYTES = 128;
 export const MAX_NAME_BYTES = 80;
 const NAME_AT = 48;
 
-/** Writes a mark: CRC of the rest (u32), sequence (two u32), offset, segment base, position (i64 each), CRC of the header of the last batch (u32),
- * whether there is one (u8), length of the name (u8), six zero bytes, the name, zeros. */
+/** Writes a mark: CRC of the rest (u32), sequence number (u64), offset, segment base, position (i64 each), `headerCrc` (u32), whether `headerCrc` is known
+ * (u8), length of the log's name (u8), six zero bytes, the name, zeros. */
 export function encodeMark(into: Uint8Array, name: string, sequence: number, mark: Mark): void {
   const view = new DataView(into.buffer, into.byteOffset, MARK_BYTES);
   view.setUint32(4, Math.floor(sequence / 2 ** 32));
@@ -35,7 +35,7 @@ export function encodeMark(into: Uint8Array, name: string, sequence: number, mar
   view.setUint32(0, crc32c(into.subarray(4, MARK_BYTES)));
 }
 
-/** Reads a mark. Returns null if the copy was never written or is damaged. */
+/** Reads a mark. Returns null if these bytes were never written or are damaged. */
 export function decodeMark(bytes: Uint8Array): { name: string; sequence: number; mark: Mark } | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, MARK_BYTES);
   const nameLength = view.getUint8(41);

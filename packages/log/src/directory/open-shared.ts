@@ -18,12 +18,14 @@ export interface Shared {
   readonly files: OpenFiles;
   readonly cache: BatchCache;
   readonly indexes: IndexMemory;
+  /** The position up to which each log is synced. */
   readonly marks: MarkFile;
   readonly states: StateJournal;
   readonly space: FreeSpace;
   readonly appendsMayUseReserve: boolean;
   /** Syncs the directory, so that new and renamed logs survive a power failure. Calls during a sync share the next one. */
   syncNames(): Promise<void>;
+  /** Reports an error after which the process must restart, such as a failed sync. Only the first one is reported. */
   fatal(error: Error): void;
 }
 
@@ -41,6 +43,7 @@ export interface OpenedShared {
   hasFailed(): boolean;
 }
 
+/** Opens the resources that the logs of a directory share, and lists its logs. */
 export async function openShared(options: LogDirectoryOptions): Promise<OpenedShared> {
   const { disk, clock, directory, logger } = options;
   let failed = false;
@@ -63,7 +66,7 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
     const files = new OpenFiles(disk, maxOpenSegmentFiles(options), (cause) =>
       fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
     );
-    const names = new CoalescedJob(() => files.closingIdleFiles(() => disk.syncDirectory(directory)));
+    const directorySync = new CoalescedJob(() => files.closingIdleFiles(() => disk.syncDirectory(directory)));
     const shared: Shared = {
       disk,
       clock,
@@ -77,7 +80,7 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
       states,
       space,
       appendsMayUseReserve: options.appendsMayUseReserve === true,
-      syncNames: () => names.run(),
+      syncNames: () => directorySync.run(),
       fatal,
     };
     return { shared, found, removed, hasFailed: () => failed };
@@ -115,12 +118,12 @@ function nameOfRemoved(entry: string): string | null {
 async function finishRemovals(
   removed: readonly (string | null)[],
   found: ReadonlySet<string>,
-  of: { states: StateJournal; marks: MarkFile },
+  shared: { states: StateJournal; marks: MarkFile },
 ): Promise<void> {
   for (const name of removed) {
     if (name === null || found.has(name)) continue;
-    await of.marks.clear(name);
-    await of.states.remove(name);
+    await shared.marks.clear(name);
+    await shared.states.remove(name);
   }
 }
 

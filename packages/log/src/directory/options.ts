@@ -18,6 +18,7 @@ export interface LogDirectoryOptions {
   readonly logger: Logger;
   /** Called when a sync failed. Acknowledged records are safe, but the process must restart, so that recovery finds out what the disk holds. */
   onFatal(error: Error): void;
-  /** Whether an append to a full disk may use the space that is kept in reserve. Set it for the log of the controllers, because topics cannot be deleted without it. */
+  /** Whether an append to a full disk may use the space that is kept in reserve. Set it for the controllers' log, because deleting a topic
+   * requires an append to that log. */
   readonly appendsMayUseReserve?: boolean;
 }

@@ -1,4 +1,4 @@
-/** A ring buffer for bytes. Its memory is reused, so that the data in it cause no garbage collection. What was copied first must be released first.
+/** A ring buffer for bytes. Its memory is reused, so that the data in it cause no garbage collection. Data must be released oldest first.
  *
  * Bytes are numbered by a counter that never wraps around: the byte with the number n is at position n modulo the size. */
 export class Ring {

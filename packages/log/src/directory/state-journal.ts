@@ -18,7 +18,8 @@ export interface StateJournalOptions {
   readonly name: string;
   readonly turn: TurnScheduler;
   readonly logger: Logger;
-  /** Also stores the durable length of the journal, under the journal's file name, which no log can have. */
+  /** The file that records how far each log is synced (its mark). It also stores the synced length of this journal, under the journal's file name, which
+   * no log can have. */
   readonly marks: MarkFile;
   readonly space: FreeSpace;
 }
@@ -132,7 +133,7 @@ export class StateJournal {
       await file.write(records, this.#size);
     } catch (error) {
       // The file is truncated, so that the next write starts where the failed one did.
-      await file.truncate(this.#size).catch((cause: unknown) => this.#fail("truncate after a failed write", cause));
+      await file.truncate(this.#size).catch((cause: unknown) => this.#fail("undo a failed write to", cause));
       throw error;
     }
   }

@@ -10,34 +10,34 @@ export class FieldWriter {
   }
 
   u8(value: number): this {
-    this.#room(1);
+    this.#ensureCapacity(1);
     this.#view.setUint8(this.#at++, value);
     return this;
   }
 
   u32(value: number): this {
-    this.#room(4);
+    this.#ensureCapacity(4);
     this.#view.setUint32(this.#at, value);
     this.#at += 4;
     return this;
   }
 
   i32(value: number): this {
-    this.#room(4);
+    this.#ensureCapacity(4);
     this.#view.setInt32(this.#at, value);
     this.#at += 4;
     return this;
   }
 
   i64(value: number): this {
-    this.#room(8);
+    this.#ensureCapacity(8);
     this.#view.setBigInt64(this.#at, BigInt(value));
     this.#at += 8;
     return this;
   }
 
   bytes(value: Uint8Array): this {
-    this.#room(value.length);
+    this.#ensureCapacity(value.length);
     this.#bytes.set(value, this.#at);
     this.#at += value.length;
     return this;
@@ -48,7 +48,7 @@ export class FieldWriter {
     return this.#bytes.subarray(0, this.#at);
   }
 
-  #room(more: number): void {
+  #ensureCapacity(more: number): void {
     if (this.#at + more <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(this.#bytes.length * 2, this.#at + more));
     grown.set(this.#bytes.subarray(0, this.#at));
@@ -101,7 +101,7 @@ export class FieldReader {
   }
 
   bytes(length: number): Uint8Array {
-    if (length > this.left) throw new RangeError(`${length} bytes wanted, ${this.left} left`);
+    if (length > this.left) throw new RangeError(`cannot read ${length} bytes: only ${this.left} are left`);
     this.#at += length;
     return this.#bytes.subarray(this.#at - length, this.#at);
   }

@@ -18,7 +18,7 @@ export class Appender {
     const core = this.#core;
     this.#checkOpen();
     const header = readBatchHeader(batch);
-    assert(header.sizeBytes === batch.length, `a batch of ${header.sizeBytes} bytes came in ${batch.length}`);
+    assert(header.sizeBytes === batch.length, `the batch header says ${header.sizeBytes} bytes, but the batch has ${batch.length}`);
     if (leaderEpoch !== core.epochs.last) {
       core.epochs.begin(leaderEpoch, core.endOffset);
       // The error can be ignored here: callers that wait for the batch get it, because the batch is not durable until its epoch is saved.
@@ -29,7 +29,7 @@ export class Appender {
     setBaseOffset(batch, baseOffset);
     setLeaderEpoch(batch, leaderEpoch);
     const cachedCopy = core.shared.cache.add(core.cached, baseOffset, baseOffset + header.lastOffsetDelta + 1, batch);
-    return this.#place(segment, cachedCopy, header, baseOffset);
+    return this.#addToSegment(segment, cachedCopy, header, baseOffset);
   }
 
   /** Appends, on a follower, a batch that was copied from the leader. The batch is not cached: followers are rarely read, and caching would copy it. */
@@ -37,8 +37,8 @@ export class Appender {
     const core = this.#core;
     this.#checkOpen();
     const { baseOffset, leaderEpoch } = header;
-    if (baseOffset !== core.endOffset) throw mismatch(core, header, `offset ${core.endOffset} comes next`);
-    if (header.sizeBytes !== batch.length) throw mismatch(core, header, `${batch.length} bytes came`);
+    if (baseOffset !== core.endOffset) throw mismatch(core, header, `the next offset must be ${core.endOffset}`);
+    if (header.sizeBytes !== batch.length) throw mismatch(core, header, `its actual size is ${batch.length} bytes`);
     if (!batchCrcMatches(batch)) throw mismatch(core, header, "its CRC does not match its bytes");
     if (leaderEpoch !== core.epochs.last) {
       const newest = core.epochs.at(core.endOffset - 1) ?? -1;
@@ -48,11 +48,11 @@ export class Appender {
       if (leaderEpoch !== core.epochs.last) core.epochs.begin(leaderEpoch, core.endOffset);
       void core.saveState().catch(() => undefined);
     }
-    // The cached batches of a log must be its newest ones, without a gap, so those that it cached as a leader are all dropped.
+    // The cached batches of a log must be its newest ones, without a gap, so all batches that were cached while this replica led are dropped.
     core.shared.cache.cut(core.cached, 0);
     // A batch with fewer records than offsets has been compacted. `sparseTo` is the offset below which the log may have such batches.
     if (header.recordCount <= header.lastOffsetDelta) core.compaction = { ...core.compaction, sparseTo: header.lastOffset + 1 };
-    this.#place(this.#segmentFor(header), batch, header, baseOffset);
+    this.#addToSegment(this.#segmentFor(header), batch, header, baseOffset);
   }
 
   #checkOpen(): void {
@@ -64,13 +64,14 @@ export class Appender {
     );
   }
 
-  #place(segment: Segment, batch: Uint8Array, header: BatchHeader, baseOffset: number): { baseOffset: number; lastOffset: number } {
+  #addToSegment(segment: Segment, batch: Uint8Array, header: BatchHeader, baseOffset: number): { baseOffset: number; lastOffset: number } {
     const core = this.#core;
     const lastOffset = baseOffset + header.lastOffsetDelta;
     segment.modifiedMs = core.shared.clock.wallMs();
     if (segment.sizeBytes === 0) segment.createdMs = segment.modifiedMs;
     segment.add(batch.length, lastOffset + 1, header.maxTimestamp);
     this.writer.add(segment, batch, lastOffset + 1, header.maxTimestamp);
+    // Unless the flush policy is `commit`, the batch may be acknowledged before it is synced. The log records that, for recovery after a crash.
     if (core.settings.flush.kind !== "commit") core.relaxedDurability.begin();
     return { baseOffset, lastOffset };
   }
@@ -85,12 +86,12 @@ export class Appender {
 
   #segmentFor(header: BatchHeader): Segment {
     const { active, settings, shared } = this.#core;
-    const full =
+    const mustRoll =
       active.sizeBytes > 0 &&
       (active.sizeBytes + header.sizeBytes > settings.segmentBytes ||
         active.endOffset + header.lastOffsetDelta - active.base > MAX_OFFSETS_OF_SEGMENT ||
         shared.clock.wallMs() - active.createdMs > settings.segmentMs);
-    return full ? this.roll() : active;
+    return mustRoll ? this.roll() : active;
   }
 
   /** Called when a full segment is completely written. It is synced under every flush policy, so that recovery need not scan it. */

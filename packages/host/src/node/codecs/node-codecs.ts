@@ -10,7 +10,7 @@ interface Codec {
   decompress(data: Uint8Array, maxOutputBytes: number): Promise<Uint8Array>;
 }
 
-/** The codecs of Node.js and of the optional packages. Each is loaded at its first use, and works on the thread pool. */
+/** The compression codecs, from Node.js and from optional npm packages. Each is loaded at its first use, and works on the thread pool. */
 export function nodeCodecs(): Codecs {
   const loaded = new Map<CodecName, Promise<Codec>>();
   const codec = (name: CodecName): Promise<Codec> => {
@@ -31,23 +31,23 @@ export function nodeCodecs(): Codecs {
 const load: Record<CodecName, () => Promise<Codec>> = {
   gzip: () => Promise.resolve(gzipCodec),
   async snappy() {
-    const snappy = await optional("snappy", "snappy", () => import("snappy"));
+    const snappy = await importOptional("snappy", "snappy", () => import("snappy"));
     return {
       compress: (data) => snappy.compress(data),
       async decompress(data, maxOutputBytes) {
         checkSnappy(data, maxOutputBytes);
-        const expanded = await explained("snappy", snappy.uncompress(data, { asBuffer: true }));
+        const expanded = await withDecompressError("snappy", snappy.uncompress(data, { asBuffer: true }));
         return typeof expanded === "string" ? Buffer.from(expanded) : expanded;
       },
     };
   },
   async lz4() {
-    const lz4 = await optional("lz4", "lz4-napi", () => import("lz4-napi"));
+    const lz4 = await importOptional("lz4", "lz4-napi", () => import("lz4-napi"));
     return {
       compress: (data) => lz4.compressFrame(data),
       decompress(data, maxOutputBytes) {
         checkLz4(data, maxOutputBytes);
-        return explained("lz4", lz4.decompressFrame(data));
+        return withDecompressError("lz4", lz4.decompressFrame(data));
       },
     };
   },
@@ -67,17 +67,17 @@ function builtInZstd(zlib: NonNullable<typeof zlibZstd>): Codec {
 }
 
 async function packagedZstd(): Promise<Codec> {
-  const zstd = await optional("zstd", "@mongodb-js/zstd", () => import("@mongodb-js/zstd"));
+  const zstd = await importOptional("zstd", "@mongodb-js/zstd", () => import("@mongodb-js/zstd"));
   return {
     compress: (data, level) => zstd.compress(asBuffer(data), level),
     decompress(data, maxOutputBytes) {
       checkZstd(data, maxOutputBytes);
-      return explained("zstd", zstd.decompress(asBuffer(data)));
+      return withDecompressError("zstd", zstd.decompress(asBuffer(data)));
     },
   };
 }
 
-async function optional<T>(codec: CodecName, packageName: string, load: () => Promise<T>): Promise<T> {
+async function importOptional<T>(codec: CodecName, packageName: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } catch (error) {
@@ -85,9 +85,10 @@ async function optional<T>(codec: CodecName, packageName: string, load: () => Pr
   }
 }
 
-async function explained<T>(codec: CodecName, expanding: Promise<T>): Promise<T> {
+/** Wraps an error of a codec library in one that says "Cannot decompress …". */
+async function withDecompressError<T>(codec: CodecName, decompressing: Promise<T>): Promise<T> {
   try {
-    return await expanding;
+    return await decompressing;
   } catch (error) {
     throw damaged(codec, error instanceof Error ? error.message : String(error), error);
   }

@@ -42,7 +42,7 @@ export function zstdOptions(level: number | undefined): ZstdOptions {
   return level === undefined ? {} : { params: { [ZSTD_LEVEL]: level } };
 }
 
-/** A limit that zlib accepts: it refuses 0. */
+/** The value for zlib's `maxOutputLength`, which must not be 0. */
 export function atLeastOne(maxOutputBytes: number): number {
   return Math.max(1, maxOutputBytes);
 }

@@ -5,8 +5,8 @@ const SKIPPABLE = 0x184d2a50;
 /** Block_Maximum_Size of the zstd format. */
 const BLOCK_BYTES = 128 << 10;
 
-/** Throws if zstd frames may expand beyond the limit. Only decoding tells how far a compressed block expands, so each counts with the maximum of 128 KiB, and
- * the sum may be up to twice the limit. A size that a frame announces must be within the limit itself.
+/** Throws if zstd frames may expand beyond the limit. Only decoding tells how far a compressed block expands, so each is counted as the maximum of
+ * 128 KiB. Because that overestimates, the sum is allowed to reach twice the limit. A size that a frame header announces must be within the limit itself.
  * @returns an upper bound of the expanded size
  * @see RFC 8878 §3.1.1 */
 export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
@@ -15,7 +15,7 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
     if (value === undefined) throw damaged("zstd", `it ends within a frame, at byte ${data.byteLength}`);
     return value;
   };
-  const number = (at: number, bytes: number): number => {
+  const readUint = (at: number, bytes: number): number => {
     let value = 0;
     for (let index = 0; index < bytes; index += 1) value += byte(at + index) * 2 ** (8 * index);
     return value;
@@ -25,10 +25,10 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
   let announced = 0;
   let at = 0;
   while (at < data.byteLength) {
-    const magic = number(at, 4);
+    const magic = readUint(at, 4);
     // A skippable frame has one of 16 magic numbers, then the length of its content.
     if (magic - (magic % 16) === SKIPPABLE) {
-      at += 8 + number(at + 4, 4);
+      at += 8 + readUint(at + 4, 4);
       continue;
     }
     if (magic !== MAGIC) throw damaged("zstd", `no frame begins at byte ${at}`);
@@ -39,17 +39,17 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
     const dictionaryBytes = [0, 1, 2, 4][descriptor & 3] ?? 0;
     const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >>> 6] ?? 0;
     at += 5 + (isSingleSegment ? 0 : 1) + dictionaryBytes;
-    if (sizeBytes > 0) announced += number(at, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
+    if (sizeBytes > 0) announced += readUint(at, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
     if (announced > maxOutputBytes) throw tooLarge("zstd", announced, maxOutputBytes);
     at += sizeBytes;
     let last = false;
     while (!last) {
-      const header = number(at, 3);
+      const header = readUint(at, 3);
       last = (header & 1) === 1;
       // 0: raw bytes. 1: one byte, repeated `length` times. 2: compressed. 3: reserved.
       const kind = (header >>> 1) & 3;
       const length = header >>> 3;
-      if (kind === 3) throw damaged("zstd", `the block at byte ${at} is of no known kind`);
+      if (kind === 3) throw damaged("zstd", `the block at byte ${at} has an unknown type`);
       upperBound += kind === 2 ? BLOCK_BYTES : length;
       if (upperBound > ceiling) throw tooLarge("zstd", maxOutputBytes, maxOutputBytes);
       at += 3 + (kind === 1 ? 1 : length);

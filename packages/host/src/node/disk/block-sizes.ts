@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 
 const run = promisify(execFile);
 /** Up to this size `bsize` is the block size: local file systems report their real one. */
-const COMMON_BYTES = 4096;
+const MAX_TRUSTED_BSIZE = 4096;
 const COMMAND_TIMEOUT_MS = 5_000;
 
 type Measure = (path: string) => Promise<number>;
@@ -22,7 +22,7 @@ export class BlockSizes {
 
   async of(path: string, { bsize, frsize }: Pick<StatsFs, "bsize"> & { readonly frsize?: number }): Promise<number> {
     if (frsize !== undefined && frsize > 0) return frsize;
-    if (bsize <= COMMON_BYTES || process.platform !== "linux") return bsize;
+    if (bsize <= MAX_TRUSTED_BSIZE || process.platform !== "linux") return bsize;
     const blockSize = this.#sizeByPath.get(path) ?? this.#measure(path).catch(() => bsize);
     this.#sizeByPath.set(path, blockSize);
     return blockSize;

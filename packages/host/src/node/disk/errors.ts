@@ -1,6 +1,7 @@
 import { getSystemErrorMap } from "node:util";
 import { DiskError } from "../../disk.ts";
 
+/** Wraps an error of node:fs or LevelDB in a DiskError with the system's error code, such as ENOSPC. */
 export function diskError(operation: string, path: string, cause: unknown): DiskError {
   if (cause instanceof DiskError) return cause;
   const code = cause instanceof Error && "code" in cause && typeof cause.code === "string" ? cause.code : "UNKNOWN";
@@ -11,7 +12,7 @@ export function hasCode(error: unknown, code: string): boolean {
   return error instanceof Error && "code" in error && error.code === code;
 }
 
-/** The error of LevelDB itself: abstract-level wraps it in one of its own. */
+/** Unwraps the original error of LevelDB, which the package abstract-level wraps in an error of its own. */
 export function levelCause(error: unknown): unknown {
   return error instanceof Error && error.cause instanceof Error ? error.cause : error;
 }

@@ -8,9 +8,9 @@ const NO_LINKS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
 
 export interface Claim {
   readonly file: string;
-  /** The content of the lock file while this process holds it. */
+  /** The text that identifies this process. It is the content of the lock file while this process holds the lock. */
   readonly self: string;
-  /** Whether the process that wrote this content still holds the lock. */
+  /** Given the content of an existing lock file, tells whether the process that wrote it still holds the lock. */
   readonly holds: (holder: string) => Promise<boolean>;
 }
 
@@ -18,29 +18,29 @@ export interface Claim {
  * first claims a second lock file named after the dead one, so that only one of several contenders takes over.
  * @returns null on success, or the content of the lock file of the process that holds the lock */
 export async function claimLockFile(claim: Claim): Promise<string | null> {
-  const draft = `${claim.file}.${process.pid}-${randomBytes(6).toString("hex")}`;
-  await fs.writeFile(draft, claim.self, { flag: "wx" });
+  const tempFile = `${claim.file}.${process.pid}-${randomBytes(6).toString("hex")}`;
+  await fs.writeFile(tempFile, claim.self, { flag: "wx" });
   try {
-    return await acquire(claim, draft);
+    return await acquire(claim, tempFile);
   } finally {
-    await fs.rm(draft, { force: true });
+    await fs.rm(tempFile, { force: true });
   }
 }
 
-async function acquire(claim: Claim, draft: string): Promise<string | null> {
+async function acquire(claim: Claim, tempFile: string): Promise<string | null> {
   const { file, self, holds } = claim;
   for (;;) {
-    if (await link(draft, file, self)) return null;
+    if (await link(tempFile, file, self)) return null;
     const holder = await readIfExists(file);
     if (holder === null) continue;
     if (await holds(holder)) return holder;
-    const takeoverLock = `${file}.after-${nameOf(holder)}`;
-    const successor = await acquire({ ...claim, file: takeoverLock }, draft);
-    if (successor !== null) return successor;
+    const takeoverLock = `${file}.after-${fileNamePart(holder)}`;
+    const otherContender = await acquire({ ...claim, file: takeoverLock }, tempFile);
+    if (otherContender !== null) return otherContender;
     try {
       if ((await readIfExists(file)) !== holder) continue;
       // The rename needs a copy: between two hard links of one file it would do nothing.
-      const copy = `${draft}.copy`;
+      const copy = `${tempFile}.copy`;
       await fs.writeFile(copy, self);
       await fs.rename(copy, file);
       return null;
@@ -50,12 +50,12 @@ async function acquire(claim: Claim, draft: string): Promise<string | null> {
   }
 }
 
-/** Creates `file` as a hard link to `draft`, or by writing `content` where the file system has no hard links.
+/** Creates `file` as a hard link to `tempFile`, or by writing `content` where the file system has no hard links.
  * @returns false if the file exists already */
-async function link(draft: string, file: string, content: string): Promise<boolean> {
+async function link(tempFile: string, file: string, content: string): Promise<boolean> {
   try {
     try {
-      await fs.link(draft, file);
+      await fs.link(tempFile, file);
     } catch (error) {
       if (!NO_LINKS.some((code) => hasCode(error, code))) throw error;
       await fs.writeFile(file, content, { flag: "wx" });
@@ -67,6 +67,7 @@ async function link(draft: string, file: string, content: string): Promise<boole
   }
 }
 
-function nameOf(holder: string): string {
+/** Turns the content of a lock file into a part of a file name. */
+function fileNamePart(holder: string): string {
   return holder.replaceAll(/[^0-9a-f-]/g, "-").slice(0, 40);
 }

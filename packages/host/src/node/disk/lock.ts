@@ -18,7 +18,7 @@ const MARKER = "holder";
 const MAX_PATH_LENGTH = process.platform === "win32" ? 200 : Infinity;
 
 /** Device and inode of the directories that this process has locked. The kernel lock does not keep out a second user in the same process. */
-const heldHere = new Set<string>();
+const lockedByThisProcess = new Set<string>();
 
 /** Older versions of Ottla did not run on Windows, so there the kernel lock alone decides. The lock file would be unreliable: on Windows it holds only a
  * pid, and pids are soon reused. */
@@ -30,8 +30,8 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   if (directory.length > MAX_PATH_LENGTH) throw new DiskError("lock", directory, "ENAMETOOLONG");
   const { dev, ino } = await fs.stat(directory, { bigint: true });
   const identity = `${dev}:${ino}`;
-  if (heldHere.has(identity)) throw busy(directory, `process ${process.pid} holds it (this very process)`);
-  heldHere.add(identity);
+  if (lockedByThisProcess.has(identity)) throw busy(directory, `process ${process.pid} holds it (this very process)`);
+  lockedByThisProcess.add(identity);
   try {
     const unlock = await lock(directory);
     let released = false;
@@ -40,20 +40,22 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
         if (released) return;
         released = true;
         await unlock();
-        heldHere.delete(identity);
+        lockedByThisProcess.delete(identity);
       },
     };
   } catch (error) {
-    heldHere.delete(identity);
+    lockedByThisProcess.delete(identity);
     throw error;
   }
 }
 
+/** Takes the kernel lock and then the lock file. Returns a function that releases both. */
 async function lock(directory: string): Promise<() => Promise<void>> {
   const file = path.join(directory, LOCK_FILE);
   const self = await describeProcess(process.pid);
   const previousHolder = await readIfExists(file);
-  // The same process holds the lock in another thread. Without a start time in the description it may also be a crashed process with the same pid.
+  // If the lock file names this process, another of its threads holds the lock. That is certain only if the description has a start time after the pid
+  // (hence the space); a bare pid may also be that of a crashed process.
   if (previousHolder === self && self.includes(" ")) throw busy(directory, `process ${process.pid} holds it (this very process)`);
   const kernelLock = path.join(directory, KERNEL_LOCK);
   const unlock = await takeKernelLock(kernelLock, MARKER);

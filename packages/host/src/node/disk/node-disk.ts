@@ -16,7 +16,7 @@ const fsync = promisify(fs.fsync);
 /** How many directories are synced at once. Each holds a file descriptor while it waits for one of the few threads of the pool. */
 const MAX_DIRECTORY_SYNCS = 16;
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
-/** How a directory is opened to be synced. Windows flushes only what is open for writing; Linux does not open a directory that way. */
+/** How a directory is opened to be synced. Windows can flush it only if it is open for writing, which Linux does not allow for directories. */
 const DIRECTORY_ACCESS = process.platform === "win32" ? O_RDWR : O_RDONLY;
 
 const flags: Record<OpenMode, number> = {
@@ -33,7 +33,7 @@ export class NodeDisk implements Disk {
   readonly #latencies: LatencyTrackers = { read: new LatencyTracker(), write: new LatencyTracker() };
 
   open(file: string, mode: OpenMode, { background = false }: OpenOptions = {}): Promise<DiskFile> {
-    return attempt("open", file, async () => new NodeFile(file, await open(file, flags[mode], 0o644), this.#latencies, background));
+    return withDiskError("open", file, async () => new NodeFile(file, await open(file, flags[mode], 0o644), this.#latencies, background));
   }
 
   async exists(file: string): Promise<boolean> {
@@ -47,26 +47,26 @@ export class NodeDisk implements Disk {
   }
 
   list(directory: string): Promise<string[]> {
-    return attempt("list", directory, async () => (await fs.promises.readdir(directory)).sort());
+    return withDiskError("list", directory, async () => (await fs.promises.readdir(directory)).sort());
   }
 
   makeDirectory(directory: string, { isPrivate = false }: { readonly isPrivate?: boolean } = {}): Promise<void> {
-    return attempt("make directory", directory, async () => {
+    return withDiskError("make directory", directory, async () => {
       if (isPrivate) await makePrivate(directory);
       else await makeDirectories(directory);
     });
   }
 
   remove(file: string): Promise<void> {
-    return attempt("remove", file, () => fs.promises.unlink(file));
+    return withDiskError("remove", file, () => fs.promises.unlink(file));
   }
 
   removeDirectory(directory: string): Promise<void> {
-    return attempt("remove directory", directory, () => fs.promises.rm(directory, { recursive: true, force: true }));
+    return withDiskError("remove directory", directory, () => fs.promises.rm(directory, { recursive: true, force: true }));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return attempt(`rename to ${path.basename(to)}:`, from, () => fs.promises.rename(from, to));
+    return withDiskError(`rename to ${path.basename(to)}:`, from, () => fs.promises.rename(from, to));
   }
 
   syncDirectory(directory: string): Promise<void> {
@@ -78,11 +78,11 @@ export class NodeDisk implements Disk {
         await close(fd);
       }
     };
-    return attempt("sync directory", directory, () => this.#directorySyncs.run(sync));
+    return withDiskError("sync directory", directory, () => this.#directorySyncs.run(sync));
   }
 
   space(file: string): Promise<{ freeBytes: number; totalBytes: number }> {
-    return attempt("measure the space at", file, async () => {
+    return withDiskError("measure the space at", file, async () => {
       const found = await fs.promises.statfs(file);
       const unitBytes = await this.#blockSizes.of(file, found);
       return { freeBytes: found.bavail * unitBytes, totalBytes: found.blocks * unitBytes };
@@ -90,11 +90,11 @@ export class NodeDisk implements Disk {
   }
 
   lock(directory: string): Promise<DirectoryLock> {
-    return attempt("lock", directory, () => lockDirectory(directory));
+    return withDiskError("lock", directory, () => lockDirectory(directory));
   }
 }
 
-async function attempt<T>(operation: string, file: string, run: () => Promise<T>): Promise<T> {
+async function withDiskError<T>(operation: string, file: string, run: () => Promise<T>): Promise<T> {
   try {
     return await run();
   } catch (error) {

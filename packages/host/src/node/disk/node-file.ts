@@ -16,7 +16,7 @@ const pool = {
 /** Writes and reads up to these sizes may be synchronous. Larger ones would block the event loop even with a fast disk. */
 const SYNC_WRITE_BYTES = 4 << 20;
 const SYNC_READ_BYTES = 1 << 20;
-/** IOV_MAX of Linux: how many parts one writev call takes. */
+/** IOV_MAX of Linux: how many buffers one writev call accepts. */
 const PARTS_PER_CALL = 1024;
 
 /** The latencies of a disk, shared by all its files. */
@@ -36,7 +36,7 @@ export class NodeFile implements DiskFile {
   /** Called when the last operation in flight is done. Closing earlier would let the system reuse the file descriptor for another file. */
   #onIdle: (() => void) | null = null;
 
-  /** @param background as in {@link OpenOptions} */
+  /** @param background true to run reads and writes always on the thread pool, so that they never block the event loop */
   constructor(path: string, fd: number, latencies: LatencyTrackers, background: boolean) {
     this.path = path;
     this.#fd = fd;

@@ -1,12 +1,17 @@
 import fs from "node:fs/promises";
 import { hasCode } from "./errors.ts";
 
+/** Indexes into the result of {@link statOf}. */
+const STATE_INDEX = 0;
+const THREAD_COUNT_INDEX = 17;
+const START_TIME_INDEX = 19;
+
 /** Describes a process by its pid, start time and boot id, which together are never reused. Where there is no /proc, by its pid alone. */
 export async function describeProcess(pid: number): Promise<string> {
   return describe(pid, await statOf(pid));
 }
 
-/** Whether the described process is running. A process in another pid namespace cannot be seen and counts as ended. */
+/** Whether the described process is running. A process in another pid namespace cannot be seen and counts as not running. */
 export async function isRunning(description: string): Promise<boolean> {
   const pid = Number(description.split(" ")[0]);
   // A power failure may leave a lock file without content.
@@ -24,17 +29,17 @@ export async function isRunning(description: string): Promise<boolean> {
 /** A zombie remains until its parent reaps it, which some parents never do. A zombie that still has a thread, such as one blocked on a hung disk, may still
  * write, so it counts as running. */
 function isZombie(stat: string[] | null): boolean {
-  return stat !== null && /^[ZX]$/.test(stat[0] ?? "") && Number(stat[17]) <= 1;
+  return stat !== null && /^[ZX]$/.test(stat[STATE_INDEX] ?? "") && Number(stat[THREAD_COUNT_INDEX]) <= 1;
 }
 
 async function describe(pid: number, stat: string[] | null): Promise<string> {
   if (stat === null) return `${pid}`;
   const boot = await readIfExists("/proc/sys/kernel/random/boot_id");
-  return `${pid} ${stat[19]} ${boot?.trim()}`;
+  return `${pid} ${stat[START_TIME_INDEX]} ${boot?.trim()}`;
 }
 
-/** The fields of /proc/PID/stat from the third one, the state, on. Of all fields the 20th is the number of threads and the 22nd the start time, see proc(5).
- * The second field, the command, may hold blanks and brackets, so it is cut off at the last bracket. Null where there is no /proc. */
+/** The fields of /proc/PID/stat that follow the command name, see proc(5). The name may contain spaces and parentheses, so everything up to the last
+ * parenthesis is cut off. Null where there is no /proc. */
 async function statOf(pid: number): Promise<string[] | null> {
   // Under Wine the path would lead to the /proc of Linux, whose process ids differ from those of Windows.
   if (process.platform === "win32") return null;

@@ -11,20 +11,21 @@ import { statusOf } from "./status.ts";
 /** Turns an incoming gRPC call into a session of `service`.
  * @param certificate the client's certificate, if it presented one
  * @param refusal returns the error with which the listener refuses the call, or null
- * @param isSilent whether the listener has closed the connection because the client answered no pings
- * @param accepted called with the session, and a promise that resolves when its gRPC stream has closed */
+ * @param hasPingTimedOut whether the listener has closed the connection because the client answered no pings
+ * @param onAccepted called with the session, and a promise that resolves when its gRPC stream has closed */
 export function acceptStream(
   grpc: Grpc,
   call: ServerInterceptingCallInterface,
   service: Service,
   certificate: PeerCertificate | null,
   refusal: () => { code: string; message: string } | null,
-  isSilent: () => boolean,
-  accepted: (session: GrpcSession, streamClosed: Promise<void>) => void,
+  hasPingTimedOut: () => boolean,
+  onAccepted: (session: GrpcSession, streamClosed: Promise<void>) => void,
 ): void {
   const stream = new AcceptedStream(grpc, call);
   const peer = call.getPeer();
   let session: GrpcSession | null = null;
+  // Random bytes that an Ottla client announces in its metadata. A message that begins with them carries the error with which the client closes the session.
   let closeToken: Buffer | null = null;
   let cancelled = false;
   let resolveStreamClosed: () => void = () => {};
@@ -51,12 +52,12 @@ export function acceptStream(
       const opened = new GrpcSession(service.name, peer, { ...attributes, ":authority": call.getHost() }, stream, certificate);
       const answer = acceptSession(service, opened);
       if (!(answer instanceof Promise)) {
-        if ("attributes" in answer) accepted(opened, streamClosed);
+        if ("attributes" in answer) onAccepted(opened, streamClosed);
         return begin(opened, answer);
       }
       // A session counts against the listener's limit even while the service is still deciding whether to accept it.
       session = opened;
-      accepted(opened, streamClosed);
+      onAccepted(opened, streamClosed);
       void answer.then((decision) => {
         if (!cancelled) begin(opened, decision);
       });
@@ -79,9 +80,9 @@ export function acceptStream(
     },
     onCancel() {
       cancelled = true;
-      const reason: Reason = isSilent()
+      const reason: Reason = hasPingTimedOut()
         ? { kind: "reset", code: "ETIMEDOUT", message: `${peer} stopped answering` }
-        : { kind: "reset", message: `${peer} broke the session off or its connection broke` };
+        : { kind: "reset", message: `${peer} cancelled the session, or its connection broke` };
       session?.end(reason);
       resolveStreamClosed();
     },

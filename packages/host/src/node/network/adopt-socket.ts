@@ -10,7 +10,7 @@ export function adoptSocket(
   const handle: unknown = Reflect.get(accepted, "_handle");
   assert(
     handle !== null && typeof handle === "object",
-    "Node keeps the handle of a socket in another place: its version is not one this was written for",
+    "This version of Node.js is not supported: its sockets have no `_handle` property",
   );
   Reflect.set(accepted, "_handle", null);
   // The server now counts the connection as closed. FramedListener enforces the limit of connections itself.

@@ -1,5 +1,6 @@
 import { type Address, NetworkError } from "../../network.ts";
 
+/** Turns the error of a failed `listen` into one that names the address and, where possible, the fix. */
 export function cannotListen(at: Address, error: NodeJS.ErrnoException): NetworkError {
   const where = `${at.host}:${at.port}`;
   const code = error.code ?? "UNKNOWN";
@@ -9,7 +10,7 @@ export function cannotListen(at: Address, error: NodeJS.ErrnoException): Network
       : code === "EADDRNOTAVAIL" || code === "ENOTFOUND"
         ? "it is not an address of this machine"
         : code === "EACCES" && process.platform === "win32"
-          ? "Windows keeps this port, often for Hyper-V (netsh interface ipv4 show excludedportrange protocol=tcp lists them); choose another port"
+          ? "Windows reserves this port, often for Hyper-V (netsh interface ipv4 show excludedportrange protocol=tcp lists them); choose another port"
           : error.message;
   return new NetworkError({
     kind: code === "EADDRINUSE" ? "refused" : "unreachable",

@@ -4,10 +4,10 @@ import { dialStream, type DialledSession } from "./dialled-stream.ts";
 import { IDLE_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, RECEIVE_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
 import { type DialledTls, dialTls } from "./tls/dial-credentials.ts";
 
-/** A gRPC channel to a peer and the sessions on it. */
+/** An outgoing gRPC channel to a peer, and the sessions (one gRPC stream each) on it. A retired channel gets no new sessions. */
 export class Connection {
   readonly streams = new Set<DialledSession>();
-  /** The keys with which the channel was opened; null without TLS. */
+  /** The TLS keys with which the channel was opened; null without TLS. */
   readonly keys: TlsKeys | null;
   readonly #grpc: Grpc;
   readonly #peer: string;

@@ -73,10 +73,11 @@ export function dialStream(
   });
 }
 
+/** The client's end of the gRPC stream of a session. */
 class DialledStream implements Stream {
   readonly #call: Call;
   readonly #token: Buffer;
-  #unwritten = 0;
+  #pendingWrites = 0;
   #finishing = false;
 
   constructor(call: Call, token: Buffer) {
@@ -89,11 +90,11 @@ class DialledStream implements Stream {
   }
 
   write(message: MessageParts, written: () => void): void {
-    this.#unwritten += 1;
+    this.#pendingWrites += 1;
     const callback = (): void => {
-      this.#unwritten -= 1;
+      this.#pendingWrites -= 1;
       written();
-      if (this.#finishing && this.#unwritten === 0) this.#call.halfClose();
+      if (this.#finishing && this.#pendingWrites === 0) this.#call.halfClose();
     };
     this.#call.sendMessageWithContext({ callback }, message.asMessage());
   }
@@ -101,7 +102,7 @@ class DialledStream implements Stream {
   // Messages pass asynchronous filters inside grpc-js. An early half-close would overtake them, so it waits until all are written.
   finish(): void {
     this.#finishing = true;
-    if (this.#unwritten === 0) this.#call.halfClose();
+    if (this.#pendingWrites === 0) this.#call.halfClose();
   }
 
   fail(reason: { code: string; message: string }): void {

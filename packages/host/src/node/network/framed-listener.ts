@@ -32,11 +32,11 @@ export class FramedListener implements Listener {
     this.#isHostClient = isHostClient;
     this.#handshakes = options.tls
       ? new Handshakes(options.tls, null, (socket, certificate) => {
-          if (this.#hasRoomFor(socket)) this.#admit(socket, certificate);
+          if (this.#enforceConnectionLimit(socket)) this.#admit(socket, certificate);
         })
       : null;
     this.#server.on("connection", (socket) => {
-      if (!this.#hasRoomFor(socket)) return;
+      if (!this.#enforceConnectionLimit(socket)) return;
       if (this.#handshakes === null) this.#admit(socket, null);
       else this.#handshakes.begin(socket);
     });
@@ -63,7 +63,8 @@ export class FramedListener implements Listener {
     return this.#closing;
   }
 
-  #hasRoomFor(accepted: net.Socket): boolean {
+  /** Returns true if the connection is within the limit; otherwise closes it and returns false. */
+  #enforceConnectionLimit(accepted: net.Socket): boolean {
     if (this.#sockets.size < this.#options.maxConnections) return true;
     this.#options.onConnectionLimit(peerOf(accepted));
     accepted.destroy();

@@ -16,8 +16,8 @@ import { adoptSocket } from "./adopt-socket.ts";
 
 /** While more bytes than this are unread, nothing is read from the socket. */
 const MAX_UNREAD_BYTES = 65_536;
-/** How long a connection that was closed here may take to end. It first delivers what was sent, and reads and drops what the peer still sends: unread data
- * would turn the close into a reset, and the peer would lose the last responses. */
+/** How long a connection that this side has closed may take to end. It first delivers what was sent, and reads and drops what the peer still sends: unread
+ * data would turn the close into a reset, and the peer would lose the last responses. */
 const LINGER_MS = 2000;
 /** After this time without data the system sends TCP keepalive probes; after ten probes, one a second, a vanished peer is noticed. */
 const KEEPALIVE_MS = 60_000;
@@ -25,7 +25,7 @@ const KEEPALIVE_MS = 60_000;
 const SIZE_BYTES = 4;
 const SMALL_MESSAGE_BYTES = 4096;
 
-/** The read buffer of all connections between two large messages. Its content is copied within the same callback. */
+/** A read buffer that all connections share, except while they receive a large message. That is safe because its content is copied in the read callback. */
 const scratch = new Uint8Array(Buffer.allocUnsafeSlow(65_536).buffer);
 
 /** An accepted socket that carries length-prefixed messages. It pauses reading while too many bytes are unread or the memory budget is used up. */
@@ -48,7 +48,7 @@ export class FramedSocket implements FramedConnection {
   #paused = false;
   #corked = false;
 
-  /** @param accepted a connection from which nothing has been read yet, or one that {@link Handshakes} has admitted */
+  /** @param accepted a connection from which nothing has been read yet, or one that has passed the listener's TLS step ({@link Handshakes}) */
   constructor(
     accepted: net.Socket,
     certificate: PeerCertificate | null,
@@ -66,17 +66,17 @@ export class FramedSocket implements FramedConnection {
       onFrame: (frame) => this.#queue.push(frame),
       onGroup: (group) => this.#queue.pushGroup(group),
       onMalformed: (head) =>
-        this.#break(
+        this.#abort(
           { kind: "closed-here", code: "MALFORMED", message: options.describeMalformed(head) },
           options.malformedReply?.(head) ?? null,
         ),
-      onNoMemory: (bytes) => this.#break({ kind: "closed-here", code: "MALFORMED", message: noMemoryFor(bytes) }),
+      onNoMemory: (bytes) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: noMemoryFor(bytes) }),
       onWaiting: () => this.#setWaitsForMemory(true),
       onResumed: () => this.#setWaitsForMemory(false),
     });
-    // A connection that went through `Handshakes`, with TLS or without, delivers its data in buffers of Node.js.
-    const hasBuffers = options.tls !== undefined;
-    const socket = hasBuffers ? accepted : this.#adopt(accepted);
+    // On a listener with TLS every connection, even a plaintext one, is read through "data" events. Other connections read directly into our buffers.
+    const usesDataEvents = options.tls !== undefined;
+    const socket = usesDataEvents ? accepted : this.#adopt(accepted);
     this.#socket = socket;
     this.remote = { host: withoutIpv6Prefix(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = {
@@ -102,7 +102,7 @@ export class FramedSocket implements FramedConnection {
         resolve();
       });
     });
-    if (hasBuffers) socket.on("data", (bytes: Uint8Array) => this.#copy(bytes));
+    if (usesDataEvents) socket.on("data", (bytes: Uint8Array) => this.#copy(bytes));
   }
 
   get frames(): AsyncIterable<Uint8Array> {
@@ -127,7 +127,7 @@ export class FramedSocket implements FramedConnection {
     }
     let bytes = 0;
     for (const part of frame) bytes += part.byteLength;
-    const parts = withSize(frame, bytes);
+    const parts = withLengthPrefix(frame, bytes);
     return new Promise((resolve, reject) => {
       const last = parts.length - 1;
       const done = (error?: Error | null): void => {
@@ -144,7 +144,7 @@ export class FramedSocket implements FramedConnection {
   }
 
   close(reason?: { code: string; message: string }): void {
-    if (reason !== undefined) return this.#break({ kind: "closed-here", ...reason });
+    if (reason !== undefined) return this.#abort({ kind: "closed-here", ...reason });
     this.#discard();
     if (this.#ended !== null) return;
     this.#end({ kind: "closed-here", message: `the connection to ${this.peer} was closed here` });
@@ -182,7 +182,8 @@ export class FramedSocket implements FramedConnection {
     this.#updateReading();
   }
 
-  #break(reason: Reason, reply: Uint8Array | null = null): void {
+  /** Closes the connection because of an error: at once, or after sending `reply`. */
+  #abort(reason: Reason, reply: Uint8Array | null = null): void {
     this.#end(reason);
     this.#discard();
     if (reply === null) return void this.#socket.destroy();
@@ -228,7 +229,7 @@ export class FramedSocket implements FramedConnection {
 }
 
 /** Puts the length prefix before a message. A small message is joined into one part, which is cheaper than writing several. */
-function withSize(frame: Frame, bytes: number): Frame {
+function withLengthPrefix(frame: Frame, bytes: number): Frame {
   const small = bytes <= SMALL_MESSAGE_BYTES;
   const start = Buffer.allocUnsafe(small ? SIZE_BYTES + bytes : SIZE_BYTES);
   start.writeInt32BE(bytes);

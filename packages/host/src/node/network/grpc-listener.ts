@@ -25,7 +25,7 @@ const HTTP_1 = /^(?:GET|HEAD|POST|PUT|DELETE|OPTIONS|PATCH) /;
 /** How long a connection may stay open before the client sends its first bytes. */
 const FIRST_BYTES_TIMEOUT_MS = 10_000;
 const WRONG_PORT_RESPONSE =
-  "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\nThis port takes gRPC, from programs that use Ottla (grpc.listeners, 9093 by default). The console and the HTTP API are at http.listeners, port 9094 by default.\n";
+  "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\nThis port serves gRPC, for programs that use Ottla (grpc.listeners, 9093 by default). The console and the HTTP API are at http.listeners, port 9094 by default.\n";
 
 interface ClientConnection {
   readonly connection: ServerHttp2Session;
@@ -105,13 +105,13 @@ export class GrpcListener implements Listener {
     const peer = peerOf(socket);
     this.#sockets.set(peer, socket);
     socket.on("close", () => this.#sockets.delete(peer));
-    if (this.#handshakes === null) this.#begin(socket);
+    if (this.#handshakes === null) this.#routeByFirstBytes(socket);
     else this.#handshakes.begin(socket);
   }
 
-  /** Passes a connection on to grpc-js once its first bytes have arrived. Clients of HTTP/2 speak first; those of HTTP/1.1 are told that they have the wrong port, because
-   * they could not read what grpc-js sends them. */
-  #begin(socket: net.Socket): void {
+  /** Passes a connection on to grpc-js once its first bytes have arrived. An HTTP/1.1 client gets a "wrong port" response instead, because it could not read
+   * the HTTP/2 frames of grpc-js. */
+  #routeByFirstBytes(socket: net.Socket): void {
     socket.on("error", () => {});
     socket.setTimeout(FIRST_BYTES_TIMEOUT_MS, () => socket.destroy());
     socket.once("readable", () => {
@@ -130,7 +130,7 @@ export class GrpcListener implements Listener {
   }
 
   /** Whether grpc-js has closed the connection by itself, which it does when the client answers no pings. */
-  #isSilent(peer: string): boolean {
+  #hasPingTimedOut(peer: string): boolean {
     const connected = this.#connections.get(peer);
     return !this.#closing && connected?.connection.destroyed === true && !connected.isEndedByPeer;
   }
@@ -156,7 +156,7 @@ export class GrpcListener implements Listener {
   }
 
   /** Waits for all streams and then closes the connections. `tryShutdown` of grpc-js cannot be used: since Node 24 it does not wait for streams, and the
-   * keepalive pings take a closing connection for a broken one. */
+   * keepalive pings mistake a closing connection for a broken one. */
   async #drain(): Promise<void> {
     await Promise.all(this.#sessions.values());
     const connections = Array.from(this.#connections.values(), ({ connection }) => connection);
@@ -191,7 +191,7 @@ export class GrpcListener implements Listener {
         service,
         certificateOf(call),
         () => this.#refusal(service),
-        () => this.#isSilent(peer),
+        () => this.#hasPingTimedOut(peer),
         (session, streamClosed) => {
           this.#sessions.set(session, streamClosed);
           void streamClosed.then(() => this.#sessions.delete(session));
@@ -216,6 +216,7 @@ export class GrpcListener implements Listener {
     return (method: { path: string }, call: ServerInterceptingCallInterface) => new SessionCall(method.path, call);
   }
 
+  /** The error with which a new session of this service is refused; null if it is within the limit. Health checks (`forProbes`) have a higher limit. */
   #refusal({ forProbes }: Service): { code: string; message: string } | null {
     const { maxSessions } = this.#options;
     const at = `${this.#address.host}:${this.#address.port}`;
@@ -262,7 +263,7 @@ function endFailedCalls(server: Http2Server, onFailed: ListenOptions["onFailed"]
 /** The HTTP/2 servers inside grpc-js, which has no public API for them. */
 function http2Servers(server: Server): Iterable<Http2Server> {
   const servers: unknown = Reflect.get(server, "http2Servers");
-  assert(servers instanceof Map, "grpc-js keeps its HTTP/2 servers in another place: its version is not the one this was written for");
+  assert(servers instanceof Map, "This version of grpc-js is not supported: its server has no `http2Servers` map");
   return servers.keys() as Iterable<Http2Server>;
 }
 

@@ -23,8 +23,8 @@ import { findHostClients, type IsHostClient } from "./host-clients.ts";
 /** How long `close` waits for the streams of closed sessions to end. */
 const CLOSE_TIMEOUT_MS = 1000;
 
-/** The network of this machine. Sessions are bidirectional gRPC streams. They share one connection per peer, lane and message limit, because grpc-js
- * has one message limit for each channel. */
+/** The network of this machine. Sessions are bidirectional gRPC streams. They share a connection if they have the same peer, `lane` (a name by which
+ * callers keep bulk data apart from heartbeats) and maximum message size, which grpc-js sets per channel. */
 export class GrpcNetwork implements Network {
   readonly hostName = hostname();
   /** The connections on which new sessions are opened. */
@@ -93,13 +93,14 @@ export class GrpcNetwork implements Network {
   }
 
   listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
-    // Listening does not wait for the lookup: the container engine answers it on the same machine, long before the first client comes.
+    // In a container, a DNS lookup finds out which client addresses belong to the container's host. Listening does not wait for it: the container engine
+    // answers long before the first client connects.
     let isHostClient: IsHostClient = () => false;
     void this.#findHostClients(this.#hostClientLookup.signal).then((found) => (isHostClient = found));
     return FramedListener.listen(at, accept, options, (host) => isHostClient(host));
   }
 
-  /** Breaks all dialled sessions at once, so that their peers see what they see when a process is killed. */
+  /** Aborts all dialled sessions at once. To their peers it looks as if this process had been killed. */
   destroy(): void {
     this.#closed = true;
     this.#hostClientLookup.abort();

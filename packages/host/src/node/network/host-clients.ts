@@ -11,7 +11,7 @@ const LOOKUP_MS = 5000;
 
 /** Finds out which clients are on the host of this container. That matters on macOS and Windows, where containers run in a virtual machine and the host
  * cannot reach their addresses. The engine's DNS server there resolves host.docker.internal. On Linux that name can only be in /etc/hosts (`--add-host`),
- * which is not read here, so no client counts as one on the host. */
+ * which is not read here, so on Linux the result is false for every client. */
 export async function findHostClients(signal: AbortSignal): Promise<IsHostClient> {
   if (!isInContainer()) return () => false;
   const resolver = new Resolver({ timeout: LOOKUP_MS, tries: 1 });

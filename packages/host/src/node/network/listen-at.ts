@@ -27,6 +27,7 @@ export async function listenAt(server: net.Server, { host, port: wanted }: Addre
       (error: NodeJS.ErrnoException) => error,
     );
     if (failed === null) return { port, close: async () => void (await Promise.all([close(server), close(ipv6Server)])) };
+    // ::1 is not available. Another port is tried only if the system picked this one and it is in use at ::1; otherwise IPv4 alone is served.
     if (wanted !== 0 || failed.code !== "EADDRINUSE" || attempt === ATTEMPTS) return { port, close: () => close(server) };
     await close(server);
   }

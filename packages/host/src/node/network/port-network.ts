@@ -14,7 +14,7 @@ interface SessionRequest {
 type Accept = Service["accept"];
 
 const PEER = "another thread";
-const ONLY_DIALS = "A thread only dials";
+const DIAL_ONLY_MESSAGE = "The network of a worker thread can only dial; it cannot probe or listen";
 
 /** The Network of a worker thread. Every session it dials goes to the thread at the other end of a MessagePort; it cannot listen. */
 export class PortNetwork implements Network {
@@ -45,15 +45,15 @@ export class PortNetwork implements Network {
   }
 
   probe(): never {
-    throw new Error(ONLY_DIALS);
+    throw new Error(DIAL_ONLY_MESSAGE);
   }
 
   listen(): never {
-    throw new Error(ONLY_DIALS);
+    throw new Error(DIAL_ONLY_MESSAGE);
   }
 
   listenFramed(): never {
-    throw new Error(ONLY_DIALS);
+    throw new Error(DIAL_ONLY_MESSAGE);
   }
 
   async close(): Promise<void> {

@@ -7,10 +7,11 @@ import { WindowedSession } from "../../windowed-session.ts";
 type PortMessage =
   | { readonly kind: "accepted"; readonly attributes: Attributes }
   | { readonly kind: "frame"; readonly frame: Uint8Array }
+  /** Flow control: the receiver has consumed this many more bytes. */
   | { readonly kind: "taken"; readonly bytes: number }
   | { readonly kind: "end"; readonly reason: Reason };
 
-/** One end of a session between two threads of this process. It has a message port of its own, and behaves as a session with another machine. */
+/** One end of a session between two threads of this process. It has a message port of its own, and behaves like a session with another machine. */
 export class PortSession extends WindowedSession {
   readonly certificate: PeerCertificate | null = null;
   attributes: Attributes;

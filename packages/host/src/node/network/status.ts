@@ -43,8 +43,8 @@ export function reasonOf(grpc: Grpc, status: StatusObject, peer: string, accepte
     case grpc.status.CANCELLED:
     case grpc.status.INTERNAL:
       return accepted
-        ? { kind: "reset", message: `${peer} broke the session off: ${status.details}` }
-        : { kind: "unreachable", message: `${peer} broke off before it accepted the session: ${status.details}` };
+        ? { kind: "reset", message: `${peer} aborted the session: ${status.details}` }
+        : { kind: "unreachable", message: `${peer} aborted the call before accepting the session: ${status.details}` };
     default:
       return { kind: "rejected", code: grpc.status[status.code] ?? String(status.code), message: status.details };
   }

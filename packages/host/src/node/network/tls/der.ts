@@ -32,7 +32,7 @@ export function* elementsOf(bytes: Uint8Array): Generator<DerElement, undefined>
 export function signedFields(der: Uint8Array): DerElement[] {
   const signed = elementsOf(der).next().value;
   const fields = signed && elementsOf(signed.content).next().value;
-  assert(fields, "a certificate or list of revoked ones is empty");
+  assert(fields, "a certificate or certificate revocation list is empty");
   return [...elementsOf(fields.content)];
 }
 
@@ -46,7 +46,7 @@ export function certificateFields(der: Uint8Array): Readonly<Record<"serialNumbe
   return { serialNumber, issuer, subject };
 }
 
-/** Reads `YYMMDDhhmmssZ`, or with all four digits of the year from 2050 on.
+/** Parses a time: `YYMMDDhhmmssZ` (UTCTime), or `YYYYMMDDhhmmssZ` (GeneralizedTime, used from 2050 on).
  * @returns milliseconds since the Unix epoch */
 export function timeOf({ tag, content }: DerElement): number {
   const text = Buffer.from(content).toString("latin1");

@@ -14,13 +14,14 @@ export interface DialledTls {
   readonly credentials: ChannelCredentials;
   /** The peer's certificate from the last successful handshake. */
   readonly certificate: PeerCertificate | null;
-  /** Why TLS made the last attempt to connect fail; null if it did not. */
+  /** The TLS error of the last attempt to connect; null if there was none. */
   readonly failure: Reason | null;
   /** Call when the peer has responded on this channel, which proves that it accepts this side's certificate. Clears `failure`. */
   answered(): void;
 }
 
-/** Dials with TLS on behalf of grpc-js, whose own credentials neither tell why a handshake failed nor can dial an IP address without a warning.
+/** Creates channel credentials that do the TLS handshake themselves. Those of grpc-js do not tell why a handshake failed, and cause a warning when an IP
+ * address is dialled.
  * @param peer the peer's host and port, for messages */
 export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = host, onCertified }: DialTls, keys: TlsKeys): DialledTls {
   let certificate: PeerCertificate | null = null;
@@ -58,7 +59,7 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
           code: "TLS_FAILED",
           message:
             secured.alpnProtocol === "h2"
-              ? `${peer} closed the connection after the TLS handshake: it refuses the certificate of this side, or wants one`
+              ? `${peer} closed the connection after the TLS handshake: it refuses the certificate of this side, or requires one`
               : `${peer} cannot be reached with TLS: ${whyHandshakeFailed("ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL")}`,
         };
         resolve({ socket: secured, secure: true });

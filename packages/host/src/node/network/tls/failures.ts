@@ -1,14 +1,14 @@
-/** OpenSSL reports the same error for an unknown authority and for an intermediate one whose certificate the other side did not send. */
+/** OpenSSL reports the same error for an unknown certificate authority (CA) and for an intermediate CA whose certificate the peer did not send. */
 const UNKNOWN_ISSUER =
-  "its certificate is signed by an authority that is not trusted here (ssl.truststore.location), or it does not send the certificate of one in between";
+  "its certificate is signed by an authority that is not trusted here (ssl.truststore.location), or it does not send the certificate of an intermediate authority";
 
-/** Explains the error codes of OpenSSL and Node.js, and says what to change. */
+/** Explains the error codes of OpenSSL and Node.js, and says what to change. In these texts "it" is the peer, and "this side" is this process. */
 const reasons: ReadonlyMap<string, string> = new Map([
   ["CERT_HAS_EXPIRED", "its certificate has expired; renew it"],
   ["CERT_NOT_YET_VALID", "its certificate is not valid yet; check the clocks of both machines"],
   [
     "DEPTH_ZERO_SELF_SIGNED_CERT",
-    "its certificate is signed by itself, not by an authority that is trusted here (ssl.truststore.location)",
+    "its certificate is self-signed, not signed by an authority that is trusted here (ssl.truststore.location)",
   ],
   ["SELF_SIGNED_CERT_IN_CHAIN", "its certificate is signed by an authority that is not trusted here (ssl.truststore.location)"],
   ["UNABLE_TO_GET_ISSUER_CERT", "its certificate is signed by an authority that is not trusted here (ssl.truststore.location)"],
@@ -16,22 +16,22 @@ const reasons: ReadonlyMap<string, string> = new Map([
   ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", UNKNOWN_ISSUER],
   ["CERT_SIGNATURE_FAILURE", "its certificate is signed by an authority that is not trusted here (ssl.truststore.location)"],
   ["CERT_REVOKED", "its certificate has been revoked (ssl.crl.location)"],
-  ["UNABLE_TO_GET_CRL", "ssl.crl.location has no list of an authority that signed its certificate; add that list"],
-  ["UNABLE_TO_GET_CRL_ISSUER", "ssl.crl.location has no list of an authority that signed its certificate; add that list"],
-  ["CRL_SIGNATURE_FAILURE", "ssl.crl.location has a list that its authority has not signed; get it anew"],
-  ["CRL_NOT_YET_VALID", "ssl.crl.location has a list that is not valid yet; check the clocks of both machines"],
-  ["CRL_HAS_EXPIRED", "ssl.crl.location has a list of its authority that has ended; renew that file"],
-  ["INVALID_PURPOSE", "its certificate is not made for this use; it needs the extended key usage clientAuth or serverAuth"],
-  ["ERR_SSL_UNSUPPORTED_PROTOCOL", "it speaks no version of TLS that is allowed here (ssl.enabled.protocols)"],
-  ["ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION", "it speaks no version of TLS that is allowed here (ssl.enabled.protocols)"],
+  ["UNABLE_TO_GET_CRL", "ssl.crl.location has no revocation list from an authority that signed its certificate; add that list"],
+  ["UNABLE_TO_GET_CRL_ISSUER", "ssl.crl.location has no revocation list from an authority that signed its certificate; add that list"],
+  ["CRL_SIGNATURE_FAILURE", "ssl.crl.location has a revocation list with an invalid signature; get a new copy from its authority"],
+  ["CRL_NOT_YET_VALID", "ssl.crl.location has a revocation list that is not valid yet; check the clocks of both machines"],
+  ["CRL_HAS_EXPIRED", "ssl.crl.location has an expired revocation list for its certificate's authority; renew that file"],
+  ["INVALID_PURPOSE", "its certificate is not valid for this purpose; it needs the extended key usage clientAuth or serverAuth"],
+  ["ERR_SSL_UNSUPPORTED_PROTOCOL", "it supports none of the TLS versions that are allowed here (ssl.enabled.protocols)"],
+  ["ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION", "it supports none of the TLS versions that are allowed here (ssl.enabled.protocols)"],
   ["ERR_SSL_NO_SHARED_CIPHER", "it has no cipher suite in common with this side (ssl.cipher.suites)"],
-  ["ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE", "it has no cipher suite in common with this side, or it wants a certificate"],
-  ["ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED", "it wants a certificate, and this side has none (ssl.keystore.location)"],
+  ["ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE", "it has no cipher suite in common with this side, or it requires a certificate"],
+  ["ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED", "it requires a certificate, and this side has none (ssl.keystore.location)"],
   ["ERR_SSL_TLSV1_ALERT_UNKNOWN_CA", "it does not trust the authority that signed the certificate of this side"],
   ["ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE", "it refuses the certificate of this side"],
   [
     "ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN",
-    "it refuses the certificate of this side: its authority, or a host name that the certificate lacks",
+    "it refuses the certificate of this side: it does not trust the authority, or the certificate lacks the host name",
   ],
   ["ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED", "it refuses the certificate of this side, which has expired"],
   ["ERR_SSL_SSLV3_ALERT_CERTIFICATE_REVOKED", "it refuses the certificate of this side, which has been revoked"],
@@ -49,7 +49,7 @@ export function speaksNoTls(error: unknown): boolean {
 }
 
 /** Explains why a TLS handshake failed. The sentence has the other side as its subject.
- * @param error as node:tls gives it: an error, or for certificates a mere code */
+ * @param error as node:tls gives it: an Error, or just the error code if a certificate was refused */
 export function whyHandshakeFailed(error: unknown): string {
   const { code, message } = error instanceof Error ? (error as NodeJS.ErrnoException) : { code: String(error), message: String(error) };
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return `its certificate is for other host names: ${message}`;

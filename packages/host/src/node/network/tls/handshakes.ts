@@ -30,10 +30,11 @@ interface PendingHandshake {
   readonly timer: NodeJS.Timeout;
 }
 
-/** @param certificate null for a client that presents no certificate */
+/** Hands a connection to the listener, which serves it.
+ * @param certificate null for a client that presents no certificate */
 export type Admit = (socket: net.Socket, certificate: PeerCertificate | null) => void;
 
-/** Performs the TLS handshake on accepted connections, for any listener. */
+/** Performs the TLS handshake on accepted connections, for any listener. In the reasons that it reports to `onFailed`, "it" is the client. */
 export class Handshakes {
   readonly #tls: ListenTls;
   readonly #admit: Admit;
@@ -60,9 +61,9 @@ export class Handshakes {
       handshakeTimeout: 2 * limits.timeoutMs,
       ...(protocol === null ? {} : { ALPNProtocols: [protocol] }),
     });
-    this.#server.on("secureConnection", (socket) => this.#endIfFailed(socket, () => this.#secured(socket)));
+    this.#server.on("secureConnection", (socket) => this.#closeOnError(socket, () => this.#secured(socket)));
     this.#server.on("tlsClientError", (error, socket) => {
-      // A client that merely goes away, as a probe does, is no failure.
+      // A client that just disconnects, as a health probe does, is not reported as a failure.
       if ((error as NodeJS.ErrnoException).code === "ECONNRESET") this.#removePending(peerOf(socket));
       else this.#refuse(peerOf(socket), whyHandshakeFailed(error));
     });
@@ -74,9 +75,9 @@ export class Handshakes {
     const { timeoutMs, connections } = this.#limits;
     const [oldest] = this.#pending.keys();
     if (oldest !== undefined && this.#pending.size >= connections)
-      this.#refuse(oldest, `it had not finished the TLS handshake when ${connections} others began one`);
-    const late = `it did not finish the TLS handshake within ${timeoutMs} ms`;
-    this.#pending.set(peer, { socket, timer: setTimeout(() => this.#refuse(peer, late), timeoutMs) });
+      this.#refuse(oldest, `it had the oldest unfinished TLS handshake when the limit of ${connections} concurrent handshakes was reached`);
+    const timeoutReason = `it did not finish the TLS handshake within ${timeoutMs} ms`;
+    this.#pending.set(peer, { socket, timer: setTimeout(() => this.#refuse(peer, timeoutReason), timeoutMs) });
     socket.on("error", () => {});
     socket.once("close", () => {
       if (this.#pending.get(peer)?.socket === socket) this.#removePending(peer);
@@ -86,13 +87,13 @@ export class Handshakes {
       // The client has closed the connection without sending anything, as a probe does. A server of node:http would leave the socket half-open.
       if (!(head instanceof Uint8Array)) return void socket.destroy();
       socket.unshift(head);
-      this.#endIfFailed(socket, () => this.#handleFirstByte(peer, socket, head[0] === HANDSHAKE_RECORD));
+      this.#closeOnError(socket, () => this.#handleFirstByte(peer, socket, head[0] === HANDSHAKE_RECORD));
     });
   }
 
   /** An unexpected error, such as one about an odd certificate, ends only the connection that caused it. Thrown in an event handler, it would end the
    * process. */
-  #endIfFailed(socket: net.Socket, proceed: () => void): void {
+  #closeOnError(socket: net.Socket, proceed: () => void): void {
     const peer = peerOf(socket);
     try {
       proceed();
@@ -103,7 +104,7 @@ export class Handshakes {
     }
   }
 
-  /** Breaks the connections whose handshake is in progress. */
+  /** Aborts the connections whose handshake is in progress. */
   close(): void {
     for (const peer of this.#pending.keys()) this.#removePending(peer)?.socket.destroy();
   }
@@ -122,14 +123,14 @@ export class Handshakes {
     } else if (this.#tls.plainToo) {
       this.#removePending(peer);
       this.#admit(socket, null);
-    } else this.#refuse(peer, "it does not speak TLS, which this listener wants", this.#isHttp ? NEEDS_HTTPS : "");
+    } else this.#refuse(peer, "it does not speak TLS, which this listener requires", this.#isHttp ? NEEDS_HTTPS : "");
   }
 
   #secured(socket: tls.TLSSocket): void {
     const peer = peerOf(socket);
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined && this.#tls.clientCertificate === "required")
-      return this.#refuse(peer, "it shows no certificate, which this listener wants (ssl.client.auth)");
+      return this.#refuse(peer, "it presents no certificate, but this listener requires one (ssl.client.auth)");
     if (certificate !== undefined && !socket.authorized) return this.#refuse(peer, whyHandshakeFailed(socket.authorizationError));
     if (certificate !== undefined && this.#keys !== null && !isTrusted(socket, this.#keys))
       return this.#refuse(peer, whyHandshakeFailed("UNABLE_TO_GET_ISSUER_CERT"));
@@ -139,7 +140,8 @@ export class Handshakes {
     if (!socket.destroyed) this.#admit(socket, peerCertificate(certificate));
   }
 
-  /** @param answer what the client is told in plain text before its connection ends */
+  /** Closes a connection whose handshake is in progress, and reports why.
+   * @param answer a response that is sent without TLS before the connection is closed */
   #refuse(peer: string, why: string, answer = ""): void {
     const pending = this.#removePending(peer);
     if (pending === null) return;

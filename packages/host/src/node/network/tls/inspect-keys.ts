@@ -5,6 +5,7 @@ import type { TlsKeys } from "../../../network.ts";
 import { missingAuthority } from "./certificate-chain.ts";
 import { contextOptions } from "./secure-context.ts";
 
+/** Facts about the certificate that this process presents to its peers. */
 export interface OwnCertificate {
   readonly subject: string;
   /** When the certificate becomes valid, in milliseconds since the Unix epoch. */
@@ -19,9 +20,9 @@ export interface OwnCertificate {
   isFor(host: string): boolean;
 }
 
-const KEY_MISMATCH = "the private key belongs to another certificate than the first one, which must be that of the key";
+const KEY_MISMATCH = "the private key does not match the first certificate; the key's own certificate must come first";
 
-/** Explains the error codes and texts of OpenSSL. */
+/** Explains the error codes and texts of OpenSSL. In the explanations "it" is the file with the keys. */
 const problems: readonly (readonly [RegExp, string])[] = [
   [/KEY_VALUES_MISMATCH|key values mismatch/i, KEY_MISMATCH],
   [/NO_START_LINE|no start line/i, "it holds no certificate and private key in PEM"],
@@ -30,12 +31,12 @@ const problems: readonly (readonly [RegExp, string])[] = [
     "the password is missing or wrong",
   ],
   [/UNSUPPORTED|unsupported/, "it is encrypted in a way that is no longer supported; export it again"],
-  [/ASN1|not enough data|wrong tag|header too long/i, "it is damaged, or has another format than its type says"],
+  [/ASN1|not enough data|wrong tag|header too long/i, "it is damaged, or its format does not match its declared type"],
 ];
 
-/** Checks that keys can be used.
+/** Checks that a TLS certificate and private key can be used.
  * @returns the certificate of this side; null for keys that only contain trusted authorities
- * @throws Error saying what is wrong with them, as the end of a sentence */
+ * @throws Error that says what is wrong; the caller puts the name of the file or setting before the message */
 export function inspectKeys(keys: TlsKeys): OwnCertificate | null {
   try {
     const secureContext = tls.createSecureContext(contextOptions(keys));

@@ -55,7 +55,7 @@ function objectIdentifier(bytes: Uint8Array): string {
     numbers.push(number);
     number = 0n;
   }
-  const [both = 0n, ...rest] = numbers;
-  const first = both < 80n ? both / 40n : 2n;
-  return [first, both - first * 40n, ...rest].join(".");
+  const [firstTwo = 0n, ...rest] = numbers;
+  const first = firstTwo < 80n ? firstTwo / 40n : 2n;
+  return [first, firstTwo - first * 40n, ...rest].join(".");
 }

@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import type { PeerCertificate } from "../../../network.ts";
 import { javaName } from "./java-name.ts";
 
-/** What a verified certificate says about its owner. */
+/** Extracts the names of the owner from a verified certificate. */
 export function peerCertificate({
   subject,
   subjectAltName,
@@ -11,7 +11,7 @@ export function peerCertificate({
   return { subject: distinguishedName(subject), javaName: javaName(raw), alternativeNames: alternativeNames(subjectAltName ?? "") };
 }
 
-/** Node.js gives one line per name component, from the country to the common name, already escaped as in RFC 2253. That RFC wants the reverse order. */
+/** Node.js gives one line per name component, from the country to the common name, already escaped as in RFC 2253. That RFC requires the reverse order. */
 function distinguishedName(subject: string | undefined): string {
   return (subject ?? "")
     .split("\n")

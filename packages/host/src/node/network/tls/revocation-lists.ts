@@ -41,17 +41,17 @@ export function readRevocationLists({ ca = "", crls = [] }: TlsKeys): Revocation
   try {
     tls.createSecureContext({ crl: [...crls] });
   } catch (error) {
-    throw new Error(`holds a damaged list: ${messageOf(error)}`, { cause: error });
+    throw new Error(`contains a damaged revocation list: ${messageOf(error)}`, { cause: error });
   }
   const authorities = certificatesIn(ca);
-  if (authorities.length === 0) throw new Error("has lists of authorities, and none is trusted (ssl.truststore.location)");
+  if (authorities.length === 0) throw new Error("has revocation lists, but no trusted authority is configured (ssl.truststore.location)");
   const names = new Map(authorities.map(({ raw, subject }) => [readCertificate(raw).subject, subject.replaceAll("\n", ", ")]));
   const lists = crls.map((pem) => readList(derOf(pem)));
   for (const [issuer, name] of names)
     if (!lists.some((list) => list.issuer === issuer))
-      throw new Error(`has no list of ${name}, whose certificates would all be refused; add it, even if it is empty`);
+      throw new Error(`has no revocation list from ${name}, whose certificates would all be refused; add it, even if it is empty`);
   return lists.map(({ issuer, serialNumbers, beganMs, endsMs }) => ({
-    authority: names.get(issuer) ?? "an authority below the trusted ones",
+    authority: names.get(issuer) ?? "an intermediate authority",
     beganMs,
     endsMs,
     endsOn: endsMs === Infinity ? "" : new Date(endsMs).toISOString().slice(0, 10),
@@ -68,7 +68,7 @@ function readList(der: Uint8Array) {
   // An optional version comes first; then the signature algorithm, the issuer and thisUpdate. nextUpdate and the revoked certificates are optional.
   if (fields[0]?.tag === INTEGER) fields.shift();
   const [, issuer, began, ...rest] = fields;
-  assert(began, "a list of revoked certificates has no date");
+  assert(began, "a certificate revocation list has no date");
   const ends = rest.find(({ tag }) => tag === UTC_TIME || tag === GENERALIZED_TIME);
   const revoked = rest.find(({ tag }) => tag === SEQUENCE);
   const serialNumbers = new Set<string>();
@@ -86,6 +86,6 @@ function derOf(pem: string): Uint8Array {
 }
 
 function hexOf(element: DerElement | undefined): string {
-  assert(element, "a certificate or list of revoked ones lacks a field");
+  assert(element, "a certificate or certificate revocation list lacks a field");
   return Buffer.from(element.content).toString("hex");
 }

@@ -4,7 +4,7 @@ import type { TlsKeys } from "../../../network.ts";
 
 const contexts = new WeakMap<TlsKeys, tls.SecureContext>();
 
-/** The options of node:tls for these keys. TLS 1.2 is the oldest version in any case. */
+/** The options of node:tls for these keys. Versions before TLS 1.2 are never allowed. */
 export function contextOptions(keys: TlsKeys): tls.SecureContextOptions {
   return {
     cert: keys.cert,
