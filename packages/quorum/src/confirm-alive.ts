@@ -7,7 +7,7 @@ export interface ConfirmAliveOptions {
   readonly clock: Clock;
   /** A voter that has been silent for this long counts as dead. */
   readonly deadAfterMs: number;
-  /** How much longer a voter may have been silent than is reported, because the silence is measured from one heartbeat to the next. */
+  /** By how much a voter's `silentMs` may be too low, because it is measured from one heartbeat to the next. */
   readonly inaccuracyMs: number;
   /** A voter that is about to be removed and need not answer. */
   readonly except: number;
@@ -20,8 +20,9 @@ export interface ConfirmAliveOptions {
  * removed: another voter that has just died still counts as alive, and the remaining voters might then have no majority. */
 export async function confirmAlive({ clock, deadAfterMs, inaccuracyMs, except, members, readIndex }: ConfirmAliveOptions): Promise<void> {
   const finished = new AbortController();
+  // Only the heartbeats matter here, not the result of the read.
   readIndex(finished.signal).catch(() => {});
-  // A voter has answered if its silence is shorter than this check has lasted. A negative `silentMs` means that it was never heard.
+  // A voter has answered if its silence is shorter than this check has lasted. A negative `silentMs` means that it has never responded.
   const answered = ({ nodeId, voter, silentMs }: pb.QuorumMember, sinceMs: number): boolean =>
     !voter || nodeId === except || (silentMs >= 0 && silentMs + inaccuracyMs <= sinceMs);
   // Elapsed time is counted in polls, not read from the clock, because Raft does not count the silence of other voters either while this process is paused.

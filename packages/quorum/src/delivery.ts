@@ -4,6 +4,7 @@ import type { QuorumListener } from "./listener.ts";
 
 const READ_BYTES = 1 << 20;
 
+/** `committed`: the entries `from` to `to`, both included. `leading` and `lost`: this node has gained or lost the leadership of `term`. */
 type Event =
   | { readonly kind: "lost"; readonly term: number }
   | { readonly kind: "committed"; readonly from: number; readonly to: number }
@@ -35,7 +36,7 @@ export class Delivery {
     return this.#deliveredIndex;
   }
 
-  /** The term in which this node leads, as far as the listener was told; null otherwise. */
+  /** The term in which this node leads, as last reported to the listener; null otherwise. */
   get leadingTerm(): number | null {
     return this.#leadingTerm;
   }

@@ -14,6 +14,7 @@ import { listsDiffer, voterListProblem, addressProblem } from "./voter-list-prob
 const FOUNDING_MS = 250;
 /** How often the connected controllers are checked once there is a cluster; changes are also noticed at once. */
 const UPDATE_MS = 1000;
+/** How often an unchanged reason for waiting is logged again. */
 const LOG_AGAIN_MS = 10_000;
 /** A problem is reported only after it has lasted this long, because some are transient: a voter that returns with a new directory has no vote for a
  * moment, and of the two streams between two nodes one is opened before the other. */
@@ -23,7 +24,7 @@ const PROBLEM_AFTER_MS = 3_000;
 const DUPLICATE_AFTER_MS = 10_000;
 
 /** Keeps track of the other controllers. It decides which ones to connect to, tells Raft which are learners, and founds (bootstraps) the cluster when all
- * listed voters are ready. */
+ * voters in controller.quorum.voters (`listed`) are ready. */
 export class Discovery {
   readonly #options: QuorumOptions;
   readonly #engine: Engine;
@@ -31,11 +32,11 @@ export class Discovery {
   readonly #outbound: Outbound;
   #waitingFor: readonly string[] = [];
   #loggedAtMs = Number.NEGATIVE_INFINITY;
-  #logged = "";
+  #loggedText = "";
   #concerns: readonly string[] = [];
   /** Reports a problem only after it has lasted for a while. */
   readonly #problem: Debounced;
-  readonly #duplicate: Debounced;
+  readonly #duplicateIdError: Debounced;
   /** The learners that were last reported to Raft, joined into a string for comparison. */
   #learners = "";
   #voters: Voters | null = null;
@@ -44,13 +45,13 @@ export class Discovery {
   #timer: Timer | null = null;
   #closed = false;
 
-  constructor(options: QuorumOptions, engine: Engine, inbound: Inbound, peers: Outbound) {
+  constructor(options: QuorumOptions, engine: Engine, inbound: Inbound, outbound: Outbound) {
     this.#options = options;
     this.#engine = engine;
     this.#inbound = inbound;
-    this.#outbound = peers;
+    this.#outbound = outbound;
     this.#problem = new Debounced(options.host.clock, PROBLEM_AFTER_MS);
-    this.#duplicate = new Debounced(options.host.clock, DUPLICATE_AFTER_MS);
+    this.#duplicateIdError = new Debounced(options.host.clock, DUPLICATE_AFTER_MS);
   }
 
   /** Why no cluster can be founded or joined yet. */
@@ -135,7 +136,7 @@ export class Discovery {
 
   #tryFounding(): void {
     const { nodeId, directoryId, listed, bootstrap, metadataVersions, logger, host } = this.#options;
-    const duplicateId = this.#duplicate.update(this.#outbound.duplicateId);
+    const duplicateId = this.#duplicateIdError.update(this.#outbound.duplicateId);
     if (duplicateId !== null) return this.#engine.fail(new Error(`The controllers refuse this node: ${duplicateId}`));
     const state = checkFounding(
       { nodeId, directoryId, listed, joins: bootstrap.length > 0, metadataVersions, links: () => this.#outbound.links },
@@ -150,16 +151,17 @@ export class Discovery {
       return this.#engine.step({ kind: "found", voters, data: this.#options.founding(voters, level), term });
     }
     const connected = [...this.#outbound.links].flatMap(([peer, { handshake }]) => (handshake === null ? [] : [{ peer, handshake }]));
+    // If a peer that this node can reach does not connect back, the address that this node advertises may be wrong.
     const withoutInboundStream = connected.filter(({ peer }) => this.#inbound.of(peer) === null).map(({ peer }) => peer);
-    const unreached = withoutInboundStream.length === 0 ? null : addressProblem(nodeId, this.#options.nodeAddress(), withoutInboundStream);
+    const ownAddressProblem = withoutInboundStream.length === 0 ? null : addressProblem(nodeId, this.#options.nodeAddress(), withoutInboundStream);
     const handshakes = new Map(connected.map(({ peer, handshake }) => [peer, handshake]));
-    const problem = this.#problem.update(unreached ?? mayLackMajority(nodeId, listed, handshakes));
+    const problem = this.#problem.update(ownAddressProblem ?? mayLackMajority(nodeId, listed, handshakes));
     const waitingFor = problem === null ? state.waitingFor : [...state.waitingFor, problem];
     this.#waitingFor = waitingFor;
     const text = waitingFor.join("; ");
     const nowMs = host.clock.monotonicMs();
-    if (text === this.#logged && nowMs < this.#loggedAtMs + LOG_AGAIN_MS) return;
-    this.#logged = text;
+    if (text === this.#loggedText && nowMs < this.#loggedAtMs + LOG_AGAIN_MS) return;
+    this.#loggedText = text;
     this.#loggedAtMs = nowMs;
     const isMisconfigured = problem !== null || connected.some(({ handshake }) => listsDiffer(handshake, listed));
     logger[isMisconfigured ? "warn" : "info"]({ controller: nodeId, waitingFor }, `Controller ${nodeId} is in no cluster yet: ${text}`);

@@ -11,7 +11,7 @@ interface RaftState {
 
 const NO_VOTERS: Voters = [];
 
-/** Logs elections and changes of the voters. */
+/** Writes log lines for the operator about elections and changes of the voters, by comparing Raft's state after each step with the one before. */
 export class ElectionLog {
   readonly #nodeId: number;
   readonly #logger: Logger;

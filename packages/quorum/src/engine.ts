@@ -93,17 +93,18 @@ export class Engine {
     if (!this.#ended) this.writer.check();
   }
 
-  /** @returns the index that the entry has if it is committed
+  /** Proposes an entry for the log.
+   * @returns the index that the entry has if it is committed
    * @throws NotLeaderError before the listener's `leading` call, after its `lost` call, and during a leadership transfer
    * @throws VoterChangeError
    * @throws LogFailedError while the log refuses appends, such as on a full disk */
   propose(data: Uint8Array, voters: Voters | null): number {
-    assert(data.length > 0, () => "an empty entry was proposed: those mark the beginning of a term");
+    assert(data.length > 0, () => "an empty entry was proposed, but empty entries are reserved to mark the beginning of a term");
     const { raft } = this;
     if (this.#ended || raft.role !== "leader" || this.#delivery.leadingTerm !== raft.term || raft.transferring)
       throw this.notLeader("append an entry");
     if (this.log.failure !== null) throw this.log.failure;
-    // Raft judges a change of the voters by its log, so earlier proposals are passed to it first, and the change itself at once.
+    // Raft checks a change of the voters against its log. So earlier proposals are flushed to Raft first, and the change is flushed right after.
     if (voters !== null) {
       this.proposals.flush();
       const why = raft.whyNotVoters(voters);
@@ -122,7 +123,7 @@ export class Engine {
 
   step(input: Input): void {
     if (this.#ended) return;
-    assert(!this.#stepping, () => `input ${input.kind} came within a step`);
+    assert(!this.#stepping, () => `input ${input.kind} arrived while another step was running`);
     this.#stepping = true;
     let effects: Effects;
     try {
@@ -177,6 +178,7 @@ export class Engine {
     for (const read of effects.reads) this.#reads.answer(read.id, read.index);
   }
 
+  /** Passes changes of the leadership and newly committed entries on to the listener. */
   #deliver({ lost, committed, leading, transferUndone }: Effects): void {
     if (lost !== null) {
       this.proposals.lost();
@@ -205,6 +207,7 @@ export class Engine {
     this.step({ kind: "persisted", id });
   }
 
+  /** Reads entries that a follower needs and that are no longer in memory, and passes them to Raft. */
   async #load(load: Load): Promise<void> {
     let entries: readonly Entry[] = [];
     try {

@@ -9,7 +9,7 @@ const CACHE_BYTES = 1 << 20;
 const MAX_OPEN_FILES = 16;
 /** The producer id in the batch header of an entry that changes the voters. It marks these entries, so that they are found when the log is opened without
  * decoding every record. */
-const SETS_VOTERS = 1;
+const VOTER_CHANGE_PRODUCER_ID = 1;
 const SETTINGS: LogSettings = {
   segmentBytes: 16 << 20,
   segmentMs: Number.MAX_SAFE_INTEGER,
@@ -89,7 +89,7 @@ export class EntryLog {
     const key = voters === null ? null : encodeVoters(voters);
     const batch = encodeBatchSync(
       [{ key, value: data, timestamp: this.#clock.wallMs() }],
-      voters === null ? {} : { producerId: SETS_VOTERS },
+      voters === null ? {} : { producerId: VOTER_CHANGE_PRODUCER_ID },
     );
     const { baseOffset } = this.#log.append(batch, entry.term);
     assert(baseOffset === entry.index - 1, () => `entry ${entry.index} went to offset ${baseOffset} of ${this.#log.directory}`);
@@ -201,31 +201,31 @@ function openDirectory({ host, directory, logger, onFatal }: EntryLogOptions): P
 /** Reads every entry when the log is opened. Bits can flip while a process is down, and a controller may only vote if it still has everything it
  * acknowledged. */
 async function verify(log: Log): Promise<{ terms: LogPosition[]; voterEntries: number[] }> {
-  const [known] = log.damagedRanges;
-  if (known !== undefined) throw damaged(known);
+  const [knownDamage] = log.damagedRanges;
+  if (knownDamage !== undefined) throw damaged(knownDamage);
   const terms: LogPosition[] = [];
   const voterEntries: number[] = [];
   let index = log.startOffset;
   try {
     for await (const { baseOffset, lastOffset, leaderEpoch, producerId } of log.headers(log.startOffset)) {
       index++;
-      if (producerId === SETS_VOTERS) voterEntries.push(index);
+      if (producerId === VOTER_CHANGE_PRODUCER_ID) voterEntries.push(index);
       const term = terms.at(-1)?.term ?? 0;
       if (baseOffset !== index - 1 || lastOffset !== baseOffset || leaderEpoch < term)
         throw new DamagedControllerError(
-          `Cannot start the controller: offsets ${baseOffset} to ${lastOffset} of term ${leaderEpoch} in ${log.directory} are where entry ${index} of term ${term} or later should be. ${REMEDY}`,
+          `Cannot start the controller: offsets ${baseOffset} to ${lastOffset} of term ${leaderEpoch} in ${log.directory} were found where entry ${index} of term ${term} or later was expected. ${REMEDY}`,
         );
       if (leaderEpoch > term) terms.push({ index, term: leaderEpoch });
     }
   } catch (error) {
     throw error instanceof LogDamagedError ? damaged(error) : error;
   }
-  assert(index === log.endOffset, () => `read entries to ${index} of ${log.endOffset} in ${log.directory}`);
+  assert(index === log.endOffset, () => `read entries up to ${index}, but ${log.directory} ends at ${log.endOffset}`);
   return { terms, voterEntries };
 }
 
 const REMEDY =
-  "Restore the file from a copy; or, where other controllers hold the same entries, remove this node's controller directory so that it returns as a new voter";
+  "Restore the file from a copy; or, if other controllers have the same entries, remove this node's controller directory so that it returns as a new voter";
 
 function damaged(range: { readonly file: string; readonly from: number; readonly until: number }): Error {
   return new DamagedControllerError(

@@ -4,7 +4,7 @@ export class DamagedControllerError extends Error {
   override readonly name = "DamagedControllerError";
 }
 
-/** The voters cannot be changed now; a later attempt may succeed. */
+/** The set of Raft voters cannot be changed now; a later attempt may succeed. */
 export class VoterChangeError extends Error {
   override readonly name = "VoterChangeError";
 

@@ -6,7 +6,7 @@ import type { Link } from "./link.ts";
 import type { Peer } from "./options.ts";
 import { listsDiffer } from "./voter-list-problems.ts";
 
-/** Whether an empty controller may found (bootstrap) a new cluster. */
+/** Whether an empty controller (one without log entries or a cluster id) may found, that is bootstrap, a new cluster. */
 export type FoundingState =
   /** The controller may found the cluster, with these voters, in a term after `term`. `level` is the highest metadata.version that every voter supports. */
   | { readonly kind: "ready"; readonly voters: Voters; readonly term: number; readonly level: number }
@@ -30,12 +30,12 @@ export interface FoundingOptions {
 export function checkFounding(options: FoundingOptions, clusterId: string | null): FoundingState {
   const { nodeId, directoryId, listed, joins, metadataVersions, links } = options;
   if (clusterId !== null)
-    return wait([`this node belongs to cluster ${clusterId}, but its controller is empty: it waits for the state that the others hold`]);
+    return wait([`this node belongs to cluster ${clusterId}, but its controller is empty: it waits to receive the state from the other controllers`]);
   if (!listed.some((peer) => peer.nodeId === nodeId))
     return wait([
       joins
-        ? "this controller is none of those that found a cluster: it waits for the state of the cluster that controller.quorum.bootstrap.servers names"
-        : `controller.quorum.voters (${listText(listed)}) does not name this node: it waits for the state that they hold`,
+        ? "this controller joins an existing cluster: it waits to receive the state from the controllers in controller.quorum.bootstrap.servers"
+        : `controller.quorum.voters (${listText(listed)}) does not name this node: it waits to receive the state from those voters`,
     ]);
   const ownList = listText(listed);
   const voters = [{ nodeId, directoryId: directoryId as string }];
@@ -48,7 +48,7 @@ export function checkFounding(options: FoundingOptions, clusterId: string | null
     const theirs = link?.handshake ?? null;
     if (theirs === null) waitingFor.push(unreachableReason(peer, link?.failure ?? null));
     else if (!theirs.empty) waitingFor.push(alreadyInClusterReason(theirs, listed));
-    else if (theirs.listed !== ownList) waitingFor.push(differs(theirs, nodeId, ownList));
+    else if (theirs.listed !== ownList) waitingFor.push(differentListReason(theirs, nodeId, ownList));
     else {
       voters.push({ nodeId: peer.nodeId, directoryId: theirs.directoryId });
       term = Math.max(term, theirs.term);
@@ -59,13 +59,13 @@ export function checkFounding(options: FoundingOptions, clusterId: string | null
   if (ranges.some(({ min }) => min > level)) waitingFor.push(incompatibleVersionsReason(ranges));
   if (waitingFor.length > 0) return wait(waitingFor);
   const lowest = Math.min(...listed.map((peer) => peer.nodeId));
-  if (lowest !== nodeId) return wait([`controller ${lowest}, the lowest of ${ownList}, is to found the cluster`]);
+  if (lowest !== nodeId) return wait([`controller ${lowest}, which has the lowest node id in ${ownList}, must found the cluster`]);
   return { kind: "ready", voters: voters.toSorted((one, other) => one.nodeId - other.nodeId), term, level };
 }
 
 function incompatibleVersionsReason(ranges: readonly MetadataVersions[]): string {
   const listed = ranges.map(({ min, max }) => `${min} to ${max}`).join(", ");
-  return `the controllers support metadata.version ${listed}, with no level in common: begin with the same version of Ottla everywhere`;
+  return `the controllers support metadata.version ${listed}, with no level in common: start all of them with the same version of Ottla`;
 }
 
 function wait(waitingFor: readonly string[]): FoundingState {
@@ -73,7 +73,7 @@ function wait(waitingFor: readonly string[]): FoundingState {
 }
 
 function unreachableReason({ nodeId, address: { host, port } }: Peer, failure: string | null): string {
-  return `a cluster is founded once every voter can be asked; controller ${nodeId} at ${host}:${port} cannot be reached${failure === null ? "" : ` (${failure})`}`;
+  return `a cluster is founded only when every voter is reachable; controller ${nodeId} at ${host}:${port} cannot be reached${failure === null ? "" : ` (${failure})`}`;
 }
 
 function alreadyInClusterReason(theirs: Handshake, ownList: readonly Peer[]): string {
@@ -81,9 +81,9 @@ function alreadyInClusterReason(theirs: Handshake, ownList: readonly Peer[]): st
   const lists = listsDiffer(theirs, ownList)
     ? `; its controller.quorum.voters is ${listed}, this one's is ${listText(ownList)}: correct the one that is wrong`
     : "";
-  return `controller ${nodeId} belongs to a cluster already${clusterId === null ? "" : ` (${clusterId})`}: this one is empty, founds none, and waits for the state of that cluster${lists}`;
+  return `controller ${nodeId} belongs to a cluster already${clusterId === null ? "" : ` (${clusterId})`}: this controller is empty and waits to receive the state of that cluster instead of founding a new one${lists}`;
 }
 
-function differs(theirs: Handshake, nodeId: number, ownList: string): string {
+function differentListReason(theirs: Handshake, nodeId: number, ownList: string): string {
   return `controller.quorum.voters differs: controller ${theirs.nodeId} lists ${theirs.listed === "" ? "nobody" : theirs.listed}, this controller ${nodeId} lists ${ownList}; give every voter the same list`;
 }

@@ -11,7 +11,7 @@ export interface Handshake {
   readonly clusterId: string | null;
   /** Whether the controller has no entries, knows no voters and belongs to no cluster. */
   readonly empty: boolean;
-  /** The controller's controller.quorum.voters, as {@link listText} formats them. */
+  /** The controller's controller.quorum.voters, as {@link voterListText} formats them. */
   readonly listed: string;
   readonly term: number;
   readonly address: Address;
@@ -40,7 +40,8 @@ export function handshakeAttributes(handshake: Handshake): Attributes {
   };
 }
 
-/** @throws NetworkError rejected: the attributes are not those of a controller */
+/** Parses the handshake from the attributes of a session.
+ * @throws NetworkError of kind "rejected" if the attributes are not those of a controller */
 export function readHandshake(attributes: Attributes): Handshake {
   const address = attributes["ottla-address"] ?? "";
   const colon = address.lastIndexOf(":");

@@ -14,6 +14,7 @@ export class HeldMessages {
     if (envelopes.length > 0) this.#held.push({ after, envelopes });
   }
 
+  /** Sends the messages that waited for the write `id` or an earlier one. */
   persisted(id: number): void {
     for (let head = this.#held[0]; head !== undefined && head.after <= id; head = this.#held[0]) {
       this.#held.shift();

@@ -13,6 +13,7 @@ interface Incoming {
 }
 
 export interface InboundOptions {
+  /** This controller's own handshake. */
   own(): Handshake;
   readonly logger: Logger;
   /** The peer's handshake on the outgoing stream to `nodeId`; null while that stream is not connected. */
@@ -38,6 +39,7 @@ export class Inbound {
     for (const { from } of this.#sessions.values()) yield from;
   }
 
+  /** The handshake on the stream from controller `nodeId`; null without such a stream. */
   of(nodeId: number): Handshake | null {
     return this.#sessions.get(nodeId)?.from ?? null;
   }
@@ -50,11 +52,11 @@ export class Inbound {
     const from = readHandshake(session.attributes);
     checkHandshake(from, own, session.attributes["ottla-expected-node-id"]);
     const previous = this.#sessions.get(from.nodeId);
-    this.#requireOnlyOne(from, previous);
+    this.#rejectDuplicateNodeId(from, previous);
     if (previous === undefined && this.#sessions.size >= MAX_PEERS)
       throw rejection(
         "POLICY_VIOLATION",
-        `Controller ${own.nodeId} already has streams of ${MAX_PEERS} other controllers, which is the limit`,
+        `Controller ${own.nodeId} already has streams from ${MAX_PEERS} other controllers, which is the limit`,
       );
     previous?.session.close();
     const done = this.#read(from, session);
@@ -73,7 +75,7 @@ export class Inbound {
   /** Refuses a second process with the same node id. A node whose directory was replaced has closed its old streams before it connects again, so two
    * directories at the same time mean two nodes.
    * @throws NetworkError */
-  #requireOnlyOne({ nodeId, directoryId }: Handshake, previous: Incoming | undefined): void {
+  #rejectDuplicateNodeId({ nodeId, directoryId }: Handshake, previous: Incoming | undefined): void {
     const reached = this.#options.reached(nodeId);
     // Of two processes with the same node id, the one at the address that this node connects to is kept.
     if (reached?.directoryId === directoryId) return;

@@ -37,6 +37,7 @@ export class Link {
   readonly #running: Promise<void>;
   #session: Session | null = null;
   #connectedAtMs = 0;
+  /** Cuts short the current pause between two attempts to connect; null outside of a pause. */
   #endPause: (() => void) | null = null;
   /** Set when the peer is known to be running. The next attempt then follows without a pause, and the backoff starts again. */
   #skipBackoff = false;
@@ -84,11 +85,11 @@ export class Link {
       return false;
     }
     this.#queuedBytes += bytes.length;
-    const ended = (): void => {
+    const onSent = (): void => {
       this.#queuedBytes -= bytes.length;
     };
     // A failure needs no handling here: the end of the session is noticed in #run, and Raft resends lost messages.
-    session.send([bytes]).then(ended, ended);
+    session.send([bytes]).then(onSent, onSent);
     return true;
   }
 
@@ -153,6 +154,7 @@ export class Link {
     this.#endPause = null;
   }
 
+  /** Connects to the next address in turn. Returns null on failure, and stores the reason in `#failure`. */
   async #dial(attempt: number): Promise<Session | null> {
     const { host, nodeId, logger } = this.#options;
     const addresses = this.#options.addresses();

@@ -11,7 +11,7 @@ export interface CommittedEntry {
 
 /** The replicated state machine. Its methods are called in order, one at a time, and may call `propose`. An exception is fatal. */
 export interface QuorumListener {
-  /** Entries are committed. Each index comes once and without gaps, beginning after the restored state. */
+  /** Delivers committed entries. Each index is delivered once and without gaps, beginning after the restored state. */
   committed(entries: readonly CommittedEntry[]): void;
   /** This node leads, and everything before its term has been delivered. From now on `propose` works. */
   leading(term: number): void;

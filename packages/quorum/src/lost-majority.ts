@@ -16,12 +16,12 @@ export function lostMajority(voters: Voters, running: ReadonlyMap<number, Uuid>)
   return `${cause}, so the voters ${voters.map(({ nodeId }) => nodeId).join(", ")} have no majority and can elect no leader; stop these nodes and run ottla controller recover on one that has kept its controller directory, such as this one`;
 }
 
-/** Returns advice for the operator if an empty controller finds that half of the listed voters or more are empty, so that the cluster may have lost its
- * majority; null otherwise. An empty controller knows the voters only from controller.quorum.voters.
+/** Returns advice for the operator if this controller is empty (has no log) and half of the voters or more are empty too, so that the cluster may have
+ * lost its majority; null otherwise. An empty controller knows the voters only from controller.quorum.voters (`listed`).
  * @param connected the handshakes of the connected controllers, by node id */
 export function mayLackMajority(nodeId: number, listed: readonly Peer[], connected: ReadonlyMap<number, Handshake>): string | null {
   const nonEmpty = listed.filter((peer) => connected.get(peer.nodeId)?.empty === false).map((peer) => peer.nodeId);
   const empty = listed.filter((peer) => peer.nodeId === nodeId || connected.get(peer.nodeId)?.empty === true).map((peer) => peer.nodeId);
   if (nonEmpty.length === 0 || 2 * empty.length < listed.length) return null;
-  return `controllers ${empty.join(", ")} are empty, so controller ${nonEmpty.join(", ")} may have no majority to elect a leader; if it says so, stop these nodes and run ottla controller recover there`;
+  return `controllers ${empty.join(", ")} are empty, so controller ${nonEmpty.join(", ")} may have no majority to elect a leader; if it reports a lost majority, stop the empty nodes and run ottla controller recover on a controller that is not empty`;
 }

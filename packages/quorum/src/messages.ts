@@ -1,6 +1,7 @@
 import { pb, ProtocolError, uuidFromBytes, uuidToBytes, type Uuid } from "@ottla/protocol";
 import type { Entry, Message, Voters } from "./raft/index.ts";
 
+/** Encodes a Raft message as protobuf, for the stream to another controller. */
 export function encodeMessage(message: Message): Uint8Array {
   return pb.RaftMessage.encode({ term: message.term, message: body(message) });
 }
@@ -29,7 +30,7 @@ export function decodeMessage({ term, message }: pb.RaftMessage): Message {
     case "suspended":
       return { kind: "suspended", term, matchIndex: message.value.matchIndex };
     default:
-      throw new ProtocolError("INVALID_REQUEST", `Cannot read a Raft message of term ${term}: it holds none of the known messages`);
+      throw new ProtocolError("INVALID_REQUEST", `Cannot read a Raft message of term ${term}: its type is unknown`);
   }
 }
 
@@ -53,7 +54,7 @@ function fromProto({ voters }: pb.RaftVoters): Voters {
   if (found.length === 0 || unsorted)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Cannot take the voters [${found.map(({ nodeId }) => nodeId).join(", ")}]: they rise in node id, and there is at least one`,
+      `Cannot accept the voters [${found.map(({ nodeId }) => nodeId).join(", ")}]: there must be at least one, and their node ids must be in ascending order`,
     );
   return found;
 }
@@ -97,7 +98,7 @@ function requireOrder(term: number, request: pb.AppendRequest): void {
     if (entry.index !== index + 1 || entry.term < last || entry.term > term)
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `Cannot take entry (${entry.index}, term ${entry.term}) after (${index}, term ${last}) from a leader of term ${term}: indexes rise by one, terms never fall`,
+        `Cannot accept entry (${entry.index}, term ${entry.term}) after (${index}, term ${last}) from a leader of term ${term}: indexes must increase by one, and terms must neither decrease nor exceed the term of the leader`,
       );
     index = entry.index;
     last = entry.term;

@@ -24,6 +24,7 @@ export interface RestoredState {
   readonly voters: Voters;
 }
 
+/** The settings and callbacks with which a controller opens its Raft node, the `Quorum`. */
 export interface QuorumOptions {
   readonly host: Host;
   /** The directory with the file `vote` and the log `raft/`. */
@@ -36,7 +37,7 @@ export interface QuorumOptions {
   readonly bootstrap: readonly Address[];
   /** The addresses of the voters according to the replicated state. */
   addresses(): readonly Peer[];
-  /** The addresses of the voters that this entry of the log names. */
+  /** Decodes the addresses of the voters from the data of a log entry that changes the voters. */
   addressesIn(data: Uint8Array): readonly Peer[];
   /** The address at which other nodes reach this one. */
   nodeAddress(): Address;

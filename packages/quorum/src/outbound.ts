@@ -6,7 +6,7 @@ import { UNKNOWN_NODE, type Peer } from "./options.ts";
 
 /** After the stream from a controller broke, this node still tries to reach it for this long, even if it is neither a voter nor in
  * controller.quorum.voters: it may be about to return. */
-const REMEMBERED_MS = 10_000;
+const RECONNECT_GRACE_MS = 10_000;
 
 export interface OutboundOptions {
   readonly host: Host;
@@ -59,7 +59,7 @@ export class Outbound {
     const wanted = new Set<number>(voters.map(({ nodeId }) => nodeId));
     const seenMs = this.#options.host.clock.monotonicMs();
     for (const { nodeId, address } of incoming) this.#reportedAddresses.set(nodeId, { address, seenMs });
-    for (const [nodeId, reported] of this.#reportedAddresses) if (seenMs - reported.seenMs < REMEMBERED_MS) wanted.add(nodeId);
+    for (const [nodeId, reported] of this.#reportedAddresses) if (seenMs - reported.seenMs < RECONNECT_GRACE_MS) wanted.add(nodeId);
     // Once there are voters, the configured list only supplies addresses. A removed voter connects to this node by itself.
     if (voters.length === 0) for (const { nodeId } of this.#options.listed) wanted.add(nodeId);
     wanted.delete(this.#options.nodeId);
@@ -68,7 +68,7 @@ export class Outbound {
       if (!this.#links.has(nodeId))
         this.#links.set(
           nodeId,
-          this.#link(nodeId, () => this.#addressesOf(nodeId)),
+          this.#createLink(nodeId, () => this.#addressesOf(nodeId)),
         );
     }
     // Bootstrap addresses are needed while no voters are known, because all links may lead to other empty controllers, and while all links fail, because all
@@ -85,7 +85,7 @@ export class Outbound {
 
   async close(): Promise<void> {
     this.#closed = true;
-    for (const link of [...this.#links.values(), ...this.#bootstrap.values()]) this.#end(link);
+    for (const link of [...this.#links.values(), ...this.#bootstrap.values()]) this.#closeLink(link);
     await Promise.all(this.#closing);
   }
 
@@ -102,16 +102,16 @@ export class Outbound {
         if (link === undefined)
           this.#bootstrap.set(
             address,
-            this.#link(UNKNOWN_NODE, () => [address]),
+            this.#createLink(UNKNOWN_NODE, () => [address]),
           );
       } else if (link !== undefined) {
         this.#bootstrap.delete(address);
-        this.#end(link);
+        this.#closeLink(link);
       }
     }
   }
 
-  #link(nodeId: number, addresses: () => readonly Address[]): Link {
+  #createLink(nodeId: number, addresses: () => readonly Address[]): Link {
     const { host, logger } = this.#options;
     return new Link({
       host,
@@ -140,10 +140,10 @@ export class Outbound {
   #drop(nodeId: number, link: Link): void {
     this.#links.delete(nodeId);
     this.#reportedAddresses.delete(nodeId);
-    this.#end(link);
+    this.#closeLink(link);
   }
 
-  #end(link: Link): void {
+  #closeLink(link: Link): void {
     const closing = link.close().finally(() => this.#closing.delete(closing));
     this.#closing.add(closing);
   }

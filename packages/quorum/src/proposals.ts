@@ -29,7 +29,7 @@ export class Proposals {
     if (this.#bytes + data.length > MAX_UNCOMMITTED_BYTES)
       throw new ProtocolError(
         "THROTTLING_QUOTA_EXCEEDED",
-        `Cannot append ${data.length} bytes to the controller's log: ${this.#bytes} bytes are waiting to be committed, at most ${MAX_UNCOMMITTED_BYTES} may; retry later`,
+        `Cannot append ${data.length} bytes to the controller's log: ${this.#bytes} bytes are waiting to be committed, and the limit is ${MAX_UNCOMMITTED_BYTES}; retry later`,
       );
     if (this.#gathered.length === 0) queueMicrotask(() => this.flush());
     this.#gatheredTerm = term;
@@ -48,6 +48,7 @@ export class Proposals {
     this.#append(gathered, this.#gatheredTerm);
   }
 
+  /** Stops counting the bytes of the proposals up to the index `upTo`. */
   committed(upTo: number): void {
     let count = 0;
     for (const { index, bytes } of this.#uncommitted) {

@@ -126,7 +126,7 @@ export class Quorum {
     return this.#streams.metadataVersions();
   }
 
-  /** Whether leadership is being handed over. `propose` throws until the listener is told `lost` or `resumed`. */
+  /** Whether leadership is being handed over. `propose` throws until the listener's `lost` or `resumed` is called. */
   get transferring(): boolean {
     return this.#engine.raft.transferring;
   }
@@ -170,14 +170,14 @@ export class Quorum {
     return changedVoters(call, current, this.#voterStatus());
   }
 
-  /** Returns the next step to replace a voter that lost its directory, null when there is nothing to do.
+  /** Returns the next change that replaces a voter which lost its directory, with a description for the log; null when there is nothing to do.
    * @param current the voters in the replicated state */
   replacement(current: pb.VotersRecord): { record: pb.VotersRecord; text: string } | null {
     return caughtUpReplacement(current, this.#voterStatus());
   }
 
-  /** Hands over leadership to the voter with the longest log, or to the one named. Resolves within about an election timeout (R18), and at once on a
-   * node that does not lead.
+  /** Hands over leadership to the voter with the longest log, or to the one named. Resolves within about an election timeout
+   * (R18 of docs/invariants.md), and at once on a node that does not lead.
    * @returns whether another controller leads now */
   transferLeadership(signal: AbortSignal, to: number | null = null): Promise<boolean> {
     return this.#transfers.begin(signal, to);
@@ -193,8 +193,8 @@ export class Quorum {
    * is being sent and, while the log is small, entries that another controller lacks. */
   async trim(beforeIndex: number): Promise<void> {
     const { raft, log, deliveredIndex } = this.#engine;
-    const held = log.sizeBytes > MAX_LOG_BYTES ? null : raft.heldByAll;
-    const until = Math.min(beforeIndex, deliveredIndex, held ?? Number.MAX_SAFE_INTEGER, this.#snapshots.lowestSending + 1);
+    const replicatedToAll = log.sizeBytes > MAX_LOG_BYTES ? null : raft.heldByAll;
+    const until = Math.min(beforeIndex, deliveredIndex, replicatedToAll ?? Number.MAX_SAFE_INTEGER, this.#snapshots.lowestSending + 1);
     if (until <= raft.firstIndex || this.#engine.ended) return;
     raft.trimmed(until);
     await log.trim(until);

@@ -1,6 +1,6 @@
 import type { NotLeaderError } from "./errors.ts";
 
-interface Waiting {
+interface PendingRead {
   readonly resolve: (index: number) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -10,12 +10,13 @@ export class Reads {
   readonly #startRead: (id: number) => void;
   readonly #notLeader: () => NotLeaderError;
   #nextId = 1;
-  #gathering: Waiting[] = [];
+  /** The calls of the current turn of the event loop, for which no read has been started yet. */
+  #gathering: PendingRead[] = [];
   #closed = false;
-  readonly #inFlight = new Map<number, Waiting[]>();
+  readonly #inFlight = new Map<number, PendingRead[]>();
 
-  constructor(ask: (id: number) => void, notLeader: () => NotLeaderError) {
-    this.#startRead = ask;
+  constructor(startRead: (id: number) => void, notLeader: () => NotLeaderError) {
+    this.#startRead = startRead;
     this.#notLeader = notLeader;
   }
 
@@ -39,6 +40,7 @@ export class Reads {
     });
   }
 
+  /** Settles the calls that share the read `id`. A null `index` means that this node could not confirm its leadership. */
   answer(id: number, index: number | null): void {
     for (const waiting of this.#inFlight.get(id) ?? []) {
       if (index === null) waiting.reject(this.#notLeader());

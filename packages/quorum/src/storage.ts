@@ -28,7 +28,7 @@ export async function openStorage(options: QuorumOptions, on: { progress(): void
       requireComplete(options, log.value, votes.value !== null, path);
       const voteFile = votes.value ?? (await VoteFile.create(host.disk, directory, path));
       const raft = restore(options, log.value, voteFile);
-      requireOwnId(options, raft.voters?.voters ?? [], voteFile);
+      requireSameDirectoryId(options, raft.voters?.voters ?? [], voteFile);
       return { log: log.value, votes: voteFile, raft };
     } catch (error) {
       await log.value.close();
@@ -41,6 +41,7 @@ export async function openStorage(options: QuorumOptions, on: { progress(): void
   throw log.status === "rejected" ? log.reason : votes.status === "rejected" ? votes.reason : new Error("unreachable");
 }
 
+/** Refuses to start if the vote file is missing, or if the log does not continue from the checkpoint. */
 function requireComplete(options: QuorumOptions, log: EntryLog, hasVote: boolean, votePath: string): void {
   const { index } = options.restored.applied;
   if (!hasVote && (log.lastIndex > 0 || index > 0))
@@ -58,7 +59,7 @@ function requireComplete(options: QuorumOptions, log: EntryLog, hasVote: boolean
 /** Refuses to start the only voter of a cluster with another directory id than before, because then no leader could be elected. The vote file proves
  * that this controller is that voter. The log alone does not: a controller that returned with an empty disk may have received the log only up to a
  * point where its lost directory was the only voter. */
-function requireOwnId(
+function requireSameDirectoryId(
   { nodeId, directoryId, directory }: QuorumOptions,
   [voter, ...others]: Voters,
   { restored: { votedFor } }: VoteFile,
@@ -66,7 +67,7 @@ function requireOwnId(
   if (voter === undefined || others.length > 0 || voter.nodeId !== nodeId || voter.directoryId === directoryId) return;
   if (votedFor?.nodeId !== nodeId || votedFor.directoryId !== voter.directoryId) return;
   throw new Error(
-    `Cannot start the controller: it is the only voter of its cluster, with directory id ${uuidToText(voter.directoryId as Uuid)}, but ${directory}/directory-id says ${uuidToText(directoryId)}; write the former into that file`,
+    `Cannot start the controller: it is the only voter of its cluster, with directory id ${uuidToText(voter.directoryId as Uuid)}, but ${directory}/directory-id says ${uuidToText(directoryId)}; write the voter's directory id into that file`,
   );
 }
 

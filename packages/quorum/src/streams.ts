@@ -28,8 +28,8 @@ export class Streams {
   readonly #options: QuorumOptions;
   readonly #raft: Raft;
 
-  /** @param logged the addresses of the voters according to the log, committed or not */
-  constructor(options: QuorumOptions, raft: Raft, logged: readonly Peer[], listener: StreamsListener) {
+  /** @param addressesInLog the addresses of the voters according to the log, committed or not */
+  constructor(options: QuorumOptions, raft: Raft, addressesInLog: readonly Peer[], listener: StreamsListener) {
     const { host, nodeId, logger, listed, bootstrap } = options;
     this.#options = options;
     this.#raft = raft;
@@ -49,7 +49,7 @@ export class Streams {
       logger,
       listed,
       bootstrap,
-      addresses: () => [...options.addresses(), ...logged],
+      addresses: () => [...options.addresses(), ...addressesInLog],
       handshake: () => handshakeAttributes(this.#handshake()),
       dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
       onHandshake: (theirs) => {

@@ -4,6 +4,7 @@ import type { Engine } from "./engine.ts";
 
 /** A leader whose disk takes longer than this for a write hands over leadership. */
 const SLOW_WRITE_MS = 1000;
+/** The minimum time between two transfers that a slow disk causes. */
 const BETWEEN_ATTEMPTS_MS = 10_000;
 
 /** Hands over leadership to another controller when this node shuts down, when an operator asks for it, or when the disk is slow. */
@@ -12,16 +13,17 @@ export class Transfers {
   readonly #logger: Logger;
   readonly #engine: Engine;
   readonly #electionTimeoutMs: number;
-  readonly #isReached: (nodeId: number) => boolean;
+  readonly #isConnected: (nodeId: number) => boolean;
+  /** Callbacks that resolve the pending calls of `begin`. */
   #waiting: (() => void)[] = [];
   #nextAttemptMs = 0;
 
-  constructor(clock: Clock, logger: Logger, engine: Engine, electionTimeoutMs: number, isReached: (nodeId: number) => boolean) {
+  constructor(clock: Clock, logger: Logger, engine: Engine, electionTimeoutMs: number, isConnected: (nodeId: number) => boolean) {
     this.#clock = clock;
     this.#logger = logger;
     this.#engine = engine;
     this.#electionTimeoutMs = electionTimeoutMs;
-    this.#isReached = isReached;
+    this.#isConnected = isConnected;
   }
 
   /** Hands over leadership.
@@ -71,7 +73,7 @@ export class Transfers {
 
   /** Whether no voter is connected that could take over. */
   get #hasNoSuccessor(): boolean {
-    return this.#engine.raft.voters?.voters.some(({ nodeId }) => this.#isReached(nodeId)) !== true;
+    return this.#engine.raft.voters?.voters.some(({ nodeId }) => this.#isConnected(nodeId)) !== true;
   }
 
   get #ledByAnother(): boolean {

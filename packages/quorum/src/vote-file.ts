@@ -20,6 +20,7 @@ const NO_VOTE = -1;
  * forgets its vote could help to elect two leaders in one term, so the controller does not start if neither slot can be read. */
 export class VoteFile {
   readonly #file: DiskFile;
+  /** The number of the last write. The slot with the higher number is the newer one. */
   #sequence: number;
   /** The term and vote in the file when it was opened. */
   readonly restored: Vote;
@@ -43,7 +44,7 @@ export class VoteFile {
       await file.close();
       throw new DamagedControllerError(
         `Cannot read the vote of this controller: neither slot of ${path} (${length} bytes) has a valid checksum, so this node could vote twice in one term. ` +
-          `Restore the file from a copy, or remove this node's controller directory so that it returns as a new voter; with a single controller that loses the cluster's metadata`,
+          `Restore the file from a copy, or remove this node's controller directory so that it returns as a new voter; if this is the only controller, removing the directory loses the cluster's metadata`,
       );
     }
     return new VoteFile(file, newest.sequence, newest.vote);
@@ -51,24 +52,24 @@ export class VoteFile {
 
   /** Creates the file with term 0 and no vote. It is written under a temporary name and renamed once it is synced. */
   static async create(disk: Disk, directory: string, path: string): Promise<VoteFile> {
-    const draft = `${path}.new`;
-    const file = await disk.open(draft, "create");
+    const temporaryPath = `${path}.new`;
+    const file = await disk.open(temporaryPath, "create");
     const content = new Uint8Array(FILE_BYTES);
-    content.set(slot(1, { term: 0, votedFor: null }), SLOT_POSITIONS[0]);
+    content.set(encodeSlot(1, { term: 0, votedFor: null }), SLOT_POSITIONS[0]);
     await file.write([content], 0);
     await file.sync();
     await file.close();
-    await disk.rename(draft, path);
+    await disk.rename(temporaryPath, path);
     await disk.syncDirectory(directory);
     const created = await VoteFile.open(disk, path);
-    if (created === null) throw new Error(`Cannot create ${path}: it vanished after it was renamed into its place`);
+    if (created === null) throw new Error(`Cannot create ${path}: the file is missing right after it was renamed to that path`);
     return created;
   }
 
   /** Saves a vote and resolves when it is on disk. Calls must not overlap. */
   async save(vote: Vote): Promise<void> {
     const sequence = this.#sequence + 1;
-    await this.#file.write([slot(sequence, vote)], SLOT_POSITIONS[sequence % 2 === 1 ? 0 : 1]);
+    await this.#file.write([encodeSlot(sequence, vote)], SLOT_POSITIONS[sequence % 2 === 1 ? 0 : 1]);
     await this.#file.sync();
     this.#sequence = sequence;
   }
@@ -79,7 +80,7 @@ export class VoteFile {
 }
 
 /** Encodes a slot: magic (u32), sequence and term (u64 each), node id (i32) and directory id (16 bytes) of the vote, 4 zero bytes, CRC-32C (u32). */
-function slot(sequence: number, vote: Vote): Uint8Array {
+function encodeSlot(sequence: number, vote: Vote): Uint8Array {
   const bytes = Buffer.alloc(SLOT_BYTES);
   bytes.writeUInt32BE(MAGIC, 0);
   bytes.writeBigUInt64BE(BigInt(sequence), 4);
@@ -90,6 +91,7 @@ function slot(sequence: number, vote: Vote): Uint8Array {
   return bytes;
 }
 
+/** Decodes the slot at `at`; null if it is incomplete or damaged. */
 function readSlot(file: Uint8Array, at: number, length: number): { sequence: number; vote: Vote } | null {
   if (at + SLOT_BYTES > length) return null;
   const bytes = Buffer.from(file.buffer, file.byteOffset + at, SLOT_BYTES);

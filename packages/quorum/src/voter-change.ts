@@ -1,7 +1,7 @@
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Voters } from "./raft/index.ts";
 
-/** The most entries that a learner may lack and still count as caught up, because it gets the rest at once. */
+/** The most entries that a learner may lack and still count as caught up. It can fetch that many in a moment. */
 const MAX_LAG_ENTRIES = 1000;
 
 /** What the leader knows about the voters when they are to be changed. */
@@ -22,8 +22,8 @@ export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecor
   const voter = current.voters.find((each) => each.nodeId === nodeId);
   let next: pb.VotersRecord;
   if (call.change === pb.ChangeVotersCall_Change.ADD) {
-    if (voter !== undefined) throw new ProtocolError("DUPLICATE_VOTER", `Cannot add controller ${nodeId} to the voters: it votes already`);
-    next = withLearner(current, requireCaughtUpLearner(`add controller ${nodeId} to the voters`, nodeId, status));
+    if (voter !== undefined) throw new ProtocolError("DUPLICATE_VOTER", `Cannot add controller ${nodeId} to the voters: it is already a voter`);
+    next = withPromotedLearner(current, requireCaughtUpLearner(`add controller ${nodeId} to the voters`, nodeId, status));
   } else {
     const replace = call.change === pb.ChangeVotersCall_Change.REPLACE;
     const action = replace ? `replace controller ${nodeId} among the voters` : `remove controller ${nodeId} from the voters`;
@@ -33,7 +33,7 @@ export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecor
         `Cannot ${action}: the voters are ${ids(current.voters)}; ottla controller list shows them`,
       );
     if (replace) requireCaughtUpLearner(action, nodeId, status);
-    next = without(current, nodeId, replace);
+    next = withoutVoter(current, nodeId, replace);
     requireMajority(action, next, status);
   }
   const why = status.whyNot(votersIn(next));
@@ -43,7 +43,7 @@ export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecor
 }
 
 /** Returns the next step to replace a voter whose node has returned with a new directory and has caught up: first the old voter is removed, then the
- * new one is added. Null when there is nothing to do, or when it is not possible now. */
+ * new one is added. `text` describes the step for the log. Null when there is nothing to do, or when it is not possible now. */
 export function caughtUpReplacement(current: pb.VotersRecord, status: VoterStatus): { record: pb.VotersRecord; text: string } | null {
   for (const learner of status.members) {
     const { nodeId } = learner;
@@ -51,13 +51,13 @@ export function caughtUpReplacement(current: pb.VotersRecord, status: VoterStatu
     const voter = current.voters.find((each) => each.nodeId === nodeId);
     // `replacing` lists the nodes whose old directory was removed from the voters and whose new one is still to be added.
     if (voter === undefined && !current.replacing.includes(nodeId)) continue;
-    const record = voter === undefined ? withLearner(current, learner) : without(current, nodeId, true);
-    if (voter !== undefined && aliveIn(record, status) < majorityOf(record)) continue;
+    const record = voter === undefined ? withPromotedLearner(current, learner) : withoutVoter(current, nodeId, true);
+    if (voter !== undefined && countAlive(record, status) < majorityOf(record)) continue;
     if (status.whyNot(votersIn(record)) !== null) continue;
     const text =
       voter === undefined
-        ? `controller ${nodeId} votes again, with its new directory`
-        : `controller ${nodeId} lost its directory, whose vote is taken away`;
+        ? `controller ${nodeId} is added to the voters again, with its new directory`
+        : `controller ${nodeId} lost its directory and is removed from the voters`;
     return { record, text };
   }
   return null;
@@ -75,38 +75,39 @@ function requireCaughtUpLearner(action: string, nodeId: number, status: VoterSta
   if (learner === undefined)
     throw new ProtocolError(
       "VOTER_NOT_FOUND",
-      `Cannot ${action}: no controller of node ${nodeId} follows this cluster without a vote; start that node with process.roles=controller,broker, an empty controller directory and controller.quorum.bootstrap.servers`,
+      `Cannot ${action}: node ${nodeId} is not connected as a learner (a controller that replicates the log without voting); start that node with process.roles=controller,broker, an empty controller directory and controller.quorum.bootstrap.servers`,
     );
   if (!isCaughtUp(learner, status))
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Cannot ${action}: it holds entries up to ${learner.matchIndex} of ${status.commitIndex} and was last heard ${learner.silentMs} ms ago; wait until it has caught up`,
+      `Cannot ${action}: it has replicated ${learner.matchIndex} of ${status.commitIndex} committed entries and last responded ${learner.silentMs} ms ago; wait until it has caught up`,
     );
   return learner;
 }
 
+/** Whether a learner has nearly all committed entries and has responded recently. A negative `silentMs` means that it has never responded. */
 function isCaughtUp({ matchIndex, silentMs }: pb.QuorumMember, { commitIndex, electionTimeoutMs }: VoterStatus): boolean {
   return matchIndex > 0 && matchIndex + MAX_LAG_ENTRIES >= commitIndex && silentMs >= 0 && silentMs < electionTimeoutMs;
 }
 
 function requireMajority(action: string, next: pb.VotersRecord, status: VoterStatus): void {
   if (next.voters.length === 0) throw new ProtocolError("INVALID_REQUEST", `Cannot ${action}: it is the only voter; add another one first`);
-  const alive = aliveIn(next, status);
+  const alive = countAlive(next, status);
   if (alive < majorityOf(next))
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Cannot ${action}: of the voters that would be left, ${ids(next.voters)}, only ${alive} can be reached, and ${majorityOf(next)} are needed; bring the others back first`,
+      `Cannot ${action}: only ${alive} of the remaining voters (${ids(next.voters)}) can be reached, but a majority needs ${majorityOf(next)}; bring the unreachable voters back first`,
     );
 }
 
-/** How recently a voter must have been heard to count as alive when the voters change. This is shorter than the election timeout, because a majority that
- * depends on a voter which has just died would be lost permanently. */
+/** How recently a voter must have responded in order to count as alive when the voters change. This is shorter than the election timeout, because a
+ * majority that depends on a voter which has just died would be lost permanently. */
 export function aliveWithinMs(electionTimeoutMs: number): number {
   return electionTimeoutMs / 2;
 }
 
 /** Counts the voters that are alive. A voter that a new leader has not heard from yet has matchIndex 0 and does not count. */
-function aliveIn({ voters }: pb.VotersRecord, { members, electionTimeoutMs }: VoterStatus): number {
+function countAlive({ voters }: pb.VotersRecord, { members, electionTimeoutMs }: VoterStatus): number {
   const isAlive = ({ voter, matchIndex, silentMs }: pb.QuorumMember): boolean =>
     voter && matchIndex > 0 && silentMs >= 0 && silentMs < aliveWithinMs(electionTimeoutMs);
   return voters.filter(({ nodeId }) => members.some((member) => member.nodeId === nodeId && isAlive(member))).length;
@@ -116,15 +117,15 @@ function majorityOf({ voters }: pb.VotersRecord): number {
   return Math.floor(voters.length / 2) + 1;
 }
 
-function withLearner({ voters, replacing }: pb.VotersRecord, learner: pb.QuorumMember): pb.VotersRecord {
+function withPromotedLearner({ voters, replacing }: pb.VotersRecord, learner: pb.QuorumMember): pb.VotersRecord {
   const { nodeId, directoryId, host, port } = learner;
   const added = [...voters, { nodeId, directoryId, host, port }].toSorted((one, other) => one.nodeId - other.nodeId);
   return { voters: added, replacing: replacing.filter((each) => each !== nodeId) };
 }
 
-function without({ voters, replacing }: pb.VotersRecord, nodeId: number, replaced: boolean): pb.VotersRecord {
+function withoutVoter({ voters, replacing }: pb.VotersRecord, nodeId: number, isBeingReplaced: boolean): pb.VotersRecord {
   const others = replacing.filter((each) => each !== nodeId);
-  return { voters: voters.filter((each) => each.nodeId !== nodeId), replacing: replaced ? [...others, nodeId] : others };
+  return { voters: voters.filter((each) => each.nodeId !== nodeId), replacing: isBeingReplaced ? [...others, nodeId] : others };
 }
 
 function ids(voters: readonly pb.Voter[]): string {

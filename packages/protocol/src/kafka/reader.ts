@@ -10,17 +10,18 @@ import type { UnknownTag } from "./schema.ts";
  * field for error messages. */
 export class Reader {
   readonly #bytes: Uint8Array;
-  readonly #words: DataView;
-  readonly #title: string;
+  readonly #dataView: DataView;
+  readonly #messageName: string;
   #buffer: Buffer | null = null;
+  /** How many more array items the message may have, over all of its arrays. */
   #itemsLeft: number;
   #at: number;
   #end: number;
 
-  constructor(bytes: Uint8Array, at: number, title: string, maxItems: number) {
+  constructor(bytes: Uint8Array, at: number, messageName: string, maxItems: number) {
     this.#bytes = bytes;
-    this.#words = dataView(bytes);
-    this.#title = title;
+    this.#dataView = dataView(bytes);
+    this.#messageName = messageName;
     this.#itemsLeft = maxItems;
     this.#at = at;
     this.#end = bytes.length;
@@ -30,47 +31,49 @@ export class Reader {
     return this.#at;
   }
 
+  /** Checks that the whole frame was read. */
   finish(): void {
-    if (this.#at !== this.#end) throw this.#malformed("end", `${this.#end - this.#at} bytes are left behind the last field`);
+    if (this.#at !== this.#end) throw this.#malformed("end", `${this.#end - this.#at} bytes are left after the last field`);
   }
 
   bool(field: string): boolean {
-    return this.#words.getInt8(this.#take(1, field)) !== 0;
+    return this.#dataView.getInt8(this.#advance(1, field)) !== 0;
   }
 
   int8(field: string): number {
-    return this.#words.getInt8(this.#take(1, field));
+    return this.#dataView.getInt8(this.#advance(1, field));
   }
 
   int16(field: string): number {
-    return this.#words.getInt16(this.#take(2, field));
+    return this.#dataView.getInt16(this.#advance(2, field));
   }
 
   uint16(field: string): number {
-    return this.#words.getUint16(this.#take(2, field));
+    return this.#dataView.getUint16(this.#advance(2, field));
   }
 
   int32(field: string): number {
-    return this.#words.getInt32(this.#take(4, field));
+    return this.#dataView.getInt32(this.#advance(4, field));
   }
 
   int64(field: string): number {
-    const value = readInt64(this.#words, this.#take(8, field));
-    if (!Number.isSafeInteger(value)) throw this.#malformed(field, `${this.#words.getBigInt64(this.#at - 8)} exceeds ±(2^53 - 1)`);
+    const value = readInt64(this.#dataView, this.#advance(8, field));
+    if (!Number.isSafeInteger(value)) throw this.#malformed(field, `${this.#dataView.getBigInt64(this.#at - 8)} exceeds ±(2^53 - 1)`);
     return value;
   }
 
+  /** Reads a 64-bit number and clamps it to the safe integers. */
   saturatingInt64(field: string): number {
-    const value = readInt64(this.#words, this.#take(8, field));
+    const value = readInt64(this.#dataView, this.#advance(8, field));
     return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value));
   }
 
   float64(field: string): number {
-    return this.#words.getFloat64(this.#take(8, field));
+    return this.#dataView.getFloat64(this.#advance(8, field));
   }
 
   uuid(field: string): Uuid {
-    const from = this.#take(UUID_BYTES, field);
+    const from = this.#advance(UUID_BYTES, field);
     // Buffer.toString is the fastest way to hexadecimal digits. The Buffer is created only for messages with ids.
     this.#buffer ??= Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length);
     return this.#buffer.toString("hex", from, from + UUID_BYTES) as Uuid;
@@ -114,40 +117,40 @@ export class Reader {
 
   /** Reads the marker before a nullable struct: whether the struct is present or null. */
   present(field: string): boolean {
-    const mark = this.int8(field);
-    if (mark !== 1 && mark !== -1) throw this.#malformed(field, `the mark ${mark} is neither 1 (present) nor -1 (null)`);
-    return mark === 1;
+    const marker = this.int8(field);
+    if (marker !== 1 && marker !== -1) throw this.#malformed(field, `the null marker ${marker} is neither 1 (present) nor -1 (null)`);
+    return marker === 1;
   }
 
   /** Reads the number of items of an array.
    * @param itemBytes the minimum size of an item */
   count(itemBytes: number, field: string): number {
-    return this.#counted(this.#notNull(this.int32(field), field), itemBytes, field);
+    return this.#checkCount(this.#notNull(this.int32(field), field), itemBytes, field);
   }
 
   /** The same as {@link count} for a nullable array; -1 means null. */
   nullableCount(itemBytes: number, field: string): number {
-    return this.#counted(this.int32(field), itemBytes, field);
+    return this.#checkCount(this.int32(field), itemBytes, field);
   }
 
   compactCount(itemBytes: number, field: string): number {
-    return this.#counted(this.#notNull(this.uvarint(field) - 1, field), itemBytes, field);
+    return this.#checkCount(this.#notNull(this.uvarint(field) - 1, field), itemBytes, field);
   }
 
   compactNullableCount(itemBytes: number, field: string): number {
-    return this.#counted(this.uvarint(field) - 1, itemBytes, field);
+    return this.#checkCount(this.uvarint(field) - 1, itemBytes, field);
   }
 
   tagCount(field: string): number {
     const count = this.uvarint(field);
-    if (count > MAX_TAGS) throw this.#malformed(field, `${count} tagged fields, at most ${MAX_TAGS} are read`);
+    if (count > MAX_TAGS) throw this.#malformed(field, `${count} tagged fields, at most ${MAX_TAGS} are allowed`);
     return count;
   }
 
   /** Reads the tag of the next tagged field, which must be greater than `previous`. */
   tag(previous: number, field: string): number {
     const tag = this.uvarint(field);
-    if (tag <= previous) throw this.#malformed(field, `tag ${tag} comes after tag ${previous}: tags ascend`);
+    if (tag <= previous) throw this.#malformed(field, `tag ${tag} comes after tag ${previous}, but tags must be in ascending order`);
     return tag;
   }
 
@@ -155,11 +158,12 @@ export class Reader {
   enter(field: string): number {
     const outer = this.#end;
     const size = this.uvarint(field);
-    this.#end = this.#take(size, field) + size;
+    this.#end = this.#advance(size, field) + size;
     this.#at = this.#end - size;
     return outer;
   }
 
+  /** Finishes a tagged field: checks that all of it was read, and restores the end of the input that {@link enter} returned. */
   leave(outer: number, field: string): void {
     if (this.#at !== this.#end) throw this.#malformed(field, `${this.#end - this.#at} bytes are left in the tagged field`);
     this.#end = outer;
@@ -175,11 +179,11 @@ export class Reader {
   }
 
   uvarint(field: string): number {
-    const first = this.#bytes[this.#take(1, field)] as number;
+    const first = this.#bytes[this.#advance(1, field)] as number;
     if (first < 128) return first;
     let value = first & 127;
     for (let shift = 7; shift < 35; shift += 7) {
-      const byte = this.#bytes[this.#take(1, field)] as number;
+      const byte = this.#bytes[this.#advance(1, field)] as number;
       // The fifth byte may add only three bits, so that the value fits into 31.
       if (shift === 28 && byte > 7) break;
       value |= (byte & 127) << shift;
@@ -189,16 +193,16 @@ export class Reader {
   }
 
   #text(length: number, field: string): string {
-    const from = this.#take(length, field);
+    const from = this.#advance(length, field);
     return readLenientText(this.#bytes, from, from + length);
   }
 
   #view(length: number, field: string): Uint8Array {
-    const from = this.#take(length, field);
+    const from = this.#advance(length, field);
     return view(this.#bytes, from, from + length);
   }
 
-  #counted(count: number, itemBytes: number, field: string): number {
+  #checkCount(count: number, itemBytes: number, field: string): number {
     if (count <= 0) {
       if (count < -1) throw this.#malformed(field, `a count of ${count}`);
       return count;
@@ -219,7 +223,7 @@ export class Reader {
   }
 
   /** Advances by `length` bytes and returns the position of the first one. */
-  #take(length: number, field: string): number {
+  #advance(length: number, field: string): number {
     const from = this.#at;
     if (length < 0 || length > this.#end - from)
       throw this.#malformed(field, `${length} bytes announced at byte ${from}, ${this.#end - from} left`);
@@ -228,6 +232,6 @@ export class Reader {
   }
 
   #malformed(field: string, what: string): MalformedFrame {
-    return new MalformedFrame(`Cannot read the ${this.#title}: ${field}: ${what}`);
+    return new MalformedFrame(`Cannot read the ${this.#messageName}: ${field}: ${what}`);
   }
 }

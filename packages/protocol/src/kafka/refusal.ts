@@ -2,7 +2,7 @@ import type { Api } from "./api.ts";
 import { defaultOf, fieldOf } from "./compile/defaults.ts";
 import type { Field, Type } from "./schema.ts";
 
-/** Response fields that have another name in the request. */
+/** For a response field, the other names that the matching field may have in the request. */
 const namesInRequests: Readonly<Record<string, readonly string[]>> = {
   partitionIndex: ["partition", "index"],
   index: ["partitionIndex", "partition"],
@@ -16,6 +16,7 @@ export function refusalOf(api: Api, request: unknown, error: { readonly code: nu
   return refuse(api.response.type, request, error);
 }
 
+/** Builds one struct of the response from the matching struct of the request, and recurses into its arrays. */
 function refuse({ fields = {} }: Type<unknown>, request: unknown, error: { readonly code: number; readonly message: string }): object {
   const requestFields = isObject(request) ? request : {};
   return Object.fromEntries(

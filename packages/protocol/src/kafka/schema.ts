@@ -1,5 +1,7 @@
 import type { Uuid } from "../ids.ts";
 
+// The building blocks with which Kafka's messages are declared (see messages/). One declaration gives the codec for every version and the TypeScript types.
+
 /** The keys of two properties that only carry the type parameters of a {@link Type}. They do not exist at run time. */
 declare const read: unique symbol;
 declare const written: unique symbol;
@@ -75,12 +77,16 @@ export const struct = <const F extends Fields>(fields: F): Type<ReadStruct<F>, W
 
 export const nullable = <R, W>(type: Type<R, W>): Type<R | null, W | null> => nullableSince(0, type);
 
+/** A type that allows null from `version` on. */
 export const nullableSince = <R, W>(version: number, type: Type<R, W>): Type<R | null, W | null> => ({ ...type, nullableFrom: version });
 
+/** A field that exists from `version` on. Earlier versions read it as `fallback`. */
 export const since = <R, W>(version: number, type: Type<R, W>, fallback?: R): Field<R, W> => field(type, version, Infinity, fallback);
 
+/** A field that exists up to and including `version`. */
 export const until = <R, W>(version: number, type: Type<R, W>, fallback?: R): Field<R, W> => field(type, 0, version, fallback);
 
+/** A field that exists in the versions `from` to `last`, both included. */
 export const between = <R, W>(from: number, last: number, type: Type<R, W>, fallback?: R): Field<R, W> => field(type, from, last, fallback);
 
 /** A field that exists in every version and may be left out in a message to encode. */

@@ -3,13 +3,15 @@ import type { Uuid } from "../ids.ts";
 import type { UnknownTag } from "./schema.ts";
 
 const SCRATCH_BYTES = 16 * 1024;
-const KEEP_SCRATCH_BYTES = 1024 * 1024;
-/** Bytes of this size or more become a part of the frame without being copied. */
-const REFERENCE_FROM_BYTES = 1024;
+/** A scratch buffer that has grown beyond this size is replaced by a small one for the next frame. */
+const MAX_KEPT_SCRATCH_BYTES = 1024 * 1024;
+/** A byte field of this size or more becomes a part of the frame without being copied. */
+const MIN_REFERENCED_BYTES = 1024;
 
 const MIN_INT64 = new Uint8Array([0x80, 0, 0, 0, 0, 0, 0, 0]);
 const MAX_INT64 = new Uint8Array([0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]);
 
+/** A large byte field that becomes a part of the frame without being copied. */
 interface Reference {
   readonly bytes: Uint8Array;
   /** How many bytes of the scratch buffer come before it. */
@@ -19,7 +21,7 @@ interface Reference {
 /** Writes a frame. Small values are copied into a scratch buffer, large byte fields are referenced. The parameter `field` names the field for error messages. */
 export class Writer {
   #scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
-  #words = dataView(this.#scratch);
+  #dataView = dataView(this.#scratch);
   #at = 0;
   #references: Reference[] = [];
   /** How many tagged fields are being written. Within them everything is copied, because the size is inserted before the field afterwards. */
@@ -52,10 +54,11 @@ export class Writer {
 
   int64(value: number, field: string): void {
     if (!Number.isSafeInteger(value)) throw unwritable(field, value, "a safe integer");
-    const at = this.#take(8);
-    writeInt64(this.#words, at, value);
+    const at = this.#reserve(8);
+    writeInt64(this.#dataView, at, value);
   }
 
+  /** Writes the largest and smallest safe integer as the largest and smallest 64-bit number, and other values unchanged. */
   saturatingInt64(value: number, field: string): void {
     if (value === Number.MAX_SAFE_INTEGER) this.#copy(MAX_INT64);
     else if (value === Number.MIN_SAFE_INTEGER) this.#copy(MIN_INT64);
@@ -64,12 +67,12 @@ export class Writer {
 
   float64(value: number, field: string): void {
     if (typeof value !== "number") throw unwritable(field, value, "a number");
-    const at = this.#take(8);
-    this.#words.setFloat64(at, value);
+    const at = this.#reserve(8);
+    this.#dataView.setFloat64(at, value);
   }
 
   uuid(value: Uuid, field: string): void {
-    const at = this.#take(16);
+    const at = this.#reserve(16);
     if (value.length !== 32 || this.#scratch.write(value, at, 16, "hex") !== 16)
       throw unwritable(field, value, "an id of 32 hexadecimal digits");
   }
@@ -117,6 +120,7 @@ export class Writer {
     else this.compactBytes(value, field);
   }
 
+  /** Writes the marker before a nullable struct, and returns whether the struct must be written after it. */
   present(value: object | null): boolean {
     this.#int8(value === null ? -1 : 1);
     return value !== null;
@@ -158,7 +162,7 @@ export class Writer {
   endTag(from: number): void {
     const size = this.#at - from;
     const bytes = uvarintBytes(size);
-    this.#take(bytes);
+    this.#reserve(bytes);
     this.#scratch.copyWithin(from + bytes, from, from + size);
     this.#at = from;
     this.uvarint(size);
@@ -181,7 +185,7 @@ export class Writer {
   }
 
   uvarint(value: number): void {
-    let at = this.#take(uvarintBytes(value));
+    let at = this.#reserve(uvarintBytes(value));
     let rest = value;
     for (; rest >= 128; rest >>>= 7) this.#scratch[at++] = (rest & 127) | 128;
     this.#scratch[at] = rest;
@@ -203,7 +207,7 @@ export class Writer {
   }
 
   reset(): void {
-    if (this.#scratch.length > KEEP_SCRATCH_BYTES) this.#renew(SCRATCH_BYTES);
+    if (this.#scratch.length > MAX_KEPT_SCRATCH_BYTES) this.#allocateScratch(SCRATCH_BYTES);
     this.#at = 0;
     this.#tagDepth = 0;
     if (this.#references.length > 0) this.#references = [];
@@ -215,53 +219,54 @@ export class Writer {
   }
 
   #slice(bytes: Uint8Array): void {
-    if (bytes.length < REFERENCE_FROM_BYTES || this.#tagDepth > 0) this.#copy(bytes);
+    if (bytes.length < MIN_REFERENCED_BYTES || this.#tagDepth > 0) this.#copy(bytes);
     else this.#references.push({ bytes, at: this.#at });
   }
 
   #copy(bytes: Uint8Array): void {
-    const at = this.#take(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#scratch.set(bytes, at);
   }
 
-  // In the methods below `#take` must be called before `#words` or `#scratch` are used, because it may replace them by larger ones.
+  // In the methods below `#reserve` must be called before `#dataView` or `#scratch` are used, because it may replace them by larger ones.
 
   #int8(value: number): void {
-    const at = this.#take(1);
-    this.#words.setInt8(at, value);
+    const at = this.#reserve(1);
+    this.#dataView.setInt8(at, value);
   }
 
   #int16(value: number): void {
-    const at = this.#take(2);
-    this.#words.setInt16(at, value);
+    const at = this.#reserve(2);
+    this.#dataView.setInt16(at, value);
   }
 
   #int32(value: number): void {
-    const at = this.#take(4);
-    this.#words.setInt32(at, value);
+    const at = this.#reserve(4);
+    this.#dataView.setInt32(at, value);
   }
 
   #text(value: string, bytes: number): void {
-    const at = this.#take(bytes);
+    const at = this.#reserve(bytes);
     // Equal lengths mean ASCII. For short text a loop is faster than `Buffer.write`.
     if (bytes === value.length && bytes <= 32) for (let i = 0; i < bytes; i++) this.#scratch[at + i] = value.charCodeAt(i);
     else this.#scratch.write(value, at, bytes);
   }
 
-  #take(bytes: number): number {
+  /** Advances by `bytes`, growing the scratch buffer if necessary, and returns the position at which to write them. */
+  #reserve(bytes: number): number {
     const at = this.#at;
     if (at + bytes > this.#scratch.length) {
       const smaller = this.#scratch;
-      this.#renew(Math.max(2 * smaller.length, at + bytes));
+      this.#allocateScratch(Math.max(2 * smaller.length, at + bytes));
       smaller.copy(this.#scratch, 0, 0, at);
     }
     this.#at = at + bytes;
     return at;
   }
 
-  #renew(length: number): void {
+  #allocateScratch(length: number): void {
     this.#scratch = Buffer.allocUnsafeSlow(length);
-    this.#words = dataView(this.#scratch);
+    this.#dataView = dataView(this.#scratch);
   }
 }
 

@@ -17,13 +17,13 @@ export function advanceCommit(core: Core): boolean {
 /** The highest value that a majority of the voters has reached, -Infinity when too few voters are known. A follower counts only while it has the directory
  * id with which it became a voter.
  * @param own the leader's value
- * @param of returns a follower's value */
-export function reachedByMajority(core: Core, own: number, of: (progress: Progress) => number): number {
+ * @param valueOf returns a follower's value */
+export function reachedByMajority(core: Core, own: number, valueOf: (progress: Progress) => number): number {
   const values: number[] = [];
   for (const voter of votersOf(core)) {
     const progress = core.leadership?.followers.get(voter.nodeId);
     if (isSame(core.self, voter)) values.push(own);
-    else if (progress !== undefined && isSame(progress.peer, voter)) values.push(of(progress));
+    else if (progress !== undefined && isSame(progress.peer, voter)) values.push(valueOf(progress));
   }
   values.sort((a, b) => b - a);
   return values[majority(core) - 1] ?? Number.NEGATIVE_INFINITY;

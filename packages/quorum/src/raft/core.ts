@@ -69,7 +69,7 @@ export interface Core {
   elapsedTicks: number;
   /** A pre-vote begins when `elapsedTicks` reaches this value. A leader ignores it. */
   timeoutTicks: number;
-  /** Ticks since the leader was last heard; null without a leader or after its connection was lost. */
+  /** Ticks since the last message from the leader; null without a leader or after its connection was lost. */
   leaderSilentTicks: number | null;
   /** The number of pre-votes since a leader was last known. Each one doubles the backoff before the next. */
   attempts: number;
@@ -119,6 +119,6 @@ export function sendWithTerm(core: Core, to: Voter, message: Message): void {
 
 /** Returns the leader-only state, and asserts that this node leads. */
 export function leading(core: Core): Leadership {
-  assert(core.leadership !== null, () => `node ${core.self.nodeId} acts as a leader in term ${core.term}, as ${core.role}`);
+  assert(core.leadership !== null, () => `node ${core.self.nodeId} acts as a leader in term ${core.term}, but its role is ${core.role}`);
   return core.leadership;
 }

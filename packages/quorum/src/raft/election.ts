@@ -4,15 +4,16 @@ import { becomeLeader, stepDown } from "./leadership.ts";
 import type { LogPosition, NodeId, VoteReply, VoteRequest, Voter } from "./types.ts";
 import { isSame } from "./voter-sets.ts";
 
-/** After the connection to the leader is lost, a voter starts its pre-vote after LOST_LEADER_TICKS + place * LOST_LEADER_TICKS_PER_PLACE ticks. Its place
+/** After the connection to the leader is lost, a voter starts its pre-vote after LOST_LEADER_TICKS + rank * LOST_LEADER_TICKS_PER_RANK ticks. Its rank
  * is its position after the leader in the ring of node ids, starting at 1. */
 const LOST_LEADER_TICKS = 5;
-const LOST_LEADER_TICKS_PER_PLACE = 10;
-/** After {@link reachedPeer}, a pre-vote waits REACHED_TICKS, so that the peer has its streams open too, plus REACHED_TICKS_PER_PLACE for each voter with a
+const LOST_LEADER_TICKS_PER_RANK = 10;
+/** After {@link reachedPeer}, a pre-vote waits REACHED_TICKS, so that the peer has its streams open too, plus REACHED_TICKS_PER_RANK for each voter with a
  * lower node id, so that those go first, plus a random jitter. */
 const REACHED_TICKS = 2;
-const REACHED_TICKS_PER_PLACE = 5;
+const REACHED_TICKS_PER_RANK = 5;
 const REACHED_JITTER_TICKS = 2;
+/** The range of the first backoff after a failed pre-vote. */
 const RETRY_TICKS_MIN = 5;
 const RETRY_TICKS_MAX = 30;
 
@@ -50,7 +51,7 @@ export function lostPeer(core: Core, peer: NodeId): void {
   core.leader = null;
   core.leaderSilentTicks = null;
   core.elapsedTicks = 0;
-  core.timeoutTicks = LOST_LEADER_TICKS + LOST_LEADER_TICKS_PER_PLACE * placeAfter(core, peer);
+  core.timeoutTicks = LOST_LEADER_TICKS + LOST_LEADER_TICKS_PER_RANK * rankAfter(core, peer);
 }
 
 /** Called when a connection to `peer` is made. A voter without a leader then starts a pre-vote soon instead of waiting for its election timeout,
@@ -59,8 +60,8 @@ export function lostPeer(core: Core, peer: NodeId): void {
 export function reachedPeer(core: Core, peer: NodeId): void {
   const ids = votersOf(core).map((voter) => voter.nodeId);
   if (!ids.includes(peer)) return;
-  const place = Math.max(0, ids.indexOf(core.self.nodeId));
-  preVoteWithin(core, REACHED_TICKS + REACHED_TICKS_PER_PLACE * place + core.random.below(REACHED_JITTER_TICKS + 1));
+  const rank = Math.max(0, ids.indexOf(core.self.nodeId));
+  preVoteWithin(core, REACHED_TICKS + REACHED_TICKS_PER_RANK * rank + core.random.below(REACHED_JITTER_TICKS + 1));
 }
 
 /** Schedules the next pre-vote within `ticks`, if no leader is known and this node is not a candidate. */
@@ -75,7 +76,7 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
     if (request.term > core.term && isVoter(core, from)) lostPeer(core, from.nodeId);
     // The sender lacks entries that this voter has and cannot win, so this voter starts a pre-vote itself.
     if (!upToDate) preVoteWithin(core, 1);
-    const granted = request.term > core.term && upToDate && !hearsLeader(core);
+    const granted = request.term > core.term && upToDate && !hasLiveLeader(core);
     return sendWithTerm(core, from, { kind: "vote-reply", term: granted ? request.term : core.term, preVote: true, granted });
   }
   // A node that knows the leader of this term gives no new vote in it, even if it has not voted.
@@ -150,7 +151,7 @@ function countVotes(core: Core): void {
 }
 
 /** Whether this node leads, or has heard from a leader within the election timeout. It then refuses pre-votes. */
-function hearsLeader(core: Core): boolean {
+function hasLiveLeader(core: Core): boolean {
   return core.role === "leader" || (core.leaderSilentTicks !== null && core.leaderSilentTicks < core.limits.electionTicks);
 }
 
@@ -158,8 +159,8 @@ function isBefore(a: LogPosition, b: LogPosition): boolean {
   return a.term === b.term ? a.index < b.index : a.term < b.term;
 }
 
-/** This node's place after `peer` in the ring of node ids; 1 for the next one. */
-function placeAfter(core: Core, peer: NodeId): number {
+/** This node's position after `peer` in the ring of node ids; 1 for the next one. */
+function rankAfter(core: Core, peer: NodeId): number {
   const ids = votersOf(core).map((voter) => voter.nodeId);
   const ring = [...ids.filter((id) => id > peer), ...ids.filter((id) => id < peer)];
   return ring.indexOf(core.self.nodeId) + 1;

@@ -34,10 +34,10 @@ export class Entries {
     const { base, firstIndex, lastIndex, terms } = restored;
     const empty = lastIndex === firstIndex - 1;
     assert(!empty || lastIndex === 0 || base !== null, () => `an empty log ends at ${lastIndex}: the term of its last entry is unknown`);
-    assert(base === null || base.index === firstIndex - 1, () => `a log from ${firstIndex} on is said to follow ${base?.index}`);
+    assert(base === null || base.index === firstIndex - 1, () => `the log begins at ${firstIndex}, but the entry before it has index ${base?.index}`);
     assert(
       terms[0]?.index === (empty ? undefined : firstIndex),
-      () => `log ${firstIndex}..${lastIndex} with terms from ${terms[0]?.index}`,
+      () => `the log has entries ${firstIndex}..${lastIndex}, but its first term begins at ${terms[0]?.index}`,
     );
   }
 
@@ -132,7 +132,7 @@ export class Entries {
   /** Called after the caller has removed the entries before `index`. */
   trimmed(index: number): void {
     if (index <= this.#firstIndex) return;
-    assert(index <= this.#durableIndex, () => `trimmed before ${index}, durable to ${this.#durableIndex}`);
+    assert(index <= this.#durableIndex, () => `entries before ${index} were trimmed, but the log is on disk only up to ${this.#durableIndex}`);
     const start = this.#startOfTerm(index);
     this.#base = { index: index - 1, term: this.#startOfTerm(index - 1).term };
     // Earlier terms are dropped, and the term of the new first entry now begins at that entry.
@@ -148,6 +148,7 @@ export class Entries {
     return start;
   }
 
+  /** Drops the oldest entries from memory while the tail is over its limit, but only those that are on disk. */
   #shrink(): void {
     let count = 0;
     let bytes = this.#tailBytes;

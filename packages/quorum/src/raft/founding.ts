@@ -10,9 +10,9 @@ import { requireSet } from "./voter-sets.ts";
 export function startFounding(core: Core, voters: Voters, data: Uint8Array, term: number): void {
   const { lastIndex, voterSets } = core.entries;
   requireSet(voters);
-  assert(lastIndex === 0 && voterSets.newest === null, () => `node ${core.self.nodeId} founds with a log to ${lastIndex}`);
+  assert(lastIndex === 0 && voterSets.newest === null, () => `node ${core.self.nodeId} founds a cluster, but already has voters or a log, which ends at ${lastIndex}`);
   core.founding = { voters, data };
-  assert(isVoter(core, core.self), () => `node ${core.self.nodeId} founds without being a voter`);
+  assert(isVoter(core, core.self), () => `node ${core.self.nodeId} founds a cluster without being a voter`);
   if (term > core.term) becomeFollower(core, term, null);
   campaign(core);
 }

@@ -16,7 +16,7 @@ export function becomeLeader(core: Core): void {
   const { entries } = core;
   assert(
     isSame(core.votedFor, core.self),
-    () => `node ${core.self.nodeId} leads term ${core.term}, its vote went to ${core.votedFor?.nodeId}`,
+    () => `node ${core.self.nodeId} leads term ${core.term}, but voted for ${core.votedFor?.nodeId}`,
   );
   core.role = "leader";
   core.leader = core.self.nodeId;
@@ -41,7 +41,7 @@ export function becomeLeader(core: Core): void {
 /** Appends entries at the leader and sends them to the followers without waiting for the leader's own disk. */
 export function proposeEntries(core: Core, proposals: readonly Proposal[]): void {
   const { transfer } = leading(core);
-  assert(transfer === null, () => `node ${core.self.nodeId} proposes in term ${core.term} while it hands over to ${transfer?.to}`);
+  assert(transfer === null, () => `node ${core.self.nodeId} proposes in term ${core.term} during a leadership transfer to ${transfer?.to}`);
   const changes = proposals.filter(({ voters }) => voters !== null);
   assert(changes.length <= 1, () => `${changes.length} changes of the voters proposed at once`);
   for (const { voters } of changes) {
@@ -90,7 +90,7 @@ export function stepDown(core: Core): void {
 
 /** Whether a majority has answered this leader within the election timeout. If not, the leader can commit nothing, and there may be another leader. */
 export function hasQuorum(core: Core): boolean {
-  // `reachedByMajority` prefers high values, so the silences are negated. The result is the longest silence within the most recently heard majority.
+  // `reachedByMajority` prefers high values, so the silences are negated. The result is the longest silence in the majority that responded last.
   return -reachedByMajority(core, 0, (progress) => -progress.silentTicks) < core.limits.electionTicks;
 }
 

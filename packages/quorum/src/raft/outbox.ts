@@ -24,6 +24,8 @@ export class Outbox {
     return this.#vote !== null || this.#writing.some((write) => write.vote);
   }
 
+  // The methods from here to `lost` each record one effect of the current step; `Effects` describes them.
+
   vote(term: number, votedFor: Voter | null): void {
     this.#vote = { term, votedFor };
   }
@@ -85,7 +87,7 @@ export class Outbox {
   /** Returns the effects and starts the next step with none. */
   take(committed: Effects["committed"], leading: Effects["leading"]): Effects {
     // If all writes are on disk already, the messages that would wait for them are sent at once.
-    const unwritten = this.#unsaved || this.#writing.length > 0;
+    const hasPendingWrites = this.#unsaved || this.#writing.length > 0;
     const effects: Effects = {
       persist: this.#unsaved
         ? {
@@ -95,8 +97,8 @@ export class Outbox {
             entries: this.#entries,
           }
         : null,
-      messages: unwritten ? this.#messages : [...this.#messages, ...this.#messagesAfterPersist],
-      messagesAfterPersist: unwritten ? this.#messagesAfterPersist : [],
+      messages: hasPendingWrites ? this.#messages : [...this.#messages, ...this.#messagesAfterPersist],
+      messagesAfterPersist: hasPendingWrites ? this.#messagesAfterPersist : [],
       loads: this.#loads,
       snapshots: this.#snapshots,
       lost: this.#lost,

@@ -54,11 +54,11 @@ export function newProgress(peer: Voter, nextIndex: number, silentTicks: number)
 
 /** Called when the follower lacks the entry before the appended ones.
  * @param matchIndex the highest entry that may be common. Each further refusal goes back twice as far, so that few round trips find it even in long logs
- * @param lowestNext the lowest entry that can be sent */
-export function refused(progress: Progress, matchIndex: number, lowestNext: number): void {
+ * @param firstSendableIndex the lowest entry that can be sent */
+export function refused(progress: Progress, matchIndex: number, firstSendableIndex: number): void {
   const extra = 2 ** Math.min(progress.refusals, 30) - 1;
   progress.refusals++;
-  probe(progress, Math.max(lowestNext, Math.min(matchIndex + 1, progress.nextIndex) - extra));
+  probe(progress, Math.max(firstSendableIndex, Math.min(matchIndex + 1, progress.nextIndex) - extra));
 }
 
 /** Stops sending entries until the follower has got a snapshot, because it needs entries that were trimmed. */

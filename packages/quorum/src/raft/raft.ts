@@ -121,7 +121,7 @@ export class Raft {
 
   /** Must be called when the caller removes the entries before `index` from its log. The last delivered entry must stay. */
   trimmed(index: number): void {
-    assert(index <= this.#core.deliveredIndex, () => `trimmed before ${index}, delivered to ${this.#core.deliveredIndex}`);
+    assert(index <= this.#core.deliveredIndex, () => `entries before ${index} were trimmed, but delivered only up to ${this.#core.deliveredIndex}`);
     this.#core.entries.trimmed(index);
   }
 
@@ -179,6 +179,7 @@ export class Raft {
     answerConfirmedReads(core);
   }
 
+  /** Ends a step: steps down if this leader was removed from the voters, and returns the effects, including newly committed entries. */
   #finish(): Effects {
     const core = this.#core;
     if (core.leadership !== null && isRemoved(core)) {

@@ -11,7 +11,7 @@ import type { Message, Voter } from "./types.ts";
 export function receive(core: Core, from: Voter, message: Message): void {
   if (from.nodeId === core.self.nodeId || core.suspended) return;
   if (message.term > core.term && provesTerm(message)) becomeFollower(core, message.term, null);
-  if (message.term < core.term) return refuse(core, from, message);
+  if (message.term < core.term) return rejectOldTerm(core, from, message);
   switch (message.kind) {
     case "vote-request":
       return onVoteRequest(core, from, message);
@@ -29,7 +29,7 @@ export function receive(core: Core, from: Voter, message: Message): void {
 }
 
 /** Answers a request from an older term with the current one. Replies from an older term are ignored. */
-function refuse(core: Core, from: Voter, message: Message): void {
+function rejectOldTerm(core: Core, from: Voter, message: Message): void {
   const { term } = core;
   if (message.kind === "append-request") {
     sendWithTerm(core, from, { kind: "append-reply", term, success: false, matchIndex: 0, round: message.round });

@@ -66,7 +66,7 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
   if (answer.success) {
     assert(
       answer.matchIndex <= core.entries.lastIndex,
-      () => `node ${from.nodeId} holds ${answer.matchIndex} of ${core.entries.lastIndex}`,
+      () => `node ${from.nodeId} acknowledges entry ${answer.matchIndex}, but the log ends at ${core.entries.lastIndex}`,
     );
     matched(progress, answer.matchIndex);
     if (progress.state === "snapshot" && progress.matchIndex + 1 >= core.entries.lowestNext) probe(progress, progress.matchIndex + 1);

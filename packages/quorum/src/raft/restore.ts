@@ -4,14 +4,14 @@ import { electionTimeout } from "./election.ts";
 import { Entries } from "./entries.ts";
 import { Outbox } from "./outbox.ts";
 
-/** Creates the state of a node from what its disk holds. */
+/** Creates the state of a node from what is stored on its disk. */
 export function restore({ self, limits, random, restored }: RaftOptions): Core {
   const entries = new Entries(restored, limits.tailBytes);
   const { commitIndex } = restored;
   assert(commitIndex <= entries.lastIndex, () => `the log ends at ${entries.lastIndex}, before ${commitIndex}, which was committed`);
   assert(
     commitIndex >= entries.firstIndex - 1,
-    () => `the log begins at ${entries.firstIndex}, after ${commitIndex}, up to which it was applied`,
+    () => `the log begins at ${entries.firstIndex}, but entries were applied only up to ${commitIndex}`,
   );
   const core: Core = {
     self,

@@ -61,7 +61,7 @@ function send(core: Core, progress: Progress, previous: LogPosition, entries: re
 /** The position before the entry at `index`. */
 export function positionBefore(core: Core, index: number): LogPosition {
   const previous = positionAt(core, index - 1);
-  assert(previous !== null, () => `entry ${index} is to be sent, the lowest that can be is ${core.entries.lowestNext}`);
+  assert(previous !== null, () => `entry ${index} cannot be sent: the lowest entry that can be sent is ${core.entries.lowestNext}`);
   return previous;
 }
 

@@ -4,7 +4,7 @@ import type { Progress } from "./progress.ts";
 import { isSame } from "./voter-sets.ts";
 import type { NodeId, TimeoutNow } from "./types.ts";
 
-/** Hands over leadership: the leader takes no more proposals, sends the successor the rest of the log and then asks it to campaign at once (Raft
+/** Hands over leadership: the leader accepts no more proposals, sends the successor the rest of the log and then asks it to campaign at once (Raft
  * dissertation §3.10). */
 export function beginTransfer(core: Core, to: NodeId | null): void {
   const { leadership } = core;

@@ -10,7 +10,7 @@ export interface Voter {
 /** A set of voters, sorted by node id. Each node id occurs once. */
 export type Voters = readonly Voter[];
 
-/** What a caller may append at a leader. */
+/** The content of an entry that the caller asks the leader to append. */
 export interface Proposal {
   readonly data: Uint8Array;
   /** The voters from this entry on; null if the entry does not change them. */
@@ -84,7 +84,7 @@ export type Input =
   | { readonly kind: "tick" }
   | { readonly kind: "message"; readonly from: Voter; readonly message: Message }
   /** Appends entries from `lastIndex + 1` on. Only for a leader that is not handing over leadership. At most one proposal may change the voters, and
-   * only if `whyNotVoters` returns null for it. */
+   * only if `voterChangeProblem` returns null for it. */
   | { readonly kind: "propose"; readonly proposals: readonly Proposal[] }
   /** The write with this id and all before it are on disk. */
   | { readonly kind: "persisted"; readonly id: number }
@@ -103,13 +103,13 @@ export type Input =
   | { readonly kind: "found"; readonly voters: Voters; readonly data: Uint8Array; readonly term: number }
   /** Sets the nodes that get entries without a vote. Voters in the list remain voters. */
   | { readonly kind: "learners"; readonly learners: readonly Voter[] }
-  /** Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout `lost` or
-   * `transferUndone` follows. Has no effect on a node that does not lead. */
+  /** Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout the effect
+   * `lost` or `transferUndone` follows. Has no effect on a node that does not lead. */
   | { readonly kind: "transfer"; readonly to: NodeId | null }
   /** The transfer of a snapshot that `snapshots` asked for has succeeded or failed. */
   | { readonly kind: "snapshotEnded"; readonly peer: NodeId };
 
-/** What must be written to disk. Votes are written in order of id, and so are entries, but the two may be written concurrently. */
+/** One write to disk. Votes are written in order of id, and so are entries, but the two may be written concurrently. */
 export interface Persist {
   /** Increases by one with each write. */
   readonly id: number;
@@ -128,7 +128,7 @@ export interface Load {
 }
 
 /** Asks the caller to send a snapshot to a follower that lacks trimmed entries, and to report the end with `snapshotEnded`. A later request for the
- * same follower replaces this one. A receiver that `needs` the snapshot restarts from it with a new {@link Raft}. */
+ * same follower replaces this one. If `needsSnapshot` is true at the receiver, it restarts from the snapshot with a new {@link Raft}. */
 export type SnapshotRequest = Voter;
 
 /** A voter lacks entries that it had acknowledged, because an old copy of its directory was restored. */
@@ -163,7 +163,7 @@ export interface Effects {
   /** The term in which this node now leads. Its first entry is committed, so the caller may propose. */
   readonly leading: number | null;
   readonly reads: readonly ReadAnswer[];
-  /** Whether handing over leadership has failed. This node still leads and takes proposals again. */
+  /** Whether handing over leadership has failed. This node still leads and accepts proposals again. */
   readonly transferUndone: boolean;
   /** Reports a voter that lacks entries which it had acknowledged. On the leader, that voter no longer counts in this term. On the voter itself, the
    * node is silent from now on; the caller must restart it with an empty directory, as a new voter. */
@@ -196,7 +196,7 @@ export interface Limits {
   readonly tailBytes: number;
 }
 
-/** What the disk has when the process starts. */
+/** The state that is read from disk when the process starts. */
 export interface Restored {
   readonly term: number;
   readonly votedFor: Voter | null;

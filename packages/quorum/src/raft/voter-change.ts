@@ -14,11 +14,11 @@ export function whyNotVoters(core: Core, voters: Voters): string | null {
   requireSet(voters);
   const { leadership, commitIndex, entries } = core;
   const { newest } = entries.voterSets;
-  if (leadership === null) return `node ${core.self.nodeId} does not lead`;
+  if (leadership === null) return `node ${core.self.nodeId} is not the leader`;
   if (leadership.transfer !== null) return `leadership is being handed over to ${leadership.transfer.to}`;
   if (newest === null) return "there are no voters yet";
   if (commitIndex < leadership.firstIndex) return `entry ${leadership.firstIndex}, the first of term ${core.term}, is not committed`;
-  if (newest.index > commitIndex) return `the change before it, entry ${newest.index}, is not committed`;
+  if (newest.index > commitIndex) return `the previous change, entry ${newest.index}, is not committed`;
   const changes = changesBetween(newest.voters, voters);
   return changes === 1 ? null : `${changes} voters would be added or removed, and only one can be at a time`;
 }

@@ -52,13 +52,14 @@ export function changesBetween(before: Voters, after: Voters): number {
   return removed + added;
 }
 
+/** Asserts that there is at least one voter, and that the node ids are unique and sorted. */
 export function requireSet(voters: Voters): void {
   assert(voters.length > 0, () => "a set without voters");
   voters.forEach((voter, i) => {
     const before = voters[i - 1];
     assert(
       before === undefined || before.nodeId < voter.nodeId,
-      () => `voters not sorted by node id, or one twice: ${before?.nodeId}, ${voter.nodeId}`,
+      () => `voters not sorted by node id, or a node id occurs twice: ${before?.nodeId}, ${voter.nodeId}`,
     );
   });
 }

@@ -33,6 +33,6 @@ export function unpackFacts(data: Uint8Array, first: boolean): { digest: Uint8Ar
     at = end;
   }
   if (at !== data.length)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot take a chunk of ${data.length} bytes of a snapshot: its values end at byte ${at}`);
+    throw new ProtocolError("INVALID_REQUEST", `Cannot read a snapshot chunk of ${data.length} bytes: its last complete record ends at byte ${at}`);
   return { digest: first ? data.slice(0, DIGEST_BYTES) : null, facts };
 }

@@ -19,6 +19,7 @@ export interface ReceivingOptions {
 export class Receiving {
   readonly #options: ReceivingOptions;
   #current: { readonly from: Voter; readonly last: LogPosition; received: number } | null = null;
+  /** The queue of writes: each chunk is stored after the one before. */
   #work: Promise<void> = Promise.resolve();
   #waiting = 0;
   #stopped = false;
@@ -27,7 +28,8 @@ export class Receiving {
     this.#options = options;
   }
 
-  /** @throws ProtocolError for a chunk that cannot be read */
+  /** Queues a chunk to be stored and acknowledged.
+   * @throws ProtocolError for a chunk that cannot be read */
   take(from: Voter, chunk: pb.SnapshotChunk): void {
     const { digest, facts } = unpackFacts(chunk.data, chunk.position === 0);
     if (this.#stopped || this.#waiting >= MAX_WAITING_CHUNKS) return;

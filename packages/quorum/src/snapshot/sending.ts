@@ -34,7 +34,7 @@ export class Sending {
   constructor(options: SendingOptions) {
     this.#options = options;
     this.#facts = options.source.facts[Symbol.iterator]();
-    this.#next = this.#take();
+    this.#next = this.#nextFact();
     this.#sendChunk();
   }
 
@@ -69,7 +69,7 @@ export class Sending {
     const { clock, term, source } = this.#options;
     const facts: Uint8Array[] = [];
     let bytes = this.#position === 0 ? DIGEST_BYTES : 0;
-    for (; this.#next !== null && bytes < CHUNK_BYTES; this.#next = this.#take()) {
+    for (; this.#next !== null && bytes < CHUNK_BYTES; this.#next = this.#nextFact()) {
       facts.push(this.#next);
       bytes += this.#next.length;
     }
@@ -88,7 +88,7 @@ export class Sending {
     this.#timer = clock.after(REPLY_TIMEOUT_MS, () => this.end(`no acknowledgement within ${REPLY_TIMEOUT_MS} ms`));
   }
 
-  #take(): Uint8Array | null {
+  #nextFact(): Uint8Array | null {
     const { done, value } = this.#facts.next();
     return done === true ? null : value;
   }

@@ -53,7 +53,7 @@ export class Snapshots {
     return this.#received;
   }
 
-  /** The lowest last entry of all snapshots that are being sent. Their receivers will need the entries after it. */
+  /** The lowest index at which a snapshot that is being sent ends. Their receivers will need the entries after it. */
   get lowestSending(): number {
     let lowest = Number.MAX_SAFE_INTEGER;
     for (const sending of this.#sending.values()) lowest = Math.min(lowest, sending.lastIndex);
@@ -103,11 +103,12 @@ export class Snapshots {
     } else if (message.case === "snapshotChunk" && fromLeader) this.#receiving.take(from, message.value);
   }
 
+  /** Ends the transfer to a controller whose connection broke. */
   broken(nodeId: number): void {
     this.#sending.get(nodeId)?.end("the connection broke");
   }
 
-  /** Ends all transfers, because only a leader sends snapshots. */
+  /** Called when this node loses the leadership. Ends all transfers, because only a leader sends snapshots. */
   lost(): void {
     for (const sending of this.#sending.values()) sending.end("this node no longer leads");
   }

@@ -3,6 +3,7 @@ import type { LogPosition } from "../raft/index.ts";
 /** An immutable copy of the state after the entry `last`. */
 export interface SnapshotSource {
   readonly last: LogPosition;
+  /** A hash of the state, with which the receiver verifies the snapshot. */
   readonly digest: Uint8Array;
   /** The encoded records of which the state consists. Each comes after those that it refers to. */
   readonly facts: Iterable<Uint8Array>;
@@ -14,6 +15,6 @@ export interface SnapshotSink {
   begin(last: LogPosition, digest: Uint8Array): Promise<void>;
   add(facts: readonly Uint8Array[]): Promise<void>;
   /** Resolves when the snapshot is on disk and verified.
-   * @throws Error that says what does not verify */
+   * @throws Error that says why the verification failed */
   finish(): Promise<void>;
 }

@@ -4,6 +4,7 @@ import { array, int16, int32, int64, since, string, struct, withDefault } from "
 
 /** New in version 2: fencing by the current epoch. 3: the replica id of the sender. 4: flexible. */
 const request = struct({
+  // The broker id of a follower, or -1 for a consumer. The default, -2, is Kafka's debugging replica id.
   replicaId: since(3, int32, -2),
   topics: array(
     struct({

@@ -9,6 +9,7 @@ export const describeClientQuotas = defineApi({
   versions: [0, 1],
   flexibleFrom: 1,
   request: struct({
+    // `matchType`: 0 matches the name in `match`, 1 the default entity, 2 any name.
     components: array(struct({ entityType: string, matchType: int8, match: nullable(string) })),
     strict: bool,
   }),

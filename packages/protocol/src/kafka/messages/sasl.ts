@@ -2,7 +2,7 @@ import { defineApi } from "../api.ts";
 import { array, bytes, int16, int32, int64, int8, nullable, since, string, struct } from "../schema.ts";
 import { throttleTimeMs } from "./shared.ts";
 
-/** New in version 1: the tokens follow as SaslAuthenticate requests, before: as bare frames. */
+/** New in version 1: the SASL tokens follow in SaslAuthenticate requests. In version 0 they follow as raw frames. */
 export const saslHandshake = defineApi({
   key: 17,
   name: "SaslHandshake",

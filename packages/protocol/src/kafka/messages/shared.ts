@@ -1,5 +1,7 @@
 import { array, int16, int32, int8, nullable, string, struct, uint16, uuid, withDefault } from "../schema.ts";
 
+// Fields and structs that several Kafka messages have in common.
+
 export const throttleTimeMs = withDefault(int32, 0);
 
 /** The bit set of authorized operations in a response to a client that has not asked for them. */

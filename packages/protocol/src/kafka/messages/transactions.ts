@@ -53,7 +53,7 @@ export const endTxn = defineApi({
   }),
 });
 
-/** Sent between Kafka's brokers, and by the tool that ends hanging transactions. New in version 1: flexible. */
+/** Sent between Kafka's brokers, and by the tool that aborts hanging transactions. New in version 1: flexible. */
 export const writeTxnMarkers = defineApi({
   key: 27,
   name: "WriteTxnMarkers",

@@ -73,10 +73,10 @@ export class SimulatedDisk {
     for (const write of this.#writes.slice(0, votes)) this.#saveVote(write);
     for (const write of this.#writes.slice(0, logs)) this.#saveLog(write);
     const torn = this.#writes[logs];
-    if (torn !== undefined && random.below(2) === 1) this.#tear(torn, random);
+    if (torn !== undefined && random.below(2) === 1) this.#saveTornWrite(torn, random);
     this.#writes = [];
     if (snapshot !== null) this.checkpoint = snapshot;
-    this.#dropLogBehindCheckpoint();
+    this.#dropLogReplacedBySnapshot();
     this.#written.firstIndex = this.#synced.firstIndex;
     this.#written.entries = [...this.#synced.entries];
   }
@@ -102,11 +102,13 @@ export class SimulatedDisk {
     }
   }
 
+  /** Drops the last synced entry, which a real disk must never do. Used to prove that the checks notice it. */
   loseLast(): void {
     this.#synced.entries.pop();
     this.#written.entries = [...this.#synced.entries];
   }
 
+  /** The state from which Raft restarts with this disk. */
   restored(): Restored {
     const { term, votedFor, lastIndex, checkpoint } = this;
     const { firstIndex, entries } = this.#synced;
@@ -121,14 +123,14 @@ export class SimulatedDisk {
   }
 
   /** Removes the log if the checkpoint is a snapshot that replaces it, as a real node does when it starts. */
-  #dropLogBehindCheckpoint(): void {
+  #dropLogReplacedBySnapshot(): void {
     const { index, term } = this.checkpoint.last;
     if (index < this.firstIndex || this.syncedEntryAt(index)?.term === term) return;
     this.#synced.firstIndex = index + 1;
     this.#synced.entries = [];
   }
 
-  #tear(persist: Persist, random: Randomness): void {
+  #saveTornWrite(persist: Persist, random: Randomness): void {
     save(this.#synced, persist, random.below(persist.entries.length + 1));
   }
 
@@ -143,6 +145,7 @@ export class SimulatedDisk {
   }
 }
 
+/** Applies the truncation of a write and appends its first `count` entries. */
 function save(content: Content, { truncateFrom, entries }: Persist, count: number): void {
   if (truncateFrom !== null) content.entries.length = Math.max(0, truncateFrom - content.firstIndex);
   for (let i = 0; i < count; i++) {

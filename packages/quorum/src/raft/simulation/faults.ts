@@ -1,6 +1,8 @@
 import type { SimulatedVoter } from "./voter.ts";
 import type { World } from "./world.ts";
 
+// Faults that the Raft simulation injects at random.
+
 /** Cuts the links of one node, in both directions or in one, or only those between two nodes. */
 export function partition(world: World): void {
   const { network, random } = world;
@@ -20,6 +22,7 @@ export function wipe(world: World, voter: SimulatedVoter): void {
   if (world.canLose(voter)) world.wipe(voter);
 }
 
+/** Tells a node that its connection to a random peer broke, was lost or is open again. The network itself does not change. */
 export function breakConnection(world: World, voter: SimulatedVoter): void {
   const kind = world.random.pick(["broken", "lost", "reached"] as const);
   world.step(voter, { kind, peer: world.other(voter).self.nodeId });

@@ -4,8 +4,8 @@ export { SABOTAGES, type Sabotage } from "./sabotage.ts";
 
 export type SeedResult = Outcome | { readonly failure: string; readonly replay: string };
 
-/** Runs one seed.
- * @returns what happened; or the rule that was broken, and the command that repeats the run */
+/** Runs the Raft simulation with one seed.
+ * @returns the statistics of the run; or, on failure, the invariant that was violated and the command that repeats the run */
 export function runSeed(options: SimulationOptions): SeedResult {
   const { seed, voters, steps, sabotage } = options;
   try {

@@ -17,7 +17,7 @@ export class SeededRandom {
 
   pick<T>(from: readonly T[]): T {
     const item = from[this.below(from.length)];
-    if (item === undefined) throw new Error("cannot pick from nothing");
+    if (item === undefined) throw new Error("cannot pick from an empty list");
     return item;
   }
 

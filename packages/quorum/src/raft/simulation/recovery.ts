@@ -21,7 +21,7 @@ export function recover(world: World): void {
     if (leader === null) continue;
     if (round % (4 * electionTicks) === 0) world.propose(leader);
     if (round % electionTicks === 0) replaceLost(world, leader);
-    if (agreed(world, leader)) return;
+    if (hasConverged(world, leader)) return;
   }
   const state = world.all.map(
     ({ self, raft }) =>
@@ -41,7 +41,8 @@ function replaceLost(world: World, leader: SimulatedVoter): void {
   if (missing !== undefined) proposeVoters(world, leader, withVoter(voters, missing));
 }
 
-function agreed(world: World, leader: SimulatedVoter): boolean {
+/** Whether all initial voters are voters again, and every node has stored, committed and applied the whole log of the leader. */
+function hasConverged(world: World, leader: SimulatedVoter): boolean {
   const { lastIndex, voters } = leader.raft;
   return (
     world.listed.every((nodeId) => voters?.voters.some((voter) => voter.nodeId === nodeId && world.exists(voter))) &&

@@ -17,7 +17,7 @@ export const REGRESSION_SEEDS = [
   { seed: 127437, voters: 3, steps: 3000 },
   // A candidate learned from a snapshot that it was no longer a voter.
   { seed: 116069, voters: 3, steps: 3000 },
-  // A learner with an old copy of its disk was suspended and never told.
+  // A learner with an old copy of its disk was suspended and never notified.
   { seed: 193, voters: 3, steps: 3000 },
   // An earlier check of a follower kept a leader from noticing an old copy that was restored later.
   { seed: 1126, voters: 5, steps: 3000 },

@@ -27,10 +27,11 @@ export function restartSuspended(world: World): void {
 function isHarmless(world: World, voter: SimulatedVoter, copy: SimulatedDisk): boolean {
   if (voter.disk.lastIndex > world.checks.committedIndex || !world.canLose(voter)) return false;
   if (copy.restored().voterSets.at(-1)?.index !== voter.disk.restored().voterSets.at(-1)?.index) return false;
-  const holders = world.all.filter((other) => other !== voter && world.checks.holdsCommitted(other)).map(({ self }) => self);
-  const electsOnlyHolders = (set: Voters): boolean => {
-    const held = set.filter((member) => includes(holders, member)).length;
-    return held + Math.floor(set.length / 2) + 1 > set.length;
+  // The other nodes that have all committed entries on disk.
+  const completeNodes = world.all.filter((other) => other !== voter && world.checks.holdsCommitted(other)).map(({ self }) => self);
+  const everyMajorityHasCompleteNode = (set: Voters): boolean => {
+    const completeCount = set.filter((member) => includes(completeNodes, member)).length;
+    return completeCount + Math.floor(set.length / 2) + 1 > set.length;
   };
-  return world.voterSetsInUse.every((set) => !includes(set, voter.self) || electsOnlyHolders(set));
+  return world.voterSetsInUse.every((set) => !includes(set, voter.self) || everyMajorityHasCompleteNode(set));
 }

@@ -6,7 +6,7 @@ import { SimulatedVoter, type Result } from "./voter.ts";
 
 export const STORY_LIMITS = { heartbeatTicks: 10, electionTicks: 100, maxMessageBytes: 100, maxInFlightBytes: 1000, tailBytes: 10_000 };
 
-/** The nodes of a {@link Story} and the messages between them. Adds a line to the output for everything that the nodes do. */
+/** The nodes of a scripted Raft test (a {@link Story}) and the messages between them. Adds a line to the output for everything that the nodes do. */
 export class Stage {
   readonly voters = new Map<number, SimulatedVoter>();
   lines: string[] = [];

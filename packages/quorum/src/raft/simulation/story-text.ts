@@ -1,6 +1,8 @@
 import type { Entry, LogPosition, Message, Persist, Voter } from "../types.ts";
 
-/** The node id, with a prime for each directory that the node has lost. */
+// Formats Raft's messages, writes and entries for the output of the scripted tests in ../testdata. A position is written as index/term.
+
+/** The node id, with an apostrophe for each directory that the node has lost. */
 export function voterText({ nodeId, directoryId }: Voter): string {
   return `${nodeId}${"'".repeat(directoryId.split("'").length - 1)}`;
 }

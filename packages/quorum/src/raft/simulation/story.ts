@@ -3,8 +3,8 @@ import { Stage, STORY_LIMITS } from "./stage.ts";
 import { voterText } from "./story-text.ts";
 import type { SimulatedVoter } from "./voter.ts";
 
-/** Runs a script of commands, and writes under each block of commands, after `----`, what the nodes did. Time passes, messages arrive and disks sync
- * only by command. Random numbers are always 0: an election timeout is 100 ticks, and retries come as early as possible.
+/** Runs a scripted Raft test from ../testdata, and writes under each block of commands, after `----`, what the nodes did. Time passes, messages arrive
+ * and disks sync only by command. Random numbers are always 0: an election timeout is 100 ticks, and retries come as early as possible.
  *
  * At the beginning:
  * - `voters NODE...`: nodes that know each other as voters

@@ -26,10 +26,11 @@ export class SimulatedVoter {
   applied: { readonly index: number; readonly hash: number };
   /** The nodes that need a snapshot from this one, in the order of the requests. */
   wantedSnapshots: Voter[] = [];
-  /** Whether the node was told that it lacks entries which it had acknowledged. */
+  /** Whether the leader has notified the node that it lacks entries which it had acknowledged. */
   suspended = false;
   readonly #limits: Limits;
   readonly #random: Randomness;
+  /** A deliberate bug in how this node carries out the effects, which the checks must notice; null for none. */
   readonly #sabotage: Sabotage | null;
   #heldMessages: { readonly after: number; readonly envelopes: readonly Envelope[] }[] = [];
   #loads: Load[] = [];
@@ -43,7 +44,7 @@ export class SimulatedVoter {
     this.#limits = limits;
     this.#random = random;
     this.#sabotage = sabotage;
-    this.raft = this.#start();
+    this.raft = this.#createRaft();
     this.applied = { index: disk.checkpoint.last.index, hash: disk.checkpoint.hash };
   }
 
@@ -59,7 +60,7 @@ export class SimulatedVoter {
   /** Installs a complete snapshot and restarts the node from it. */
   install(snapshot: Checkpoint, random: Randomness): void {
     this.disk.crash(random, snapshot);
-    this.#begin();
+    this.#restartFromDisk();
   }
 
   /** Whether there are writes that {@link sync} can finish. */
@@ -72,6 +73,7 @@ export class SimulatedVoter {
     return this.#persisted(this.#sabotage === "persisted-before-synced" ? ++this.#reportedWrites : this.disk.sync());
   }
 
+  /** Reads the entries of the oldest pending {@link Load} from disk and passes them to Raft. */
   answerLoad(): Result {
     const load = this.#loads.shift();
     if (load === undefined) throw new Error("nothing is being loaded");
@@ -101,7 +103,7 @@ export class SimulatedVoter {
       this.disk.votedFor = null;
     }
     if (this.#sabotage === "lose-synced-tail-on-restart" && this.disk.lastIndex > this.disk.checkpoint.last.index) this.disk.loseLast();
-    this.#begin();
+    this.#restartFromDisk();
   }
 
   /** Restarts the node with an old copy of its disk but its current vote, because no algorithm can tolerate a forgotten vote. */
@@ -109,17 +111,17 @@ export class SimulatedVoter {
     copy.term = this.disk.term;
     copy.votedFor = this.disk.votedFor;
     this.disk = copy;
-    this.#begin();
+    this.#restartFromDisk();
   }
 
   /** Restarts the node with an empty directory of another id. */
   wipe(directoryId: string): void {
     this.self = { nodeId: this.self.nodeId, directoryId };
     this.disk = new SimulatedDisk();
-    this.#begin();
+    this.#restartFromDisk();
   }
 
-  #begin(): void {
+  #restartFromDisk(): void {
     this.#heldMessages = [];
     this.#loads = [];
     this.wantedSnapshots = [];
@@ -127,7 +129,7 @@ export class SimulatedVoter {
     this.#lastPersist = 0;
     this.#reportedWrites = 0;
     this.ticks = 0;
-    this.raft = this.#start();
+    this.raft = this.#createRaft();
     this.applied = { index: this.disk.checkpoint.last.index, hash: this.disk.checkpoint.hash };
   }
 
@@ -151,7 +153,7 @@ export class SimulatedVoter {
     let { index, hash } = this.applied;
     while (index < to) {
       const entry = this.disk.entryAt(++index);
-      if (entry === undefined) throw new Error(`ApplyOrder: node ${this.self.nodeId} is to apply entry ${index}, which it does not have`);
+      if (entry === undefined) throw new Error(`ApplyOrder: node ${this.self.nodeId} must apply entry ${index}, which it does not have`);
       hash = chain(hash, entry);
     }
     this.applied = { index, hash };
@@ -167,7 +169,7 @@ export class SimulatedVoter {
     return { effects, messages: [...released, ...messages] };
   }
 
-  #start(): Raft {
+  #createRaft(): Raft {
     return new Raft({ self: this.self, limits: this.#limits, random: this.#random, restored: this.disk.restored() });
   }
 }

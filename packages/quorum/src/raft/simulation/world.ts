@@ -73,7 +73,7 @@ export class World {
     return this.random.pick(this.all.filter((other) => other !== voter));
   }
 
-  /** Whether the node still has this directory. */
+  /** Whether the node still has this directory, that is, it was not wiped since. */
   exists(who: Voter): boolean {
     return this.nodes.get(who.nodeId)?.self.directoryId === who.directoryId;
   }
@@ -131,10 +131,10 @@ export class World {
     const receiver = this.node(to.nodeId);
     if (this.exists(to) && receiver.raft.needs(snapshot.last)) {
       this.counts.installs++;
-      const held = this.checks.held(receiver);
+      const committedBefore = this.checks.held(receiver);
       receiver.install(snapshot, this.random);
       this.checks.started(receiver);
-      this.checks.installed(receiver, held);
+      this.checks.installed(receiver, committedBefore);
     }
     this.snapshotEnded(from, to);
   }

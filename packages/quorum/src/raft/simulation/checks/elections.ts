@@ -56,7 +56,7 @@ export class ElectionChecks {
     rule(
       upToDate,
       "R10 UpToDateVote",
-      () => `node ${node} at ${own.index}/${own.term} votes for ${votedFor.nodeId} at ${last.index}/${last.term}`,
+      () => `node ${node}, whose log ends at ${own.index}/${own.term}, votes for ${votedFor.nodeId}, whose log ends at ${last.index}/${last.term} (index/term)`,
     );
   }
 
@@ -95,7 +95,7 @@ export class ElectionChecks {
           "R4 LeaderCompleteness",
           () => `node ${node} leads term ${term} without committed entry ${i + 1}`,
         );
-    rule(commitIndex <= lastIndex, "R11 ApplyOrder", () => `node ${node} committed ${commitIndex} of ${lastIndex}`);
+    rule(commitIndex <= lastIndex, "R11 ApplyOrder", () => `node ${node} has commit index ${commitIndex}, but its log ends at ${lastIndex}`);
     const set = voter.raft.voters?.voters ?? [];
     const granted = set.filter((member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSame(voter.self, member));
     rule(
@@ -105,6 +105,7 @@ export class ElectionChecks {
     );
   }
 
+  /** Checks that a leader has heard from a majority within 1.5 election timeouts; otherwise it should have stepped down. */
   #checkQuorum({ voter, before, input }: Step): void {
     const { term, voters } = voter.raft;
     const node = voter.self.nodeId;
@@ -125,7 +126,7 @@ export class ElectionChecks {
     rule(
       recent * 2 > voters.voters.length,
       "R17 StepDown",
-      () => `node ${node} leads term ${term} having heard from ${recent} of ${voters.voters.length}`,
+      () => `node ${node} leads term ${term} although only ${recent} of ${voters.voters.length} voters have responded recently`,
     );
   }
 }

@@ -33,6 +33,7 @@ export class History {
     return hashes;
   }
 
+  /** The hash of the committed log up to `index`; NaN, which equals nothing, if that entry is not committed. */
   hashOf(index: number): number {
     return index === 0 ? 0 : (this.committed[index - 1]?.hash ?? Number.NaN);
   }
@@ -61,7 +62,7 @@ export class History {
       rule(
         known === undefined || known.hash === hash,
         "R3 LogMatching",
-        () => `node ${nodeId} has another log up to entry ${entry.index} of term ${entry.term} than somebody before`,
+        () => `node ${nodeId} has a log up to entry ${entry.index} of term ${entry.term} that differs from one written earlier`,
       );
       if (known === undefined) {
         this.#prefixes.set(key, { hash, by: directoryId });

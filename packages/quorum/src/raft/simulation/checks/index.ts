@@ -9,7 +9,7 @@ import { type Before, rule, stateOf, type Step } from "./step.ts";
 import { SentChecks } from "./sent.ts";
 import { TransferChecks } from "./transfers.ts";
 
-/** Checks every step of every node against the rules and the whole history. */
+/** Checks every step of every node in the Raft simulation against the invariants of docs/invariants.md (R1, R2, …) and the whole history. */
 export class Checks {
   readonly #history = new History();
   readonly #checkers: readonly { started(voter: SimulatedVoter): void; after(step: Step): void }[];
@@ -38,6 +38,7 @@ export class Checks {
     for (const part of this.#checkers) part.started(voter);
   }
 
+  /** Called just before a node's disk is replaced by an old copy. */
   copyRestored({ self: { directoryId }, disk }: SimulatedVoter): void {
     this.#lastBeforeRestore.set(directoryId, Math.max(disk.lastIndex, this.#lastBeforeRestore.get(directoryId) ?? 0));
   }
@@ -60,13 +61,13 @@ export class Checks {
     rule(
       hash === this.#history.hashOf(last.index),
       "R13 Snapshot",
-      () => `node ${self.nodeId} sends a state that is not that of entry ${last.index}`,
+      () => `node ${self.nodeId} sends a snapshot that differs from the state at entry ${last.index}`,
     );
     const expectedVoters = this.#history.votersAt(last.index);
     rule(
       voters?.index === expectedVoters?.index,
       "R13 Snapshot",
-      () => `node ${self.nodeId} sends the voters of ${voters?.index} with entry ${last.index}, not of ${expectedVoters?.index}`,
+      () => `node ${self.nodeId} sends a snapshot up to ${last.index} with the voters of entry ${voters?.index} instead of entry ${expectedVoters?.index}`,
     );
   }
 
@@ -80,9 +81,9 @@ export class Checks {
   }
 
   /** Checks that an installed snapshot has replaced only entries that it includes (R13). */
-  installed({ self, disk }: SimulatedVoter, held: readonly number[]): void {
+  installed({ self, disk }: SimulatedVoter, committedBefore: readonly number[]): void {
     const { index } = disk.checkpoint.last;
-    for (const at of held)
+    for (const at of committedBefore)
       rule(
         at <= index || disk.syncedEntryAt(at) !== undefined,
         "R13 Snapshot",
@@ -105,14 +106,14 @@ export class Checks {
     rule(
       suspended === null || this.#lastBeforeRestore.has(suspended.voter.directoryId),
       "R16 Identity",
-      () => `node ${voter.self.nodeId} suspends ${suspended?.voter.nodeId}, whose disk holds all that it acknowledged`,
+      () => `node ${voter.self.nodeId} suspends ${suspended?.voter.nodeId}, whose disk has every entry that it acknowledged`,
     );
     for (const { id, index } of effects.reads) {
       const atLeast = this.#reads.get(id) ?? Number.NaN;
       rule(
         index === null || index >= atLeast,
         "R14 LinearizableRead",
-        () => `node ${voter.self.nodeId} answers read ${id} at ${index}; ${atLeast} was committed when it was asked`,
+        () => `node ${voter.self.nodeId} answers read ${id} at ${index}; ${atLeast} was committed when the read began`,
       );
     }
   }

@@ -18,11 +18,11 @@ export class LogChecks {
     const { nodeId } = voter.self;
     const { commitIndex, lastIndex } = voter.raft;
     const { index, hash } = voter.applied;
-    rule(commitIndex <= lastIndex, "R11 ApplyOrder", () => `node ${nodeId} restarts with a log to ${lastIndex}, applied to ${commitIndex}`);
+    rule(commitIndex <= lastIndex, "R11 ApplyOrder", () => `node ${nodeId} restarts with a log that ends at ${lastIndex}, but has applied up to ${commitIndex}`);
     rule(
       index === commitIndex && hash === this.#history.hashOf(index),
       "R11 ApplyOrder",
-      () => `node ${nodeId} restarts with a state that is not that of entry ${index}`,
+      () => `node ${nodeId} restarts with a state that differs from the state at entry ${index}`,
     );
   }
 
@@ -39,12 +39,12 @@ export class LogChecks {
       rule(
         before.role !== "leader" || role !== "leader" || before.term !== term,
         "R2 LeaderAppendOnly",
-        () => `node ${node} cuts its log at ${truncateFrom} as a leader`,
+        () => `node ${node} truncates its log at ${truncateFrom} as a leader`,
       );
       rule(
         truncateFrom > before.commitIndex,
         "R12 NoHoleNoGhost",
-        () => `node ${node} cuts at ${truncateFrom}, committed to ${before.commitIndex}`,
+        () => `node ${node} truncates its log at ${truncateFrom}, but has committed up to ${before.commitIndex}`,
       );
       this.#history.hashes(node).length = truncateFrom;
     }
@@ -58,19 +58,19 @@ export class LogChecks {
     rule(
       commitIndex >= before.commitIndex && commitIndex <= lastIndex,
       "R11 ApplyOrder",
-      () => `node ${node} commits ${commitIndex} after ${before.commitIndex}, log to ${lastIndex}`,
+      () => `node ${node} moves its commit index from ${before.commitIndex} to ${commitIndex}; its log ends at ${lastIndex}`,
     );
     if (commitIndex > before.commitIndex) {
       const hashes = this.#history.hashes(node);
       if (before.role === "leader" && before.term === term) this.#checkLeaderCommit(voter, before.term);
       for (let index = before.commitIndex + 1; index <= commitIndex; index++) {
         const hash = hashes[index];
-        rule(hash !== undefined, "R11 ApplyOrder", () => `node ${node} commits ${index}, which it does not hold`);
+        rule(hash !== undefined, "R11 ApplyOrder", () => `node ${node} commits ${index}, which is not in its log`);
         const committedEntry = history[index - 1];
         rule(
           committedEntry === undefined || committedEntry.hash === hash,
           "R5 StateMachineSafety",
-          () => `node ${node} commits another entry ${index} than somebody before`,
+          () => `node ${node} commits an entry ${index} that differs from the one committed earlier`,
         );
         const entry = committedEntry === undefined ? voter.disk.entryAt(index) : undefined;
         if (entry !== undefined) history.push({ term: entry.term, hash, inTerm: term, voters: entry.voters });
@@ -81,11 +81,11 @@ export class LogChecks {
     rule(
       hash === this.#history.hashOf(index),
       "R5 StateMachineSafety",
-      () => `node ${node} has another state after entry ${index} than somebody before`,
+      () => `node ${node} has a state after entry ${index} that differs from the committed history`,
     );
-    rule(index <= commitIndex, "R11 ApplyOrder", () => `node ${node} applies ${index}, committed to ${commitIndex}`);
+    rule(index <= commitIndex, "R11 ApplyOrder", () => `node ${node} applies entry ${index}, but has committed only up to ${commitIndex}`);
     const from = effects.committed?.from ?? before.appliedIndex + 1;
-    rule(from === before.appliedIndex + 1, "R11 ApplyOrder", () => `node ${node} hands out from ${from} on after ${before.appliedIndex}`);
+    rule(from === before.appliedIndex + 1, "R11 ApplyOrder", () => `node ${node} delivers entries from ${from} on, but had applied up to ${before.appliedIndex}`);
   }
 
   #checkLeaderCommit({ self, raft }: SimulatedVoter, term: number): void {

@@ -20,7 +20,7 @@ export class MembershipChecks {
     rule(
       voters?.index === expectedVoters?.index,
       "R13 Snapshot",
-      () => `node ${self.nodeId} restarts at ${last.index} with the voters of ${voters?.index}, not of ${expectedVoters?.index}`,
+      () => `node ${self.nodeId} restarts at ${last.index} with the voters of entry ${voters?.index} instead of entry ${expectedVoters?.index}`,
     );
     const sets = voters === null ? [] : [voters];
     for (let index = last.index + 1; index <= disk.lastIndex; index++) {
@@ -53,20 +53,20 @@ export class MembershipChecks {
     rule(
       newest?.index === set?.index,
       "R15 ConfigChange",
-      () => `node ${nodeId} goes by the voters of entry ${set?.index}, its log says ${newest?.index}`,
+      () => `node ${nodeId} uses the voters of entry ${set?.index}, but the newest in its log are in entry ${newest?.index}`,
     );
   }
 
   #checkVoterChange({ voter, before }: Step, previous: VoterSet | null, voters: Voters): void {
     const node = voter.self.nodeId;
     if (previous === null) {
-      rule(voter.raft.lastIndex === 1, "R15 ConfigChange", () => `node ${node} founds with a log to ${voter.raft.lastIndex}`);
+      rule(voter.raft.lastIndex === 1, "R15 ConfigChange", () => `node ${node} founds a cluster with a log that ends at ${voter.raft.lastIndex}`);
       return;
     }
     rule(
       previous.index <= before.commitIndex,
       "R15 ConfigChange",
-      () => `node ${node} changes the voters while entry ${previous.index}, the change before, is not committed`,
+      () => `node ${node} changes the voters while entry ${previous.index}, the previous change, is not committed`,
     );
     const committed = this.#history.committed[before.commitIndex - 1];
     rule(
@@ -77,7 +77,7 @@ export class MembershipChecks {
     rule(
       intersect(previous.voters, voters),
       "R15 ConfigChange",
-      () => `node ${node} makes a set of ${voters.length} voters with a majority apart from one of the ${previous.voters.length} before`,
+      () => `node ${node} changes from ${previous.voters.length} to ${voters.length} voters so that an old and a new majority need not overlap`,
     );
   }
 
@@ -89,7 +89,7 @@ export class MembershipChecks {
     rule(
       commitIndex === before.commitIndex && !answered && (before.voters === null || role === before.role),
       "R16 Identity",
-      () => `node ${voter.self.nodeId} counts ${input.message.kind} of ${from.nodeId} (${from.directoryId}), which is no voter`,
+      () => `node ${voter.self.nodeId} counts ${input.message.kind} of ${from.nodeId} (${from.directoryId}), which is not a voter`,
     );
   }
 }

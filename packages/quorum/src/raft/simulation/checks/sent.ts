@@ -18,7 +18,7 @@ export class SentChecks {
     rule(
       raft.term >= highestSentTerm,
       "R9 PersistBeforeReply",
-      () => `node ${self.nodeId} restarts in term ${raft.term} after it spoke in term ${highestSentTerm}`,
+      () => `node ${self.nodeId} restarts in term ${raft.term} after it sent a message in term ${highestSentTerm}`,
     );
   }
 
@@ -36,13 +36,13 @@ export class SentChecks {
     rule(
       disk.lastIndex >= matchIndex,
       "R9 PersistBeforeReply",
-      () => `node ${self.nodeId} acknowledges ${matchIndex}, on its disk is ${disk.lastIndex}`,
+      () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its log on disk ends at ${disk.lastIndex}`,
     );
-    rule(disk.term >= term, "R9 PersistBeforeReply", () => `node ${self.nodeId} acknowledges in term ${term}, on its disk is ${disk.term}`);
+    rule(disk.term >= term, "R9 PersistBeforeReply", () => `node ${self.nodeId} acknowledges in term ${term}, but its disk has term ${disk.term}`);
     const entry = disk.syncedEntryAt(matchIndex);
     // An acknowledgement of an earlier term may be sent while its entry is already being replaced. That has the same effect as a delayed message.
     if (entry === undefined || term < raft.term) return;
     const same = this.#history.prefix(entry) === this.#history.hashes(self.nodeId)[matchIndex];
-    rule(same, "R9 PersistBeforeReply", () => `node ${self.nodeId} acknowledges ${matchIndex}, on its disk is another entry there`);
+    rule(same, "R9 PersistBeforeReply", () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its disk has a different entry at that index`);
   }
 }

@@ -13,6 +13,7 @@ export interface Before {
   readonly appliedIndex: number;
 }
 
+/** One step of a simulated Raft node, as the invariant checks see it: the state before, the input and the results. */
 export interface Step {
   readonly voter: SimulatedVoter;
   readonly before: Before;

@@ -25,25 +25,25 @@ export class TransferChecks {
         !isStale || role !== "candidate" || before.role === "candidate",
         "R18 TransferEnds",
         () =>
-          `node ${node} at ${before.last.index} in term ${before.term} obeys a late request to campaign of term ${message.term}, for a log to ${message.last.index}`,
+          `node ${node} (term ${before.term}, last entry ${before.last.index}) campaigns on a stale timeout-now of term ${message.term} with last entry ${message.last.index}`,
       );
     }
-    rule(!transferring || role === "leader", "R18 TransferEnds", () => `node ${node} hands over in term ${term} as ${role}`);
+    rule(!transferring || role === "leader", "R18 TransferEnds", () => `node ${node} transfers leadership in term ${term} as ${role}`);
     if (before.transferring)
       rule(
         effects.persist?.entries.length !== 1 || role !== "leader" || input.kind !== "propose",
         "R18 TransferEnds",
-        () => `node ${node} appends while it hands over`,
+        () => `node ${node} appends during a leadership transfer`,
       );
     if (before.transferring && input.kind === "read")
       rule(
         effects.reads.some(({ index }) => index === null),
         "R18 TransferEnds",
-        () => `node ${node} begins a read while it hands over`,
+        () => `node ${node} begins a read during a leadership transfer`,
       );
     if (!transferring) return void this.#transferTicks.delete(node);
     const ticks = (this.#transferTicks.get(node) ?? 0) + (input.kind === "tick" ? 1 : 0);
     this.#transferTicks.set(node, ticks);
-    rule(ticks <= this.#electionTicks, "R18 TransferEnds", () => `node ${node} has been handing over for ${ticks} ticks`);
+    rule(ticks <= this.#electionTicks, "R18 TransferEnds", () => `node ${node} has been transferring leadership for ${ticks} ticks`);
   }
 }
