@@ -4,6 +4,7 @@ import type { Peer } from "./options.ts";
 
 interface ThisNode {
   readonly nodeId: number;
+  /** The entries of its controller.quorum.voters. */
   readonly listed: readonly Peer[];
 }
 
@@ -18,14 +19,14 @@ export function voterListProblem({ nodeId, listed }: ThisNode, voters: Voters, a
   if (isVoter && listedIds.size === 1 && listedIds.has(nodeId)) return null;
   const voterAddresses = addresses.filter((peer) => voters.some((voter) => voter.nodeId === peer.nodeId));
   const actualVoters = voterAddresses.length === voters.length ? listText(voterAddresses) : voters.map((voter) => voter.nodeId).join(",");
-  const follows = isVoter ? "" : `, and controller ${nodeId} follows them without a vote (ottla controller add ${nodeId} gives it one)`;
-  return `controller.quorum.voters of node ${nodeId} is ${listText(listed)}, but the voters of the cluster are ${actualVoters}${follows}; correct controller.quorum.voters of node ${nodeId}`;
+  const observerHint = isVoter ? "" : `, and controller ${nodeId} follows them without a vote (ottla controller add ${nodeId} makes it a voter)`;
+  return `controller.quorum.voters of node ${nodeId} is ${listText(listed)}, but the voters of the cluster are ${actualVoters}${observerHint}; correct controller.quorum.voters of node ${nodeId}`;
 }
 
-/** Describes the problem that other controllers accept streams of this node but open none to it.
+/** Describes the problem that other controllers accept streams from this node but open none to it, probably because it advertises a wrong address.
  * @param from the node ids of those controllers */
 export function addressProblem(nodeId: number, { host, port }: Peer["address"], from: readonly number[]): string {
-  return `controller ${from.join(", ")} answers, but opens no stream to this controller ${nodeId}, which says that it is at ${host}:${port}; if that is not its own address, correct node.advertised.listeners, or its entry in controller.quorum.voters`;
+  return `controller ${from.join(", ")} responds, but does not connect back to this controller ${nodeId}, which advertises ${host}:${port}; if that address is wrong, correct node.advertised.listeners, or this node's entry in controller.quorum.voters`;
 }
 
 /** Whether another controller has a different controller.quorum.voters. An empty list does not count as different. */

@@ -28,8 +28,8 @@ export interface WriterOptions {
   onFatal(error: Error): void;
 }
 
-/** Writes votes and entries to disk. The vote file and the log are written concurrently, each in order. Completion is reported through `onPersisted`,
- * in order of id. */
+/** Writes Raft's votes and log entries to disk. The vote file and the log are written concurrently, each in order. Completion is reported through
+ * `onPersisted`, in order of id. */
 export class Writer {
   readonly #options: WriterOptions;
   readonly #stop = new AbortController();
@@ -38,7 +38,7 @@ export class Writer {
   /** The newest vote, which is written after the write in flight. Votes in between are skipped. */
   #nextVote: { vote: Vote; id: number } | null = null;
   #savingVote: Promise<void> | null = null;
-  /** A truncation, or the wait for space on a full disk. Appends wait for its end. */
+  /** A truncation, or the wait for space on a full disk. Appends wait until it has finished. */
   #blocked: Promise<void> | null = null;
 
   constructor(options: WriterOptions) {

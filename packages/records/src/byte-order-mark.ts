@@ -1,3 +1,4 @@
+/** The text encoding that a byte-order mark indicates. */
 export interface Encoding {
   readonly name: "utf-8" | "utf-16le" | "utf-16be";
   /** The length of the byte-order mark in bytes. */

@@ -8,6 +8,7 @@ import { peek } from "./peek.ts";
 import { nameOf } from "./source.ts";
 import { asCsv } from "./tab-quotes.ts";
 
+/** The options for reading CSV input as records. */
 export interface CsvInput {
   /** The names of the columns; undefined: the first row has them. */
   readonly columns: readonly string[] | undefined;
@@ -35,7 +36,7 @@ export function csvReader(
   write: WriteCell = (_, cell) => JSON.stringify(cell),
 ): (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<Entry> {
   let warned = false;
-  const skips = ({ cells, quoted }: CsvRow, place: string): boolean => {
+  const skipIfEmpty = ({ cells, quoted }: CsvRow, place: string): boolean => {
     if (quoted || cells.some((cell) => cell.length > 0)) return false;
     if (!warned) warn(`Warning: ${place} has only empty cells; such rows are skipped. To store one, put quotes around a cell: ""\n`);
     warned = true;
@@ -46,8 +47,9 @@ export function csvReader(
     const layout = layoutOf(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
     const warnOfQuotes = (line: number): void =>
       warn(
-        `Warning: ${placeOf({ source, number: line })} has quotes around a text, which are left out; if they belong to the texts of this file, add --no-quotes\n`,
+        `Warning: ${placeOf({ source, number: line })} has a quoted cell, whose quotes are removed; if quotes are part of the data in this file, add --no-quotes\n`,
       );
+    // In tab-separated text a quote may be an ordinary character. `asCsv` escapes such quotes for the CSV parser.
     const csv = hasQuotes && layout.delimiter === "\t" ? asCsv(beginning, all, columns?.length, warnOfQuotes) : all;
     const parserOf = (header: readonly string[], number: number): RowParser => {
       const missing = typeof numbers === "object" ? numbers.find((name) => !header.some((column) => column.trim() === name)) : undefined;
@@ -65,7 +67,7 @@ export function csvReader(
         const parse = parseRow;
         yield {
           line,
-          parse: () => (skips(row, place) ? null : parse(texts(), place)),
+          parse: () => (skipIfEmpty(row, place) ? null : parse(texts(), place)),
         };
       }
     }
@@ -92,7 +94,7 @@ function rowParser(
   // A spreadsheet pads a title row with empty cells, so a wide row with at most one name is not a header.
   if (columns.length > 2 && named.length < 2)
     throw new InputError(
-      `${nameOf(source)} has ${columns.length} columns and in the first row only "${named.join("")}"; if the header is further down, remove the rows above it`,
+      `${nameOf(source)} has ${columns.length} columns, but its first row contains only "${named.join("")}"; if the header is further down, remove the rows above it`,
     );
   const duplicate = columns.find((column, at) => column !== "" && columns.indexOf(column) !== at);
   if (duplicate !== undefined)
@@ -106,7 +108,7 @@ function rowParser(
     if (cells.length === 1 && columns.length > 1 && /^\s+$/.test(cells[0] ?? "")) return null;
     if (cells.length !== columns.length)
       throw new InputError(
-        `${place} has ${cells.length} ${cells.length === 1 ? "column" : "columns"} and the header ${columns.length}; if there are rows above the header, remove them, or give the names with --columns and begin behind the header with --lines`,
+        `${place} has ${cells.length} ${cells.length === 1 ? "column" : "columns"}, but the header has ${columns.length}; if there are rows above the header, remove them, or give the names with --columns and start after the header with --lines`,
       );
     // The first column of a table often has no name: it numbers the rows, as pandas does.
     const nameless = cells.findIndex((cell, at) => at > 0 && columns[at] === "" && cell !== "");

@@ -6,7 +6,7 @@ export interface CsvLayout {
   readonly delimiter: string;
   /** Whether each delimiter is followed by a space that is not part of the cell. */
   readonly spaced: boolean;
-  /** 2 if the first line is `sep=;`, which tells Excel the delimiter; else 1. */
+  /** The number of the first line to parse: 2 if line 1 is `sep=;`, which tells Excel the delimiter; else 1. */
   readonly firstLine: number;
   /** Whether cells may be in quotes; otherwise a quote is a character like any other. */
   readonly hasQuotes: boolean;
@@ -19,7 +19,7 @@ const MAX_SHOWN_CHARACTERS = 60;
 /** @throws UsageError when the text cannot be a delimiter */
 export function checkedDelimiter(text: string): string {
   if (text !== "" && !/["\r\n]/.test(text)) return text;
-  throw new UsageError(`--delimiter is ${JSON.stringify(text)}; it takes text without quotes and line breaks, such as ';' or '\\t'`);
+  throw new UsageError(`--delimiter is ${JSON.stringify(text)}; expected text without quotes and line breaks, such as ';' or '\\t'`);
 }
 
 /** Whether more bytes are needed to see the whole first row. */
@@ -48,13 +48,13 @@ export function layoutOf(beginning: Buffer, source: string, { delimiter: given, 
   const delimitedRow = given === undefined ? rows.find((row) => delimitersIn(row).length > 0) : undefined;
   if (delimitedRow !== undefined && delimitedRow !== first && !hasNames)
     throw new InputError(
-      `${placeOf({ source, number: 1 })} has one column, but further down is ${shorten(delimitedRow)}; if the header is there, remove the rows above it. If the file has only one column, add --delimiter ,`,
+      `${placeOf({ source, number: 1 })} has one column, but a later row has several: ${shorten(delimitedRow)}; if that row is the header, remove the rows above it. If the file has only one column, add --delimiter ,`,
     );
   const row = delimitedRow ?? first;
   const found = given === undefined ? delimitersIn(row) : [given];
   if (found.length > 1)
     throw new InputError(
-      `${placeOf({ source, number: 1 })} has ${found.map((one) => JSON.stringify(one)).join(" and ")}; name the text between columns with --delimiter`,
+      `${placeOf({ source, number: 1 })} has ${found.map((one) => JSON.stringify(one)).join(" and ")}; choose the column separator with --delimiter`,
     );
   const [delimiter = ","] = found;
   const [, ...others] = row.split(delimiter);

@@ -15,13 +15,13 @@ export interface CsvRow {
 const LINE_FEED = 10;
 /** How many bytes of a malformed cell are kept for the error message. */
 const CELL_BEGINNING_BYTES = 256;
-const quoting =
-  'a cell with quotes begins and ends with one, and those in its text are doubled: "3.5"" disk"; if quotes are only text in this file, add --no-quotes';
-const faults: Partial<Record<CsvErrorCode, string>> = {
-  INVALID_OPENING_QUOTE: `a cell has a quote, but does not begin with it; ${quoting}`,
-  CSV_INVALID_CLOSING_QUOTE: `text follows the closing quote of a cell; ${quoting}`,
-  CSV_QUOTE_NOT_CLOSED: `the quote before a cell is never closed; ${quoting}`,
-  CSV_MAX_RECORD_SIZE: `a cell is longer than ${MAX_LINE_BYTES} bytes, perhaps because a quote is not closed; if quotes are only text in this file, add --no-quotes`,
+const quotingAdvice =
+  'a quoted cell must begin and end with a quote, and quotes inside it must be doubled: "3.5"" disk"; if quotes are ordinary characters in this file, add --no-quotes';
+const parserErrorTexts: Partial<Record<CsvErrorCode, string>> = {
+  INVALID_OPENING_QUOTE: `a cell has a quote, but does not begin with it; ${quotingAdvice}`,
+  CSV_INVALID_CLOSING_QUOTE: `text follows the closing quote of a cell; ${quotingAdvice}`,
+  CSV_QUOTE_NOT_CLOSED: `the quote before a cell is never closed; ${quotingAdvice}`,
+  CSV_MAX_RECORD_SIZE: `a cell is longer than ${MAX_LINE_BYTES} bytes, perhaps because a quote is not closed; if quotes are ordinary characters in this file, add --no-quotes`,
 };
 
 /** Splits CSV into rows and cells. Skips empty lines.
@@ -63,22 +63,23 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
     },
   });
   parser.on("error", () => {}); // the callbacks of `write` and `end` get the errors
-  const settled = (start: (done: (error?: Error | null) => void) => void): Promise<Error | null> =>
+  /** Starts an operation that takes a callback, and resolves with its error, or null. */
+  const errorOf = (start: (done: (error?: Error | null) => void) => void): Promise<Error | null> =>
     new Promise((resolve) => start((error) => resolve(error ?? null)));
   /** How many bytes were given to the parser. */
   let position = 0;
   /** The beginning of the cell that the parser has not finished, for error messages. */
   let cell: Buffer = Buffer.alloc(0);
-  const check = (error: Error | null): void => {
+  const throwIfFailed = (error: Error | null): void => {
     if (error === null) return;
     if (!(error instanceof CsvError)) throw error;
     const place = placeOf({ source, number: nextRowLine(parser.info.empty_lines) });
     const cellStart = cell.toString().trimStart();
     const shown = shorten(cellStart.startsWith(layout.delimiter) ? cellStart.slice(layout.delimiter.length) : cellStart);
-    throw new InputError(`${place} is not valid CSV at ${shown}: ${faults[error.code] ?? error.code}`);
+    throw new InputError(`${place} is not valid CSV at ${shown}: ${parserErrorTexts[error.code] ?? error.code}`);
   };
   for await (const chunk of text) {
-    const error = await settled((done) => parser.write(chunk, done));
+    const error = await errorOf((done) => parser.write(chunk, done));
     // `info.bytes` is where the unfinished cell begins.
     const at = parser.info.bytes - position;
     // A negative `at` means that the cell began in an earlier chunk.
@@ -86,11 +87,11 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
     cell = cell.subarray(0, CELL_BEGINNING_BYTES);
     position += chunk.length;
     yield* parsedRows.splice(0);
-    check(error);
+    throwIfFailed(error);
   }
-  const error = await settled((done) => parser.end(done));
+  const error = await errorOf((done) => parser.end(done));
   yield* parsedRows.splice(0);
-  check(error);
+  throwIfFailed(error);
 }
 
 function lineFeedsIn(cell: Buffer): number {

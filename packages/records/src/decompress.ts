@@ -44,7 +44,7 @@ export async function* decompress(input: AsyncIterable<Buffer>, name: string): A
   );
   if (isSpreadsheet(beginning))
     throw new InputError(
-      `Cannot read ${name}: it is a workbook of a spreadsheet. Save the sheet there as CSV (UTF-8), or convert the first one with: soffice --headless --convert-to csv FILE. Then: ottla produce TOPIC --format csv --file FILE.csv`,
+      `Cannot read ${name}: it is a spreadsheet workbook. Export the sheet as CSV (UTF-8), or convert the first sheet with: soffice --headless --convert-to csv FILE. Then: ottla produce TOPIC --format csv --file FILE.csv`,
     );
   const compression = compressions.find((one) => beginning.length >= one.magic.length && matches(beginning, one));
   if (compression === undefined) return yield* all;

@@ -7,28 +7,30 @@ export type Isolation = "read_committed" | "read_uncommitted";
 
 /** Tracks the offset at which reading stops in each partition, and which partitions have not reached it yet. */
 export class Ends {
-  readonly #open: Map<string, number>;
+  /** The end offset of each unfinished partition. */
+  readonly #unfinished: Map<string, number>;
 
   constructor(ends: readonly (TopicPartition & { offset: number })[]) {
-    this.#open = new Map(ends.map((end) => [key(end), end.offset]));
+    this.#unfinished = new Map(ends.map((end) => [key(end), end.offset]));
   }
 
   get finished(): boolean {
-    return this.#open.size === 0;
+    return this.#unfinished.size === 0;
   }
 
   /** The exclusive end offset of a partition; 0 once the partition is finished. */
   of(partition: TopicPartition): number {
-    return this.#open.get(key(partition)) ?? 0;
+    return this.#unfinished.get(key(partition)) ?? 0;
   }
 
-  /** @param next the offset after the last record that was read */
+  /** Marks the partition as finished if reading has reached its end offset.
+   * @param next the offset after the last record that was read */
   reached(partition: TopicPartition, next: number): void {
     if (next >= this.of(partition)) this.finish(partition);
   }
 
   finish(partition: TopicPartition): void {
-    this.#open.delete(key(partition));
+    this.#unfinished.delete(key(partition));
   }
 }
 
@@ -78,11 +80,11 @@ async function endsAtTime(
   const all = await endOffsets(ottla.admin(), partitions, { kind: "end" }, uncommitted);
   const readable = await endOffsets(ottla.admin(), partitions, { kind: "end" }, { signal, isolation });
   const ends = new Ends(await offsetsAtTime(ottla, readable, timestamp, { signal, isolation }));
-  const decided = new Ends(readable);
+  const stableEnds = new Ends(readable);
   // The partitions with an open transaction. Their uncommitted records are searched too, only to count the offsets that are held back.
-  const waiting = all.filter((end) => end.offset > decided.of(end));
-  const wanted = waiting.length === 0 ? [] : await offsetsAtTime(ottla, waiting, timestamp, uncommitted);
-  return { ends, undecided: wanted.reduce((sum, end) => sum + Math.max(0, end.offset - decided.of(end)), 0) };
+  const heldBack = all.filter((end) => end.offset > stableEnds.of(end));
+  const uncommittedEnds = heldBack.length === 0 ? [] : await offsetsAtTime(ottla, heldBack, timestamp, uncommitted);
+  return { ends, undecided: uncommittedEnds.reduce((sum, end) => sum + Math.max(0, end.offset - stableEnds.of(end)), 0) };
 }
 
 async function endOffsets(

@@ -13,6 +13,7 @@ export class InFlight {
     this.#bytes += bytes;
   }
 
+  /** Called when a record was acknowledged or has failed. */
   settle(bytes: number): void {
     this.#records -= 1;
     this.#bytes -= bytes;

@@ -8,6 +8,7 @@ import { type Line, placeOf, splitLines } from "./lines.ts";
 import { NumberColumns, numberOf } from "./number-columns.ts";
 import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
 
+/** How `ottla produce` and the HTTP gateway turn their input into records. */
 export interface InputFormat {
   readonly format: "line" | "json" | "json-values" | "csv";
   /** With format `line`: the text between key and value; undefined: the whole line is the value. */
@@ -63,10 +64,10 @@ export async function* inputRecords(
   const findsNumbers = format.format === "csv" && format.csv.numbers === true;
   if (findsNumbers) await findNumbers(sources, format, signal, columns);
   const { numbers } = format.csv;
-  const named = typeof numbers === "object" ? numbers : [];
+  const declaredNumeric = typeof numbers === "object" ? numbers : [];
   const read = await readerOf(format, warn, (column, cell, place) => {
-    // `write` uses the types that the first pass found. `note` keeps the cell a string, and collects the columns for the hint below.
-    if (named.includes(column)) return numberOf(column, cell, place);
+    if (declaredNumeric.includes(column)) return numberOf(column, cell, place);
+    // `toJson` uses the types that the first pass found. `observe` keeps the cell a string, and collects the numeric columns for the hint below.
     return findsNumbers ? columns.write(column, cell) : columns.note(column, cell);
   });
   let linesBefore = 0; // in the sources that are finished
@@ -76,14 +77,14 @@ export async function* inputRecords(
       line = linesBefore + entry.line;
       if (format.lines.isPast(line)) break reading;
       const parsed = format.lines.has(line) ? entry.parse() : null;
-      if (parsed !== null) yield { line, record: complete(parsed, format) };
+      if (parsed !== null) yield { line, record: toOutgoingRecord(parsed, format) };
     }
     linesBefore = line;
   }
   const names = columns.names.map((name) => `"${name}"`);
   if (format.csv.numbers === undefined && names.length > 0 && !signal.aborted)
     warn(
-      `Hint: ${names.length === 1 ? "column" : "columns"} ${names.join(", ")} ${names.length === 1 ? "has" : "have"} only numbers, which were stored as texts, such as "1"; --numbers stores them as numbers, and --no-numbers leaves out this hint\n`,
+      `Hint: ${names.length === 1 ? "column" : "columns"} ${names.join(", ")} ${names.length === 1 ? "has" : "have"} only numbers, which were stored as strings, such as "1"; --numbers stores them as numbers, and --no-numbers suppresses this hint\n`,
     );
 }
 
@@ -128,7 +129,7 @@ async function readerOf(format: InputFormat, warn: (text: string) => void, write
 }
 
 /** Builds the record to send, adding the headers and the default partition that `format` sets for all records. */
-function complete(own: ParsedRecord, format: InputFormat): OutgoingRecord {
+function toOutgoingRecord(own: ParsedRecord, format: InputFormat): OutgoingRecord {
   const headers = [...format.headers, ...(own.headers ?? [])];
   const partition = own.partition ?? format.partition;
   return {

@@ -16,13 +16,13 @@ export function jsonReader(kind: "value" | undefined): (source: string, text: As
   let decided: "record" | "value" | undefined = kind;
   return (source, text) =>
     readJson(source, text, (line) => {
-      decided ??= isPlainObject(parse(utf8Of(line.bytes, placeOf(line)), line)) ? "value" : "record";
+      decided ??= isBareValue(parse(utf8Of(line.bytes, placeOf(line)), line)) ? "value" : "record";
       return decided === "record" ? parseRecord(line) : parseValue(line);
     });
 }
 
 /** Whether `parsed` is a non-empty object that has none of the {@link identifyingFields}. */
-function isPlainObject(parsed: unknown): boolean {
+function isBareValue(parsed: unknown): boolean {
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return false;
   const names = Object.keys(parsed);
   return names.length > 0 && !names.some((name) => identifyingFields.has(name));
@@ -42,7 +42,7 @@ async function* readJson(source: string, text: AsyncIterable<Buffer>, parseLine:
   for await (const line of { [Symbol.asyncIterator]: () => lines }) yield entry(line);
 }
 
-const asValues = "To store each object itself as a value, use --format json-values";
+const jsonValuesHint = "To store each object itself as a value, use --format json-values";
 
 function isBlank({ bytes }: Line): boolean {
   return bytes.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
@@ -56,7 +56,7 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
     length += next.value.bytes.length + 1;
     if (length > MAX_LINE_BYTES)
       throw new InputError(
-        `${placeOf(first)} begins a list of more than ${MAX_LINE_BYTES} bytes; write one record a line, without [ and ]`,
+        `${placeOf(first)} begins a list of more than ${MAX_LINE_BYTES} bytes; write one record per line, without [ and ]`,
       );
     lines.push(Buffer.from("\n"), next.value.bytes);
   }
@@ -83,12 +83,12 @@ function parseRecord(line: Line): ParsedRecord {
   const parsed = parse(text, line);
   if (typeof parsed !== "object" || parsed === null || !("value" in parsed))
     throw new InputError(
-      `${place} has no "value"; with --format json every record is {"value": …, "key": …, "headers": [["name", "value"]], "partition": …, "timestamp": …}. ${asValues}`,
+      `${place} has no "value"; with --format json every record is {"value": …, "key": …, "headers": [["name", "value"]], "partition": …, "timestamp": …}. ${jsonValuesHint}`,
     );
   const fields = new Map<string, unknown>(Object.entries(parsed));
   for (const name of fields.keys())
     if (!recordFields.has(name))
-      throw new InputError(`${place} has an unknown field "${name}"; known are ${[...recordFields].join(", ")}. ${asValues}`);
+      throw new InputError(`${place} has an unknown field "${name}"; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`);
   // `JSON.parse` rounds long numbers, so values that are not strings are taken from the text.
   let sources: Map<string | null, string> | undefined;
   const sourceOf = (name: string) => (): string => {
@@ -100,17 +100,17 @@ function parseRecord(line: Line): ParsedRecord {
     value: content("value"),
     ...(fields.has("key") ? { key: content("key") } : {}),
     ...(fields.has("headers") ? { headers: asHeaders(fields.get("headers"), sourceOf("headers"), place) } : {}),
-    ...(fields.has("partition") ? { partition: asWhole("partition", fields.get("partition"), 0, place) } : {}),
+    ...(fields.has("partition") ? { partition: asWholeNumber("partition", fields.get("partition"), 0, place) } : {}),
     // In Kafka, -1 stands for a record without a timestamp.
-    ...(fields.has("timestamp") ? { timestamp: asWhole("timestamp", fields.get("timestamp"), -1, place) } : {}),
-    ...(fields.has("deliverAt") ? { deliverAt: asWhole("deliverAt", fields.get("deliverAt"), 0, place) } : {}),
+    ...(fields.has("timestamp") ? { timestamp: asWholeNumber("timestamp", fields.get("timestamp"), -1, place) } : {}),
+    ...(fields.has("deliverAt") ? { deliverAt: asWholeNumber("deliverAt", fields.get("deliverAt"), 0, place) } : {}),
   };
 }
 
 function utf8Of(bytes: Buffer, place: string): string {
   if (isUtf8(bytes)) return bytes.toString();
   throw new InputError(
-    `${place} is not in UTF-8, as JSON is; name the encoding of the text, such as --encoding windows-1252, or write bytes as {"base64": …}`,
+    `${place} is not UTF-8, which JSON requires; name the encoding of the text, such as --encoding windows-1252, or write bytes as {"base64": …}`,
   );
 }
 
@@ -123,7 +123,7 @@ function parse(text: string, { source, number }: Line): unknown {
     const place = placeOf({ source, number: number + faultyLineOf(text) });
     // Node's message quotes the text around the error, including line breaks and indentation; collapse them.
     const fault = (error instanceof Error ? error.message : String(error)).replaceAll(/\s+/g, " ");
-    throw new InputError(`${place} is not valid JSON: ${fault}; each record takes one line, or all are in one list: [{"value": …}, …]`);
+    throw new InputError(`${place} is not valid JSON: ${fault}; expected one record per line, or all records in one list: [{"value": …}, …]`);
   }
 }
 
@@ -153,9 +153,9 @@ function asContent(value: unknown, source: () => string, what: string): Content 
   return source();
 }
 
-function asWhole(name: string, value: unknown, min: number, place: string): number {
+function asWholeNumber(name: string, value: unknown, min: number, place: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= min) return value;
-  throw new InputError(`${place}: "${name}" is ${JSON.stringify(value)}; it takes a whole number from ${min} on`);
+  throw new InputError(`${place}: "${name}" is ${JSON.stringify(value)}; expected a whole number from ${min} upwards`);
 }
 
 function asHeaders(value: unknown, source: () => string, place: string): (readonly [string, Content])[] {
@@ -166,7 +166,7 @@ function asHeaders(value: unknown, source: () => string, place: string): (readon
       return [name ?? "", asContent(content, () => text, `${place}: header "${name}"`)] as const;
     });
   if (!Array.isArray(value))
-    throw new InputError(`${place}: "headers" is ${JSON.stringify(value)}; it takes {"name": value} or a list of [name, value]`);
+    throw new InputError(`${place}: "headers" is ${JSON.stringify(value)}; expected {"name": value} or a list of [name, value]`);
   return value.map((pair: unknown, at) => {
     if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string")
       throw new InputError(`${place}: header ${JSON.stringify(pair)} is not a [name, value] pair`);
@@ -175,6 +175,7 @@ function asHeaders(value: unknown, source: () => string, place: string): (readon
   });
 }
 
+/** The original JSON text of the item at index `at` of a JSON array. */
 function textAt(list: string, at: number): string {
   return [...partsOf(list)][at]?.text ?? "";
 }

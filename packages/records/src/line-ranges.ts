@@ -15,14 +15,14 @@ export class LineRanges {
     this.#ranges = ranges;
   }
 
-  /** @throws UsageError naming the option and what it takes */
+  /** @throws UsageError naming the option and the accepted forms */
   static parse(option: string, text: string): LineRanges {
     const lines = text.split(",").map((part) => {
       // Matches `5`, `9-12` and `20-`.
       const [, first, dash, last] = /^\s*([1-9]\d*)(-?)(\d*)\s*$/.exec(part) ?? [];
       const range = { first: Number(first), last: last ? Number(last) : dash ? Number.POSITIVE_INFINITY : Number(first) };
       if (first === undefined || (last && !dash) || range.last < range.first)
-        throw new UsageError(`${option} is "${text}"; it takes line numbers from 1 on and ranges of them, such as 1002- or 5,9-12,20-`);
+        throw new UsageError(`${option} is "${text}"; expected line numbers (starting at 1) or ranges of them, such as 1002- or 5,9-12,20-`);
       return range;
     });
     return new LineRanges(merged(lines));
@@ -36,6 +36,7 @@ export class LineRanges {
     return this.#ranges.some(({ first, last }) => first <= line && line <= last);
   }
 
+  /** Whether the line comes after the last range. */
   isPast(line: number): boolean {
     return line > (this.#ranges.at(-1)?.last ?? 0);
   }
@@ -46,6 +47,7 @@ export class LineRanges {
     return new LineRanges(left.map(({ first, last }) => ({ first: Math.max(first, line), last })));
   }
 
+  /** The union of these ranges and the other ones. */
   with(other: LineRanges): LineRanges {
     return new LineRanges(merged([...this.#ranges, ...other.#ranges]));
   }

@@ -15,6 +15,7 @@ export interface Line {
   readonly bytes: Buffer;
 }
 
+/** Names a line for an error message, such as `people.csv, line 7`. */
 export function placeOf({ source, number }: Pick<Line, "source" | "number">): string {
   return `${nameOf(source)}, line ${number}`;
 }
@@ -25,12 +26,12 @@ export async function* splitLines(source: string, input: AsyncIterable<Buffer>):
   let number = 1;
   let lineParts: Buffer[] = [];
   let length = 0;
-  const take = (part: Buffer): void => {
+  const addPart = (part: Buffer): void => {
     length += part.length;
     if (length > MAX_LINE_BYTES) throw new InputError(`${placeOf({ source, number })} is longer than ${MAX_LINE_BYTES} bytes`);
     lineParts.push(part);
   };
-  const end = (): Line => {
+  const finishLine = (): Line => {
     const whole = lineParts.length === 1 && lineParts[0] ? lineParts[0] : Buffer.concat(lineParts);
     lineParts = [];
     length = 0;
@@ -39,11 +40,11 @@ export async function* splitLines(source: string, input: AsyncIterable<Buffer>):
   for await (const chunk of input) {
     let from = 0;
     for (let to = chunk.indexOf(LINE_FEED); to >= 0; to = chunk.indexOf(LINE_FEED, from)) {
-      take(chunk.subarray(from, to));
-      yield end();
+      addPart(chunk.subarray(from, to));
+      yield finishLine();
       from = to + 1;
     }
-    take(chunk.subarray(from));
+    addPart(chunk.subarray(from));
   }
-  if (length > 0) yield end();
+  if (length > 0) yield finishLine();
 }

@@ -21,7 +21,7 @@ export class NumberColumns {
     return JSON.stringify(cell);
   }
 
-  /** Returns a cell as JSON: a number (null if empty) where {@link note} has seen only numbers in the column, otherwise a string. */
+  /** Returns a cell as JSON: a number (null if empty) where {@link observe} has seen only numbers in the column, otherwise a string. */
   write(column: string, cell: string): string {
     if (!this.#withNumbers.has(column) || this.#withTexts.has(column)) return JSON.stringify(cell);
     return cell === "" ? "null" : cell;
@@ -34,7 +34,7 @@ export function numberOf(column: string, cell: string, place: string): string {
   if (cell === "") return "null";
   if (isNumber(cell)) return cell;
   throw new InputError(
-    `${place} has ${JSON.stringify(cell)} in column "${column}", which is no number as JSON writes them, with at most ${EXACT_DIGITS} digits; leave this column out of the numbers`,
+    `${place} has ${JSON.stringify(cell)} in column "${column}", which is not a JSON number of at most ${EXACT_DIGITS} digits; remove this column from the list of numeric columns`,
   );
 }
 

@@ -10,7 +10,8 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const LINE_FEED = Buffer.from("\n");
 const NOTHING = Buffer.alloc(0);
 
-/** `value`: the value, byte for byte, and a line break. `json`: one JSON object a line. Anything else is a pattern: %t topic, %p partition, %o offset,
+/** Returns the formatter for a value of `--format`.
+ * `value`: the value, byte for byte, and a line break. `json`: one JSON object per line. Anything else is a pattern: %t topic, %p partition, %o offset,
  * %T timestamp, %k key, %v value, %h headers, %% a percent sign, \n and \t as in C.
  * @throws UsageError for a pattern that shows nothing of a record */
 export function recordFormat(format: string): RecordFormat {
@@ -18,13 +19,13 @@ export function recordFormat(format: string): RecordFormat {
   if (format === "json") return (record) => [Buffer.from(`${JSON.stringify(asJson(record))}\n`)];
   if (!/%[tpoTkvh]/.test(format))
     throw new UsageError(
-      `--format is "${format}"; it takes value, json, csv or a pattern with %t topic, %p partition, %o offset, %T timestamp, %k key, %v value or %h headers, such as '%k: %v\\n'`,
+      `--format is "${format}"; expected value, json, csv or a pattern with %t topic, %p partition, %o offset, %T timestamp, %k key, %v value or %h headers, such as '%k: %v\\n'`,
     );
   // `split` with a capture group puts the placeholders at the odd indexes. They stay strings; the text between them becomes bytes.
   const parts = unescape(format)
     .split(/(%[tpoTkvh%])/)
     .map((part, at) => (at % 2 === 1 ? part : Buffer.from(part)));
-  return (record) => parts.flatMap((part) => (typeof part === "string" ? fill(part, record) : part));
+  return (record) => parts.flatMap((part) => (typeof part === "string" ? expandPlaceholder(part, record) : part));
 }
 
 /** Prints a header and then a row for each record, whose values must be JSON objects. Asynchronous, because the library that writes CSV is loaded only when needed.
@@ -34,7 +35,7 @@ export async function csvFormat(columns: readonly string[] | undefined, delimite
   return (await import("./csv-output.ts")).csvRows(columns, delimiter);
 }
 
-function fill(
+function expandPlaceholder(
   placeholder: string,
   { topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord,
 ): Uint8Array | Uint8Array[] {

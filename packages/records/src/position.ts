@@ -10,7 +10,8 @@ export type Position =
 
 const units: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** @param nowMs the wall clock, for times before now
+/** Parses the value of an option such as `--from`.
+ * @param nowMs the current time, for relative times such as `-10m`
  * @throws UsageError naming the option, the value and the accepted forms */
 export function parsePosition(option: string, given: string, nowMs: number = Date.now()): Position {
   if (given === "beginning" || given === "end") return { kind: given };
@@ -23,7 +24,7 @@ export function parsePosition(option: string, given: string, nowMs: number = Dat
   // A date must begin with its year, because `Date.parse` also accepts many other texts.
   if (!/^(@|\d{4}-)/.test(given) || Number.isNaN(timestamp))
     throw new UsageError(
-      `${option} is "${given}"; it takes beginning, end, an offset (42), the last records (-10), a time before now (-10m, -2h, -1d), a date (2001-03-01 or 2001-03-01T06:00:00Z) or @milliseconds`,
+      `${option} is "${given}"; expected beginning, end, an offset (42), the last records (-10), a time before now (-10m, -2h, -1d), a date (2001-03-01 or 2001-03-01T06:00:00Z) or @milliseconds`,
     );
   return { kind: "time", timestamp };
 }

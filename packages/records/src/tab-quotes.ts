@@ -8,7 +8,7 @@ type TextLine = string;
 
 /** Converts tab-separated text to valid CSV with tabs as delimiter. Spreadsheets already write valid CSV, with quotes around some cells. Database exports use
  * the quote as an ordinary character: read as CSV, a cell such as `"Hello` would swallow the rows up to the next quote. So each row with a quote is parsed
- * both ways, and the reading that gives the right number of columns wins.
+ * both ways, and the interpretation that gives the right number of columns wins.
  * @param beginning the start of the text, including at least its first row
  * @param columnCount how many columns the table has; undefined: as many as its first row
  * @param onQuotes called once, with the number of the first line whose quotes are removed although they may belong to the text */
@@ -36,10 +36,10 @@ export async function* asCsv(
   for (let line = await lineAt(0); line !== null; line = await lineAt(0)) {
     let rowLines = 1;
     if (line.includes('"')) {
-      const read = await readAsCsv(lineAt, columns);
-      if (read.quotesAreText) lookahead[0] = withCsvQuotes(line);
-      else rowLines = read.lines;
-      if (read.hasNeedlessQuotes && !hasReported) {
+      const decision = await classifyQuotes(lineAt, columns);
+      if (decision.quotesAreText) lookahead[0] = withCsvQuotes(line);
+      else rowLines = decision.lines;
+      if (decision.hasNeedlessQuotes && !hasReported) {
         hasReported = true;
         onQuotes(number);
       }
@@ -49,7 +49,7 @@ export async function* asCsv(
   }
 }
 
-interface RowReading {
+interface QuoteDecision {
   /** Whether quotes are ordinary characters in the row's first line. */
   readonly quotesAreText: boolean;
   /** How many lines the row has as CSV. */
@@ -59,7 +59,7 @@ interface RowReading {
 }
 
 /** Parses the next row as CSV, and decides whether its quotes are CSV quotes or ordinary characters. */
-async function readAsCsv(lineAt: (at: number) => Promise<TextLine | null>, columns: number): Promise<RowReading> {
+async function classifyQuotes(lineAt: (at: number) => Promise<TextLine | null>, columns: number): Promise<QuoteDecision> {
   const row = new CsvRowScanner();
   let lines = 0;
   /** Whether each line has the right number of columns if quotes are ordinary characters. */
@@ -74,7 +74,7 @@ async function readAsCsv(lineAt: (at: number) => Promise<TextLine | null>, colum
   const fitsCsv = !row.isOpen && row.isValid && row.cells === columns;
   // The quotes are text if the lines fit as plain rows, or a quote is never closed. Otherwise the row is passed on unchanged.
   if (!fitsCsv) return { quotesAreText: fitsPlain || row.isOpen, lines, hasNeedlessQuotes: false };
-  // If several lines fit both readings, treat them as separate plain rows: a multi-line cell hardly ever has a full row's columns in each line.
+  // If several lines fit both interpretations, treat them as separate plain rows: a multi-line cell hardly ever has a full row's columns in each line.
   // `ottla consume` avoids the ambiguity by quoting all cells of a row that has a multi-line cell.
   const quotesAreText = fitsPlain && lines > 1 && !row.allCellsQuoted;
   return { quotesAreText, lines, hasNeedlessQuotes: lines === 1 && row.hasNeedlessQuotes };

@@ -3,13 +3,14 @@ import { UsageError } from "./errors.ts";
 import { beginsMark, markedEncoding } from "./byte-order-mark.ts";
 import { peek } from "./peek.ts";
 
-/** @throws UsageError when Node does not know the encoding */
+/** Returns the canonical name of an encoding.
+ * @throws UsageError when Node does not know the encoding */
 export function checkedEncoding(option: string, name: string): string {
   try {
     return new TextDecoder(name).encoding;
   } catch {
     throw new UsageError(
-      `${option} is "${name}"; it takes a name such as windows-1252 (Western Europe), windows-1251, shift_jis or utf-16le`,
+      `${option} is "${name}"; expected an encoding such as windows-1252 (Western Europe), windows-1251, shift_jis or utf-16le`,
     );
   }
 }
@@ -25,7 +26,7 @@ export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | unde
   const unmarked = marked === null && named === undefined ? unmarkedUtf16(beginning) : null;
   if (unmarked !== null)
     throw new Error(
-      `it looks like UTF-16 without a byte-order mark. Name that with --encoding ${unmarked}; --encoding utf-8 takes it byte for byte`,
+      `it looks like UTF-16 without a byte-order mark. Convert it with --encoding ${unmarked}; to keep the bytes unchanged, use --encoding utf-8`,
     );
   const encoding = marked?.name ?? named ?? "utf-8";
   const decoder = encoding === "utf-8" ? null : new TextDecoder(encoding, { fatal: true, ignoreBOM: true });

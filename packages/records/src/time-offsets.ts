@@ -1,14 +1,14 @@
 import type { Ottla, TopicPartition } from "@ottla/client";
 
-/** Mostly the first record of a partition settles it, so little is fetched at a time. */
+/** The first record of a partition usually ends the search, so little is fetched at a time. */
 const FETCH = { maxPartitionBytes: 64 << 10, prefetchBytes: 2 << 20 };
 
 type Offset = TopicPartition & { readonly offset: number };
 
-/** Finds where each partition passes a time: the next record from that offset on is the first one at or after the time.
+/** Finds the offset in each partition from which a consumer first gets a record with a timestamp at or after `timestamp`.
  *
- * The offset that a broker lists may be far too early: it may be the marker that ends a transaction, which has the time of the commit, however old the records are. So the
- * records from there on are read until one is new enough.
+ * The offset that ListOffsets returns may be far too early: it may be that of a transaction marker, which has the time of the commit, however old the
+ * records are. So the records from there on are read until one is new enough.
  * @param ends the partitions, each with the latest offset to look at
  * @returns the offsets, in the order of `ends` */
 export async function offsetsAtTime(
@@ -38,7 +38,7 @@ export async function offsetsAtTime(
     if (first < 0) continue;
     open.delete(`${topic}/${partition}`);
     if (open.size === 0) break;
-    // A paused partition would keep the consumer from reaching its end.
+    // Skip the rest of this partition. Pausing it instead would keep the consumer from ever finishing.
     await consumer.seek(one, one.end);
   }
   options.signal.throwIfAborted();

@@ -26,12 +26,12 @@ export class UnsentLines {
   get advice(): string {
     const unread = this.#wanted.from(this.#lastSent + 1);
     if (this.#failed.length + this.#unknown.length === 0)
-      return `Everything before it is stored; to go on from there, repeat the command with --lines ${unread.toString()}`;
+      return `Everything before it is stored; to resume from there, repeat the command with --lines ${unread.toString()}`;
     const failed = LineRanges.of(this.#failed);
     const unknown = LineRanges.of(this.#unknown);
-    const sentences = [`To go on behind line ${this.#lastSent}, repeat the command with --lines ${unread.toString()}.`];
+    const sentences = [`To resume after line ${this.#lastSent}, repeat the command with --lines ${unread.toString()}.`];
     if (this.#failed.length > 0)
-      sentences.push(`Not stored before it: line ${failed.toString()}; with --lines ${unread.with(failed).toString()} it is tried again.`);
+      sentences.push(`Earlier lines that were not stored: ${failed.toString()}; use --lines ${unread.with(failed).toString()} to retry them too.`);
     if (this.#unknown.length > 0)
       sentences.push(`It is unknown whether line ${unknown.toString()} is stored; sending it again may duplicate it.`);
     return sentences.join(" ");

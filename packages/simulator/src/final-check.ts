@@ -14,7 +14,9 @@ import type { Trace } from "./trace.ts";
 
 export interface CheckedHistory {
   readonly events: readonly Event[];
+  /** All records of each partition, as a consumer read them at the end. */
   readonly drains: readonly Drain[];
+  /** The batches on the disk of each replica at the end. */
   readonly dumps: readonly Dump[];
 }
 
@@ -37,18 +39,18 @@ export async function checkHistory(options: FinalCheckOptions): Promise<{ histor
   const ottla = connect(options.cluster, options.trace, "judge");
   try {
     const drains = await drain(ottla, options);
-    const numbered = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
+    const withPartitionNumber = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
       ...rest,
       partition: recorder.numberOf(invariants.nameOf(log)),
     });
-    const lost = acknowledgesUnsynced ? invariants.losses.map(numbered) : [];
-    const damaged = options.damagedRanges.map(numbered);
+    const lost = acknowledgesUnsynced ? invariants.losses.map(withPartitionNumber) : [];
+    const damaged = options.damagedRanges.map(withPartitionNumber);
     const events = withoutDamaged(withoutLostRecords(recorder.events, lost), damaged);
     const history = { events, drains, dumps: dumpsOf(options) };
-    // The checks name a partition by its number, as in 3@17; people look for orders-2@17.
-    const named = (text: string): string => text.replaceAll(/\b(\d+)@/g, (_, number: string) => `${recorder.nameOf(Number(number))}@`);
+    // The checks write a position as partition number and offset, such as 3@17. The report shows the partition's name instead: orders-2@17.
+    const withPartitionNames = (text: string): string => text.replaceAll(/\b(\d+)@/g, (_, number: string) => `${recorder.nameOf(Number(number))}@`);
     const anomalies = [...check(events, drains, history.dumps), ...refusalAnomalies(drains, damaged)];
-    return { history, anomalies: anomalies.map(({ kind, text }) => ({ kind, text: named(text) })) };
+    return { history, anomalies: anomalies.map(({ kind, text }) => ({ kind, text: withPartitionNames(text) })) };
   } finally {
     await ottla.close();
   }
@@ -68,7 +70,7 @@ export async function readResults(cluster: Cluster, trace: Trace, topic: string)
   }
 }
 
-/** Connects to the nodes that are not lost for good. A lost leader that still reaches clients would give outdated answers. */
+/** Connects to the nodes that are not permanently lost. A lost leader that still reaches clients would give outdated answers. */
 export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla {
   const host: Host | undefined = cluster.clients[0];
   if (host === undefined) throw new Error("Cannot read the records of a cluster without client hosts");
@@ -86,7 +88,7 @@ function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedR
   // Damaged batches are left out, because a replica may have them as they were written or not at all.
   const isDamaged = (name: string, offset: number): boolean =>
     damagedRanges.some(({ log, fromOffset, untilOffset }) => log === name && offset >= fromOffset && offset < untilOffset);
-  // A node that was lost for good may still have records that a later unclean election lost.
+  // A node that was permanently lost may still have records that a later unclean election discarded.
   const machines = cluster.allMachines.filter(({ gone }) => !(gone && acknowledgesUnsynced));
   return machines.flatMap(({ hostName, logs, broker }) =>
     [...(broker?.inspect().replicas ?? [])].map(({ topicId, index, topicName, highWatermark, log }) => ({
@@ -102,7 +104,7 @@ function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedR
   );
 }
 
-/** Reads all records of the topic, and notes the offsets that brokers report as damaged. */
+/** Reads all records of the topic, and collects the offsets that brokers report as damaged. */
 async function drain(ottla: Ottla, { recorder, topic, partitions: count }: FinalCheckOptions): Promise<Drain[]> {
   const admin = ottla.admin();
   const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }));

@@ -22,13 +22,14 @@ export interface HealingContext {
   readonly invariants: Invariants;
   readonly supervisor: Supervisor;
   readonly operator: Operator;
-  /** Whether brokers acknowledge records before these are synced. After a power failure, a node that is lost for good may then be the only one that
+  /** Whether brokers acknowledge records before these are synced. After a power failure, a permanently lost node may then be the only one that
    * had them. */
   readonly acknowledgesUnsynced: boolean;
 }
 
 /** Ends all faults and checks that the cluster recovers in time. */
 export class Healing {
+  /** The measured recovery times. */
   readonly figures: Figure[] = [];
   /** Batches that were damaged in every replica. */
   readonly damagedRanges: DamagedRange[] = [];
@@ -53,8 +54,8 @@ export class Healing {
     supervisor.faultsEnded = true;
     cluster.heal();
     for (const { nodeId } of cluster.machines) await cluster.start(nodeId);
-    const { guest } = cluster;
-    if (invariants.decisions.brokers.has(guest.nodeId)) await cluster.start(guest.nodeId);
+    const { spare } = cluster;
+    if (invariants.decisions.brokers.has(spare.nodeId)) await cluster.start(spare.nodeId);
     const electUnclean = (): void => {
       this.healedMs = clock.monotonicMs();
       void operator.electUnclean();
@@ -62,7 +63,7 @@ export class Healing {
     const election = isNodeLost && acknowledgesUnsynced ? clock.after(UNCLEAN_ELECTION_AFTER_MS, electUnclean) : null;
     const ms = await health.until("L11", HEALED_WITHIN_MS, "healing", () => health.recovered);
     election?.cancel();
-    trace.note(`whole ${Math.round(ms)} ms after healing`);
+    trace.note(`all replicas are in sync ${Math.round(ms)} ms after healing`);
     this.figures.push({ target: `L11 all replicas in sync once ${what}`, limitMs: HEALED_WITHIN_MS, ms });
   }
 
@@ -83,7 +84,7 @@ export class Healing {
     await this.heal();
   }
 
-  /** Waits until readers have got new records of these partitions.
+  /** Waits until readers have received new records of these partitions.
    * @throws Violation when that takes too long */
   async awaitReaders(names: readonly string[]): Promise<void> {
     const { health, invariants } = this.#context;
@@ -91,10 +92,10 @@ export class Healing {
       const log = invariants.logOf(name);
       this.#unread.set(log, invariants.committed.get(log)?.highWatermark ?? 0);
     }
-    await health.until("L11", HEALED_WITHIN_MS, "healing", () => this.#unread.size === 0, "readers have not come to new records");
+    await health.until("L11", HEALED_WITHIN_MS, "healing", () => this.#unread.size === 0, "the readers have not reached new records");
   }
 
-  /** Called when a reader has got a record. */
+  /** Called when a reader has received a record. */
   read(log: string, offset: number): void {
     if (offset >= (this.#unread.get(log) ?? Infinity)) this.#unread.delete(log);
   }

@@ -9,7 +9,7 @@ export class Health {
   readonly #clock: Clock;
   readonly #invariants: Invariants;
   /** The node that may have lost data since all replicas were last in sync. */
-  #losing: number | null = null;
+  #nodeLosingData: number | null = null;
 
   constructor(cluster: Cluster, clock: Clock, invariants: Invariants) {
     this.#cluster = cluster;
@@ -22,7 +22,7 @@ export class Health {
     return this.#cluster.machines.every(({ gone }) => !gone) && this.recovered;
   }
 
-  /** Whether all nodes that are not lost for good serve, and exactly their replicas are in sync. */
+  /** Whether all nodes that are not permanently lost serve, and the in-sync replicas are exactly those on these nodes. */
   get recovered(): boolean {
     const { partitions } = this.#invariants.decisions;
     return (
@@ -42,29 +42,32 @@ export class Health {
 
   /** Whether the node may lose its data now. Only one node at a time may, because otherwise acknowledged records could be lost. */
   mayLoseData(nodeId: number): boolean {
-    if (this.healthy) this.#losing = null;
+    if (this.healthy) this.#nodeLosingData = null;
     if (this.#cluster.machines.length === 1 || !this.#cluster.machine(nodeId).serving) return false;
-    // After one node was lost for good, the cluster needs the data of all others.
+    // After one node was permanently lost, the cluster needs the data of all others.
     if (this.#cluster.machines.some(({ gone }) => gone)) return false;
-    if (this.#losing !== null && this.#losing !== nodeId) return false;
+    if (this.#nodeLosingData !== null && this.#nodeLosingData !== nodeId) return false;
     // While there are only two voters, because one was removed or is being replaced, both are needed.
-    if (!this.#othersVote(nodeId)) return false;
+    if (!this.#othersAreVoters(nodeId)) return false;
     // A node with damaged files counts as one that has lost data, even if the damage was not noticed yet.
     if (this.#cluster.machines.some((machine) => machine.damaged && machine.nodeId !== nodeId)) return false;
-    this.#losing = nodeId;
+    this.#nodeLosingData = nodeId;
     return true;
   }
 
   /** Whether the cluster can tolerate the permanent loss of the node, because all other nodes are in sync and vote. */
   mayBeGone(nodeId: number): boolean {
-    const known = this.#cluster.machines.every(({ controller }) => (controller?.inspect() ?? null) !== null);
-    // No node has the id -1, so `#othersVote` checks all nodes.
-    return known && this.healthy && this.#othersVote(-1) && this.mayLoseData(nodeId);
+    const allControllersRun = this.#cluster.machines.every(({ controller }) => (controller?.inspect() ?? null) !== null);
+    // No node has the id -1, so `#othersAreVoters` checks all nodes.
+    return allControllersRun && this.healthy && this.#othersAreVoters(-1) && this.mayLoseData(nodeId);
   }
 
   /** Waits until `reached` returns true.
-   * @returns how long that took
-   * @throws Violation of `target` after `limitMs` */
+   * @param target the id of the invariant that sets the limit, such as L11
+   * @param after the event that the wait follows, for the error message
+   * @param missing what has not happened, for the error message
+   * @returns how long the wait took
+   * @throws Violation after `limitMs` */
   async until(
     target: string,
     limitMs: number,
@@ -75,15 +78,15 @@ export class Health {
     const beganMs = this.#clock.monotonicMs();
     while (!reached()) {
       if (this.#clock.monotonicMs() - beganMs > limitMs)
-        throw new Violation(target, `${limitMs} ms after ${after} ${missing}: ${this.#state()}`);
+        throw new Violation(target, `${limitMs} ms after ${after} ${missing}: ${this.#describeState()}`);
       await delay(this.#clock, 20);
     }
     return this.#clock.monotonicMs() - beganMs;
   }
 
-  /** Whether all machines are voters, and all running ones other than `except` vote with the directories that they have now. A machine whose disk was
-   * replaced has a new directory, with which it votes only after a change of the voters. */
-  #othersVote(except: number): boolean {
+  /** Whether all machines are voters, and all running ones other than `except` are listed as voters with their current directory id. A machine
+   * whose disk was replaced has a new directory id, and votes again only after the voter set was changed. */
+  #othersAreVoters(except: number): boolean {
     const { machines } = this.#cluster;
     // A controller that is rebuilding its state does not vote.
     if (machines.some(({ nodeId, controller }) => nodeId !== except && controller?.inspect() === null)) return false;
@@ -118,7 +121,7 @@ export class Health {
     );
   }
 
-  #state(): string {
+  #describeState(): string {
     const { partitions } = this.#invariants.decisions;
     const nodes = this.#cluster.machines.map(
       ({ nodeId, running, serving, broker, gone }) =>

@@ -9,7 +9,7 @@ type Partition = Partitions[number];
 
 const NONE: Partitions = [];
 
-/** Gives the invariants access to the cluster.
+/** Gives the invariant checks a view of the simulated cluster.
  * @param cluster called at the first check, because the cluster is created after the invariants
  * @param acknowledgesUnsynced whether brokers acknowledge records before these are synced */
 export function observe(cluster: () => Cluster, acknowledgesUnsynced: boolean): Observed {

@@ -3,6 +3,7 @@ import type { CheckedHistory } from "./final-check.ts";
 import type { Figure } from "./measurements/liveness.ts";
 import type { Scenario } from "./scenario.ts";
 
+/** The options of one run of the cluster simulator. */
 export interface SimulationOptions {
   readonly seed: number;
   readonly nodes?: number;
@@ -37,6 +38,7 @@ export interface SimulationReport {
   /** How many events the virtual clock has run. */
   readonly steps: number;
   readonly virtualMs: number;
+  /** The numbers of records that were acknowledged, sent and read, and the number of network frames. */
   readonly acknowledged: number;
   readonly sent: number;
   readonly read: number;
@@ -47,6 +49,6 @@ export interface SimulationReport {
   readonly lines: readonly string[];
   /** How often client programs got each error, by its text. */
   readonly errors: ReadonlyMap<string, number>;
-  /** The history of the run; null unless `keepHistory` was set and the run came to its end. */
+  /** The history of the run; null unless `keepHistory` was set and the run completed. */
   readonly history: CheckedHistory | null;
 }

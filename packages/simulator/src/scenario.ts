@@ -7,6 +7,7 @@ import { planFaults } from "./faults/plan.ts";
 export interface Scenario {
   readonly nodes: number;
   readonly partitions: number;
+  /** The number of client programs that send and read records. */
   readonly programs: number;
   /** The number of members of a consumer group. */
   readonly workers: number;
@@ -16,7 +17,7 @@ export interface Scenario {
   readonly processors: number;
   /** The number of processes that run a program of `@ottla/streams`. */
   readonly streams: number;
-  /** Whether the nodes run on Windows, whose disks treat names and open files in another way. */
+  /** Whether the nodes run on Windows, whose disks treat file names and open files differently. */
   readonly windows: boolean;
   /** The number of members of a share group. */
   readonly sharers: number;
@@ -52,8 +53,8 @@ export interface ScenarioOptions {
   readonly only?: readonly FaultKind[];
 }
 
-/** Values of `paceMs`, drawn with equal probability. Few of them are short, because a record costs about twenty steps and problems are found by
- * faults, not by many records. */
+/** Values of `paceMs`, drawn with equal probability. Few of them are short, because a record costs about twenty simulation steps, and it is
+ * faults that reveal bugs, not the number of records. */
 const pacesMs = [50, 100, 200, 400, 400, 800, 800, 800];
 /** Values of `flushPolicy`, drawn with equal probability. */
 const flushPolicies = ["commit", "commit", "commit", "commit", "commit", "commit", "os", "interval:200"];

@@ -15,7 +15,7 @@ const NETWORK_MS = 0.2;
 const SYNC_MS = 1;
 
 export interface ClusterOptions {
-  /** The host on which the simulation itself runs. All machines are `beside` it: they share its virtual clock and its network. */
+  /** The host on which the simulation itself runs. All machines share its virtual clock and its network. */
   readonly driver: MemoryHost;
   readonly seed: number;
   readonly nodes: number;
@@ -39,13 +39,13 @@ export interface ClusterOptions {
   onEnded(nodeId: number, error: Error): void;
 }
 
-/** The machines of a cluster and of its clients. They share one virtual clock. */
+/** The simulated machines of a cluster and of its clients. They share one virtual clock. */
 export class Cluster {
   /** The machines that form the cluster from the beginning. */
   readonly machines: readonly Machine[];
-  /** An additional machine, which joins the cluster when it is started. */
-  readonly guest: Machine;
-  /** `machines` and the guest. */
+  /** A spare machine, which joins the cluster when it is started. */
+  readonly spare: Machine;
+  /** `machines` and the spare one. */
   readonly allMachines: readonly Machine[];
   readonly clients: readonly Host[];
   readonly programMachines: readonly ProgramMachine[];
@@ -58,7 +58,7 @@ export class Cluster {
     const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false } = options;
     const random = new SeededRandom(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    const make = (nodeId: number): Machine => {
+    const createMachine = (nodeId: number): Machine => {
       const machine = new Machine({
         nodeId,
         seed: random.below(2 ** 32),
@@ -75,9 +75,9 @@ export class Cluster {
       machine.normalLatencyMs = (operation) => normalLatency(operation, latency);
       return machine;
     };
-    this.machines = ids.map(make);
-    this.guest = make(nodes + 1);
-    this.allMachines = [...this.machines, this.guest];
+    this.machines = ids.map(createMachine);
+    this.spare = createMachine(nodes + 1);
+    this.allMachines = [...this.machines, this.spare];
     const clientHosts = Array.from({ length: clients }, (_, at) =>
       memoryHost({ seed: random.below(2 ** 32), beside: driver, hostName: `client${at + 1}` }),
     );
@@ -115,7 +115,7 @@ export class Cluster {
     return machine;
   }
 
-  /** Ends all faults of links, disks and clocks, except for nodes that are lost for good. Stopped nodes are not started. */
+  /** Ends all faults of links, disks and clocks, except for nodes that are permanently lost. Stopped nodes are not started. */
   heal(): void {
     for (const machine of this.allMachines) {
       machine.thaw();
@@ -131,7 +131,7 @@ export class Cluster {
   cutOff(hostName: string, isCutOff: boolean): void {
     for (const node of this.allMachines) {
       if (isCutOff) this.links.cut(hostName, node.hostName);
-      else this.links.mend(hostName, node.hostName);
+      else this.links.restore(hostName, node.hostName);
     }
   }
 
@@ -143,7 +143,7 @@ export class Cluster {
     }
   }
 
-  /** Starts a node, unless it runs or is lost for good.
+  /** Starts a node, unless it is running or permanently lost.
    * @param prepare changes the disk before the start */
   async start(nodeId: number, prepare?: (host: MemoryHost) => Promise<void>): Promise<void> {
     const starting = this.machine(nodeId).start(prepare);
@@ -155,6 +155,6 @@ export class Cluster {
 /** Returns a random latency for an operation on a healthy disk, or on one that is `factor` times slower. */
 export function normalLatency(operation: string, random: SeededRandom, factor = 1): number {
   if (operation.startsWith("sync") || operation === "store batch") return factor * SYNC_MS * (0.5 + random.below(1000) / 800);
-  // The page cache usually takes a write at once; one in four is delayed a little.
+  // The page cache usually accepts a write at once; one in four is delayed a little.
   return operation === "write" && (factor > 1 || random.below(4) === 0) ? factor * 0.05 : 0;
 }

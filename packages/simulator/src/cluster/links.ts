@@ -12,14 +12,14 @@ export interface NetworkedMachine {
   readonly frozen: boolean;
 }
 
-/** The network between all machines. Each direction between two machines can be cut or slowed down. */
+/** The simulated network between all machines. Each direction between two machines can be cut or slowed down. */
 export class Links {
   readonly #machines: readonly NetworkedMachine[];
   readonly #random: Random;
   /** The directions that are cut, each as `from>to`. */
   readonly #cuts = new Set<string>();
   /** The directions that are cut permanently: `healAll` does not restore them. */
-  readonly #cutsForGood = new Set<string>();
+  readonly #permanentCuts = new Set<string>();
   /** The longest additional delay in each slow direction. */
   readonly #slowMs = new Map<string, number>();
   readonly #baseMs: number;
@@ -36,7 +36,7 @@ export class Links {
   }
 
   isCut(from: string, to: string): boolean {
-    return this.#cuts.has(direction(from, to)) || this.#cutsForGood.has(direction(from, to));
+    return this.#cuts.has(direction(from, to)) || this.#permanentCuts.has(direction(from, to));
   }
 
   /** Cuts one direction. */
@@ -46,17 +46,19 @@ export class Links {
     this.#closeSessionsLater(from, to);
   }
 
-  mend(from: string, to: string): void {
+  /** Undoes `cut`. */
+  restore(from: string, to: string): void {
     this.#cuts.delete(direction(from, to));
     this.apply();
   }
 
-  /** Cuts one direction for good. */
-  cutForGood(from: string, to: string): void {
-    this.#cutsForGood.add(direction(from, to));
+  /** Cuts one direction permanently. */
+  cutPermanently(from: string, to: string): void {
+    this.#permanentCuts.add(direction(from, to));
     this.cut(from, to);
   }
 
+  /** Adds a random delay of up to `ms` to each frame in one direction; 0 removes the delay. */
   slow(from: string, to: string, ms: number): void {
     if (ms === 0) this.#slowMs.delete(direction(from, to));
     else this.#slowMs.set(direction(from, to), ms);

@@ -6,8 +6,8 @@ export const GRPC_PORT = 9093;
 const KAFKA_PORT = 9092;
 const NODE_PORT = 9095;
 
-/** Settings for groups of streams programs. The session timeout is shorter than usual, because the partitions of a dead process are not read until it
- * ends, and a run lasts only a minute. */
+/** Settings for groups of streams programs. The session timeout is shorter than usual, because the partitions of a dead process are not read until its
+ * session expires, and a run lasts only a minute. */
 const groupSettings: Settings = { "group.consumer.session.timeout.ms": 8_000, "group.consumer.heartbeat.interval.ms": 1_000 };
 
 export interface NodeSettingsOptions {
@@ -32,7 +32,7 @@ export function nodeSettings(
   { flushPolicy, hasPrograms, racks, hasRetention }: NodeSettingsOptions,
 ): Settings {
   const host = `node${nodeId}`;
-  const votes = voters.includes(nodeId);
+  const isVoter = voters.includes(nodeId);
   return {
     "node.id": nodeId,
     "data.dir": DATA,
@@ -40,7 +40,7 @@ export function nodeSettings(
     "grpc.listeners": `${host}:${GRPC_PORT}`,
     "http.listeners": "",
     "node.listeners": `${host}:${NODE_PORT}`,
-    ...(votes
+    ...(isVoter
       ? { "controller.quorum.voters": voters.map((id) => `${id}@node${id}:${NODE_PORT}`).join(",") }
       : { "controller.quorum.bootstrap.servers": voters.map((id) => `node${id}:${NODE_PORT}`).join(",") }),
     "log.segment.bytes": 16_384,

@@ -71,7 +71,7 @@ export class ReplicaLog {
     for (const part of parts)
       for (let from = 0; from < part.byteLength;) {
         const header = readBatchHeader(part, from);
-        added.push(written(path, at, header, part, from));
+        added.push(toWrittenBatch(path, at, header, part, from));
         from += header.sizeBytes;
         at += header.sizeBytes;
       }
@@ -122,7 +122,8 @@ export class ReplicaLog {
   }
 
   /** Adds the batches of a segment that was found on a disk, up to the first invalid one. Batches that were durable in the log before the restart
-   * count as valid even if their checksum is wrong, because then their bits have flipped. */
+   * count as valid even if their checksum is wrong, because then the simulator has flipped their bits.
+   * @param former the log before the restart */
   read(path: string, bytes: Uint8Array, former: ReplicaLog | undefined): void {
     for (let at = 0; at < bytes.byteLength;) {
       const known = former?.batches.find(
@@ -131,7 +132,7 @@ export class ReplicaLog {
       const header = known === undefined && batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
       if (known !== undefined && at + known.sizeBytes <= bytes.byteLength) this.batches.push(known);
       else if (header !== null && (this.batches.length === 0 || header.baseOffset === this.endOffset))
-        this.batches.push({ ...written(path, at, header, bytes, at), durable: true });
+        this.batches.push({ ...toWrittenBatch(path, at, header, bytes, at), durable: true });
       else return;
       at += this.batches.at(-1)?.sizeBytes ?? 0;
     }
@@ -165,7 +166,7 @@ export function validBatches(path: string, bytes: Uint8Array): WrittenBatch[] {
   const found: WrittenBatch[] = [];
   for (let at = 0; at < bytes.byteLength;) {
     const header = batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
-    if (header !== null) found.push({ ...written(path, at, header, bytes, at), durable: true });
+    if (header !== null) found.push({ ...toWrittenBatch(path, at, header, bytes, at), durable: true });
     // After a damaged batch, the next valid one is searched for byte by byte.
     at += header?.sizeBytes ?? 1;
   }
@@ -179,7 +180,7 @@ function isReplaced({ position, crc }: WrittenBatch, bytes: Uint8Array): boolean
 }
 
 /** @param from where the batch begins in `bytes` */
-function written(path: string, position: number, header: BatchHeader, bytes: Uint8Array, from: number): WrittenBatch {
+function toWrittenBatch(path: string, position: number, header: BatchHeader, bytes: Uint8Array, from: number): WrittenBatch {
   const { sizeBytes, baseOffset, lastOffset, leaderEpoch, crc, producerId, producerEpoch, baseSequence, lastSequence } = header;
   return {
     path,

@@ -98,7 +98,7 @@ export class ReplicaLogs implements DiskObserver {
     this.#failedSyncs.clear();
   }
 
-  /** Reads the logs on a disk after a power failure. All that is left is durable. Batches that were durable before count as present even if their
+  /** Reads the logs on a disk after a power failure. Everything that survived is durable. Batches that were durable before count as present even if their
    * bits have flipped.
    * @param former the logs before the power failure */
   async read(disk: Disk, directory: string, former: ReadonlyMap<string, ReplicaLog> = new Map(this.logs)): Promise<void> {
@@ -126,7 +126,7 @@ export class ReplicaLogs implements DiskObserver {
     }
   }
 
-  /** Returns what a snapshot of the disk would contain that is taken now. Pass it to {@link read} when the snapshot is restored. */
+  /** Returns the logs as a disk snapshot taken now would contain them. Pass it to {@link read} when the snapshot is restored. */
   copy(): ReadonlyMap<string, ReplicaLog> {
     return new Map(Array.from(this.logs, ([name, log]) => [name, log.copy()]));
   }
@@ -193,6 +193,7 @@ function logOf(path: string): string | null {
 
 /** The base offset in the name of a segment. */
 function baseOf(path: string): number {
+  // The name is 20 digits followed by ".log".
   return Number(path.slice(-24, -4));
 }
 

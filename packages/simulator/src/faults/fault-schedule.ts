@@ -55,11 +55,11 @@ export class FaultSchedule {
     for (;;) {
       const node = operator.busy ? undefined : candidates.find((one) => health.mayBeGone(one));
       if (node !== undefined) {
-        trace.note(`node ${node} is lost for good: ${loss.kind}`);
+        trace.note(`node ${node} is permanently lost: ${loss.kind}`);
         liveness.nodeLost();
         return loseNode({ ...loss, node }, cluster, new SeededRandom(loss.seed));
       }
-      if (clock.monotonicMs() >= untilMs) return trace.note("no node can be done without");
+      if (clock.monotonicMs() >= untilMs) return trace.note("no node is taken out: the cluster cannot tolerate the loss of any");
       await delay(clock, 20);
     }
   }

@@ -2,7 +2,7 @@ import type { Clock, KeepUnsynced, Random, SeededRandom } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Operator } from "./operator.ts";
 
-/** One fault. All faults are drawn before the run, so that a failing run can be repeated with some of them left out. */
+/** One fault that the simulator injects. All faults are drawn at random before the run, so that a failing run can be repeated without some of them. */
 export interface Fault {
   readonly kind: FaultKind;
   readonly atMs: number;
@@ -35,8 +35,8 @@ export const weights = {
   "power loss of all": 3,
   freeze: 8,
   isolate: 6,
-  "cut towards": 4,
-  "cut from": 4,
+  "cut towards": 4, // the node receives nothing from the other nodes
+  "cut from": 4, // the other nodes receive nothing from the node
   "cut between": 5,
   flap: 4,
   reset: 8,
@@ -50,11 +50,11 @@ export const weights = {
   "rolling restart": 3,
   stop: 5,
   "delete records": 4,
-  "passing topic": 3,
+  "passing topic": 3, // a topic is created and soon deleted
   "move a partition": 4,
   "change voters": 3,
   "join and drain": 3,
-  "stale disk": 3,
+  "stale disk": 3, // the disk is restored from an old copy
 };
 
 export const kinds = Object.keys(weights) as FaultKind[];

@@ -60,6 +60,7 @@ const injections: Record<FaultKind, Injection> = {
     machine.full = true;
     await delay(clock, forMs);
     machine.full = false;
+    // Restarts the node if the fault made it exit.
     await cluster.start(node);
   },
   async "failing disk"({ node, forMs }, { cluster, clock, random }) {
@@ -77,6 +78,7 @@ const injections: Record<FaultKind, Injection> = {
     };
     await delay(clock, forMs);
     disk.fault = null;
+    // Restarts the node if the fault made it exit.
     await cluster.start(node);
   },
   async "flipped bits"({ node, forMs }, { cluster, clock, random, mayLoseData }) {

@@ -20,6 +20,7 @@ export const networkFaults = {
       ),
     );
   },
+  /** The node receives nothing from the other nodes, but can still send. */
   async "cut towards"({ node, forMs }, { cluster, clock }) {
     const { hostName } = cluster.machine(node);
     const others = cluster.machines.filter((machine) => machine.nodeId !== node);
@@ -30,6 +31,7 @@ export const networkFaults = {
       others.map((other) => [other.hostName, hostName] as const),
     );
   },
+  /** The other nodes receive nothing from the node, but can still send to it. */
   async "cut from"({ node, forMs }, { cluster, clock }) {
     const { hostName } = cluster.machine(node);
     const others = cluster.machines.filter((machine) => machine.nodeId !== node);
@@ -95,5 +97,5 @@ async function cutFor(
 ): Promise<void> {
   for (const [from, to] of directions) links.cut(from, to);
   await delay(clock, forMs);
-  for (const [from, to] of directions) links.mend(from, to);
+  for (const [from, to] of directions) links.restore(from, to);
 }

@@ -40,8 +40,8 @@ export function loseNode({ kind, node }: NodeLoss, cluster: Cluster, random: See
     case "cut off from nodes": {
       const others = cluster.allMachines.filter((other) => other !== machine).map(({ hostName }) => hostName);
       for (const peer of kind === "cut off" ? [...others, ...cluster.clientNames] : others) {
-        cluster.links.cutForGood(machine.hostName, peer);
-        cluster.links.cutForGood(peer, machine.hostName);
+        cluster.links.cutPermanently(machine.hostName, peer);
+        cluster.links.cutPermanently(peer, machine.hostName);
       }
     }
   }

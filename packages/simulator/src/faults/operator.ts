@@ -9,8 +9,9 @@ export interface OperatorContext {
   readonly random: SeededRandom;
   readonly topic: string;
   readonly partitions: number;
-  /** The consumer groups that must be given every record. Records are deleted only up to the offsets that all of them have committed. */
+  /** The consumer groups that must receive every record. Records are deleted only up to the offsets that all of them have committed. */
   readonly groups: readonly string[];
+  /** Writes a line to the trace of the simulation. */
   note(text: string): void;
 }
 
@@ -64,7 +65,7 @@ export class Operator {
   /** Creates a topic, sends a few records to it and deletes it. */
   createAndDeleteTopic(forMs: number): Promise<void> {
     const name = `passing-${(this.#topics += 1)}`;
-    return this.#perform("make and delete a topic", async (ottla) => {
+    return this.#perform("create and delete a topic", async (ottla) => {
       const { clock } = this.#context;
       await this.#retry(() => ottla.admin().createTopic({ name, partitions: 2 }, { timeoutMs: CALL_TIMEOUT_MS }), "TOPIC_ALREADY_EXISTS");
       const producer = ottla.producer({ lingerMs: 2, deliveryTimeoutMs: 10_000 });
@@ -82,7 +83,7 @@ export class Operator {
 
   /** Removes a node from the voters and adds it again. */
   changeVoters(node: number, forMs: number): Promise<void> {
-    return this.#perform(`change the vote of node ${node}`, async (ottla) => {
+    return this.#perform(`remove and re-add voter ${node}`, async (ottla) => {
       this.#removingVoter = true;
       try {
         await this.#retry(() => ottla.admin().removeVoter(node, { timeoutMs: CALL_TIMEOUT_MS }), "VOTER_NOT_FOUND");
@@ -94,41 +95,41 @@ export class Operator {
     });
   }
 
-  /** Starts the guest (the cluster's spare node), moves replicas to it, drains it and removes it from the cluster. */
+  /** Starts the cluster's spare node, moves replicas to it, drains it and removes it from the cluster. */
   joinAndDrain(forMs: number): Promise<void> {
     return this.#perform("let a node join and drain it", async (ottla) => {
       const { cluster, clock } = this.#context;
-      const { guest } = cluster;
-      if (guest.running) return;
-      await cluster.start(guest.nodeId);
-      for (let count = 0; count < 100 && !guest.serving; count += 1) await delay(clock, 100);
-      for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.members, guest.nodeId).catch(() => {});
+      const { spare } = cluster;
+      if (spare.running) return;
+      await cluster.start(spare.nodeId);
+      for (let count = 0; count < 100 && !spare.serving; count += 1) await delay(clock, 100);
+      for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.members, spare.nodeId).catch(() => {});
       await delay(clock, forMs);
-      // The number of replicas that the guest still has; -1 if it is not known.
+      // The number of replicas that the spare node still has; -1 if it is not known.
       let left = -1;
       for (let count = 0; count < 4 * MAX_ATTEMPTS && left !== 0; count += 1) {
         left = await ottla
           .admin()
-          .drainBroker(guest.nodeId, { timeoutMs: CALL_TIMEOUT_MS })
+          .drainBroker(spare.nodeId, { timeoutMs: CALL_TIMEOUT_MS })
           .then(
             ({ replicasLeft }) => replicasLeft,
             () => -1,
           );
         await delay(clock, 300);
       }
-      this.#context.note(`node ${guest.nodeId} has ${left} replicas left`);
+      this.#context.note(`node ${spare.nodeId} has ${left} replicas left`);
       if (left !== 0) return;
-      await guest.stop();
-      await this.#retry(() => ottla.admin().removeBroker(guest.nodeId, { timeoutMs: CALL_TIMEOUT_MS }), "BROKER_ID_NOT_REGISTERED");
+      await spare.stop();
+      await this.#retry(() => ottla.admin().removeBroker(spare.nodeId, { timeoutMs: CALL_TIMEOUT_MS }), "BROKER_ID_NOT_REGISTERED");
     });
   }
 
-  /** Elects a leader for each partition without one, even if that leader lacks records. Used when the nodes that have these records are lost for good. */
+  /** Elects a leader for each partition without one, even if that leader lacks records. Used when the nodes that have these records are permanently lost. */
   async electUnclean(): Promise<void> {
     while (this.#busy) await delay(this.#context.clock, 500);
     await this.#perform("elect leaders that may lack records", async (ottla) => {
       const elected = await ottla.admin().electLeaders([], { unclean: true, timeoutMs: CALL_TIMEOUT_MS });
-      this.#context.note(`the operator gives up what only a lost node has, in ${elected.length} partitions`);
+      this.#context.note(`the operator forced an unclean election in ${elected.length} partitions, giving up records that only a lost node has`);
     });
   }
 
@@ -150,8 +151,8 @@ export class Operator {
     const [host] = cluster.clients;
     if (this.#busy || host === undefined) return;
     this.#busy = true;
-    const own = { clientId: "operator", logger: silentLogger, requestTimeoutMs: CALL_TIMEOUT_MS };
-    const ottla = new Ottla({ host, bootstrap: cluster.bootstrap, ...own });
+    const clientOptions = { clientId: "operator", logger: silentLogger, requestTimeoutMs: CALL_TIMEOUT_MS };
+    const ottla = new Ottla({ host, bootstrap: cluster.bootstrap, ...clientOptions });
     try {
       await act(ottla);
     } catch (error) {

@@ -11,7 +11,7 @@ export interface PlanOptions {
   readonly only?: readonly FaultKind[];
 }
 
-/** Draws the faults of a run. */
+/** Draws the random faults of a simulation run, in order of time. */
 export function planFaults({ seed, nodes, durationMs, everyMs, only }: PlanOptions): Fault[] {
   const random = new SeededRandom(seed);
   const faults: Fault[] = [];

@@ -11,7 +11,8 @@ export function withoutDamaged(events: readonly Event[], damaged: readonly Offse
   });
 }
 
-/** Checks that brokers report exactly the damaged offsets as unreadable. */
+/** Checks that brokers report exactly the damaged offsets as unreadable.
+ * @param drains the final read of each partition, with the ranges that the broker refused to serve */
 export function refusalAnomalies(drains: readonly Drain[], damaged: readonly Offsets[]): Anomaly[] {
   const refused = drains.flatMap(({ partition, refused: ranges = [] }) => ranges.map((range) => ({ partition, ...range })));
   const includes = (ranges: readonly Offsets[], one: Offsets): boolean =>
@@ -21,9 +22,9 @@ export function refusalAnomalies(drains: readonly Drain[], damaged: readonly Off
     );
   const rangeText = ({ partition, fromOffset, untilOffset }: Offsets): string => `${partition}@${fromOffset} to ${untilOffset - 1}`;
   return [
-    ...refused.filter((one) => !includes(damaged, one)).map((one) => `${rangeText(one)} was reported as damaged, and is not`),
+    ...refused.filter((one) => !includes(damaged, one)).map((one) => `${rangeText(one)} was reported as damaged, but is intact`),
     ...damaged
       .filter((one) => !includes(refused, one))
-      .map((one) => `${rangeText(one)} was damaged in every copy, and not reported as that`),
+      .map((one) => `${rangeText(one)} was damaged in every copy, but was not reported as damaged`),
   ].map((text) => ({ kind: "refused", text }));
 }

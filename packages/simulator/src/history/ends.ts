@@ -1,13 +1,14 @@
 import type { Anomaly, Latest, Send } from "./history.ts";
 
-/** Checks that the end offset of a partition never decreases within a leader epoch, and that a leader knows all records that were acknowledged in its
- * epoch or before. */
+/** Checks that the end offset of a partition never decreases within a leader epoch, and that it covers all records that were acknowledged in that
+ * epoch or before.
+ * @param answers the responses to ListOffsets requests for the latest offset */
 export function endAnomalies(answers: readonly Latest[], sends: readonly Send[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const partition of new Set(answers.map((answer) => answer.partition))) {
-    // `asked` has the requests in the order in which they began, and `heard` has the same ones in the order in which they were answered.
-    const asked = answers.filter((answer) => answer.partition === partition).sort((a, b) => a.invokedMs - b.invokedMs);
-    const heard = [...asked].sort((a, b) => a.completedMs - b.completedMs);
+    // The same requests twice: in the order in which they began, and in the order in which they were answered.
+    const byStart = answers.filter((answer) => answer.partition === partition).sort((a, b) => a.invokedMs - b.invokedMs);
+    const byCompletion = [...byStart].sort((a, b) => a.completedMs - b.completedMs);
     const acknowledged = sends
       .filter((send) => send.partition === partition && send.outcome === "ok")
       .sort((a, b) => a.completedMs - b.completedMs);
@@ -15,10 +16,10 @@ export function endAnomalies(answers: readonly Latest[], sends: readonly Send[])
     const ends = new Map<number, number>();
     /** For each leader epoch, the highest offset that was acknowledged before the current request began. */
     const acknowledgedOffsets = new Map<number, number>();
-    let heardAt = 0;
+    let completedAt = 0;
     let acknowledgedAt = 0;
-    for (const { offset, leaderEpoch, invokedMs } of asked) {
-      for (let before = heard[heardAt]; before !== undefined && before.completedMs < invokedMs; before = heard[(heardAt += 1)])
+    for (const { offset, leaderEpoch, invokedMs } of byStart) {
+      for (let before = byCompletion[completedAt]; before !== undefined && before.completedMs < invokedMs; before = byCompletion[(completedAt += 1)])
         raise(ends, before.leaderEpoch, before.offset);
       for (
         let send = acknowledged[acknowledgedAt];
@@ -34,7 +35,7 @@ export function endAnomalies(answers: readonly Latest[], sends: readonly Send[])
         if (epoch <= leaderEpoch && offset <= acked)
           anomalies.push({
             kind: "stale end",
-            text: `${partition}@${acked} was acknowledged in epoch ${epoch}, and the leader of epoch ${leaderEpoch} then said it ends at ${offset}`,
+            text: `${partition}@${acked} was acknowledged in epoch ${epoch}, and the leader of epoch ${leaderEpoch} then reported end offset ${offset}`,
           });
     }
   }

@@ -1,3 +1,5 @@
+// A history lists what the simulated clients requested and received. After a run it is checked against Kafka's guarantees.
+
 /** One send and its result, as the sending process saw them. All times are from one monotonic clock. */
 export interface Send {
   readonly kind: "send";
@@ -17,7 +19,7 @@ export interface Send {
   readonly leaderEpoch?: number;
 }
 
-/** One record that a reader has got. */
+/** One record that a reader has received. */
 export interface Read {
   readonly kind: "read";
   readonly reader: string;
@@ -28,7 +30,7 @@ export interface Read {
   readonly value: string;
 }
 
-/** A commit of a group's offset, or a fetch of the committed offset. */
+/** A commit of a group's offset (kind `commit`), or a fetch of the committed offset (kind `committed`). */
 export interface Commit {
   readonly kind: "commit" | "committed";
   readonly group: string;

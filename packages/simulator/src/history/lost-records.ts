@@ -1,20 +1,21 @@
 import type { Event, Offsets } from "./history.ts";
 
-/** Records that an election has lost. */
+/** Records that were lost in an unclean leader election. */
 export interface LostRecords extends Offsets {
   /** The length of the history at the time of the election. */
   readonly afterEvents: number;
 }
 
-/** Removes from a history what clients were told about records that an election has lost. Such a loss is no error if brokers acknowledge records
- * before these are synced. */
+/** Removes from a history the acknowledgements, reads and end offsets that refer to lost records. Such a loss is allowed if brokers acknowledge
+ * records before these are synced. */
 export function withoutLostRecords(events: readonly Event[], losses: readonly LostRecords[]): readonly Event[] {
   if (losses.length === 0) return events;
+  // For each loss, the consumers that had already read something before it.
   const readersBefore = losses.map(({ afterEvents }) => new Set(events.slice(0, afterEvents).map(assignmentOf)));
   return events.flatMap((event, number) => {
     const changed = losses.reduce<Event | null>(
-      (left, loss, at) =>
-        left === null ? null : without(left, loss, number < loss.afterEvents, readersBefore[at]?.has(assignmentOf(event)) === true),
+      (kept, loss, at) =>
+        kept === null ? null : withoutLoss(kept, loss, number < loss.afterEvents, readersBefore[at]?.has(assignmentOf(event)) === true),
       event,
     );
     return changed === null ? [] : [changed];
@@ -25,7 +26,7 @@ export function withoutLostRecords(events: readonly Event[], losses: readonly Lo
  * @param before whether the event happened before the loss
  * @param hadBegun whether it is a read of a consumer that had started before the loss, and may still return lost records
  * @returns null if the event has to be dropped */
-function without(event: Event, { partition, fromOffset, untilOffset }: LostRecords, before: boolean, hadBegun: boolean): Event | null {
+function withoutLoss(event: Event, { partition, fromOffset, untilOffset }: LostRecords, before: boolean, hadBegun: boolean): Event | null {
   if (!("partition" in event) || event.partition !== partition) return event;
   switch (event.kind) {
     case "send":

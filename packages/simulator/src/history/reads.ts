@@ -1,6 +1,7 @@
 import type { Anomaly, Drain, Read } from "./history.ts";
 
-/** Finds offsets that are missing among the records of a partition and were not reported as damaged. */
+/** Finds offsets that are missing among the records of a partition and were not reported as damaged.
+ * @param drains all records of each partition, as read at the end of the run */
 export function gaps(drains: readonly Drain[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const { partition, startOffset, endOffset, records, refused = [] } of drains) {

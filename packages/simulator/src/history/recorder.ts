@@ -16,7 +16,7 @@ export class Recorder {
     this.#clock = clock;
   }
 
-  /** The number of a partition in the history. */
+  /** The number that identifies a partition in the history, across all topics. It is assigned at first use. */
   partition(topic: string, partition: number): number {
     return this.numberOf(`${topic}-${partition}`);
   }

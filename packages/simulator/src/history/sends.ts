@@ -1,5 +1,7 @@
 import type { Anomaly, Drain, Read, Send } from "./history.ts";
 
+// These checks compare the sends and reads during a run with the "drains": all records of each partition, as read at the end of the run.
+
 const place = (partition: number, offset: number): string => `${partition}@${offset}`;
 
 /** Finds offsets for which acknowledgements and reads name different values. */
@@ -14,9 +16,9 @@ export function inconsistent(sends: readonly Send[], reads: readonly Read[], dra
     else if (before !== value)
       anomalies.push({ kind: "inconsistent", text: `${place(partition, offset)} holds ${before}, yet ${who()} has ${value} there` });
   };
-  for (const { partition, records } of drains) for (const { offset, value } of records) claim(partition, offset, value, () => "the drain");
+  for (const { partition, records } of drains) for (const { offset, value } of records) claim(partition, offset, value, () => "the final read");
   for (const { outcome, partition, offset, value, producer } of sends)
-    if (outcome === "ok") claim(partition, offset, value, () => `the answer to ${producer}`);
+    if (outcome === "ok") claim(partition, offset, value, () => `the acknowledgement to ${producer}`);
   for (const { partition, offset, value, reader } of reads) claim(partition, offset, value, () => `reader ${reader}`);
   return anomalies;
 }
@@ -38,13 +40,13 @@ export function lost(sends: readonly Send[], reads: readonly Read[], drains: rea
   for (const { outcome, value, partition, offset, producer } of sends) {
     if (outcome !== "ok") continue;
     const start = starts.get(partition);
-    const said = `${value} was acknowledged to ${producer} at ${place(partition, offset)}`;
+    const acknowledgement = `${value} was acknowledged to ${producer} at ${place(partition, offset)}`;
     if (start !== undefined && offset >= start && !finalValues.has(value))
-      anomalies.push({ kind: "lost", text: `${said} and is not there` });
+      anomalies.push({ kind: "lost", text: `${acknowledgement}, but is not in the log` });
     // A partition without a start offset was not read at the end, so only the reads during the run can show a loss.
     const passed = offset <= (highest.get(partition) ?? -1) && offset >= (lowest.get(partition) ?? Infinity);
     if (start === undefined && passed && !polled.has(value))
-      anomalies.push({ kind: "lost", text: `${said}; readers went past it without it` });
+      anomalies.push({ kind: "lost", text: `${acknowledgement}, but readers passed that offset without receiving it` });
   }
   return anomalies;
 }
@@ -71,12 +73,12 @@ export function neverSent(sends: readonly Send[], reads: readonly Read[], drains
   const possible = new Set<string>();
   for (const { outcome, value } of sends) if (outcome !== "fail") possible.add(value);
   const anomalies: Anomaly[] = [];
-  const look = (partition: number, offset: number, value: string): void => {
+  const checkWasSent = (partition: number, offset: number, value: string): void => {
     if (!possible.has(value))
       anomalies.push({ kind: "never sent", text: `${value} at ${place(partition, offset)} was never sent, or its send was refused` });
   };
-  for (const { partition, records } of drains) for (const { offset, value } of records) look(partition, offset, value);
-  for (const { partition, offset, value } of reads) look(partition, offset, value);
+  for (const { partition, records } of drains) for (const { offset, value } of records) checkWasSent(partition, offset, value);
+  for (const { partition, offset, value } of reads) checkWasSent(partition, offset, value);
   return anomalies;
 }
 
@@ -92,7 +94,7 @@ export function reordered(sends: readonly Send[]): Anomaly[] {
     if (before && before.offset >= send.offset)
       anomalies.push({
         kind: "reordered",
-        text: `${send.producer} sent ${before.value} before ${send.value}, which stands at ${place(send.partition, send.offset)}, not behind ${before.offset}`,
+        text: `${send.producer} sent ${before.value} before ${send.value}, which is at ${place(send.partition, send.offset)}, not after ${before.offset}`,
       });
     last.set(key, send);
   }
@@ -109,7 +111,7 @@ export function reordered(sends: readonly Send[]): Anomaly[] {
       if (send.offset <= highest)
         anomalies.push({
           kind: "reordered",
-          text: `${send.value} was sent after ${place(partition, highest)} was acknowledged, yet stands at ${send.offset}`,
+          text: `${send.value} was sent after ${place(partition, highest)} was acknowledged, but is at offset ${send.offset}`,
         });
     }
   }

@@ -10,7 +10,7 @@ export class Appends {
   /** For each log, the CRC of the batch at each offset and epoch, by {@link keyOf}. */
   readonly #crcs = new Map<string, Map<number, number>>();
   /** For each replica, the last epoch in which it has led. */
-  readonly #led = new WeakMap<ReplicaInspection, number>();
+  readonly #lastLedEpoch = new WeakMap<ReplicaInspection, number>();
   /** New batches whose epoch was not yet compared with what the replica reports. */
   #unchecked: { readonly nodeId: number; readonly log: string; readonly batches: readonly WrittenBatch[] }[] = [];
 
@@ -30,7 +30,7 @@ export class Appends {
     let epoch = before?.leaderEpoch ?? -1;
     for (const { baseOffset, lastOffset, leaderEpoch, crc } of batches) {
       const name = `${this.#ledger.nameOf(log)}@${baseOffset}`;
-      if (leaderEpoch < epoch) throw new Violation("P1", `node ${nodeId} wrote ${name} of epoch ${leaderEpoch} behind epoch ${epoch}`);
+      if (leaderEpoch < epoch) throw new Violation("P1", `node ${nodeId} wrote ${name} of epoch ${leaderEpoch} after epoch ${epoch}`);
       epoch = leaderEpoch;
       // Compacted batches differ between replicas. The records in them are checked once the follower is in sync.
       if (lastOffset < compactedTo) continue;
@@ -40,7 +40,7 @@ export class Appends {
       else if (known !== crc)
         throw new Violation(
           "P14",
-          `node ${nodeId} wrote ${name} of epoch ${leaderEpoch} with CRC ${crc.toString(16)}; in that epoch it was ${known.toString(16)}`,
+          `node ${nodeId} wrote ${name} of epoch ${leaderEpoch} with CRC ${crc.toString(16)}; an earlier write of that offset and epoch had CRC ${known.toString(16)}`,
         );
     }
   }
@@ -90,8 +90,8 @@ export class Appends {
    * checked once for each epoch.
    * @throws Violation */
   leads(nodeId: number, replica: ReplicaInspection): void {
-    if (this.#led.get(replica) === replica.leaderEpoch) return;
-    this.#led.set(replica, replica.leaderEpoch);
+    if (this.#lastLedEpoch.get(replica) === replica.leaderEpoch) return;
+    this.#lastLedEpoch.set(replica, replica.leaderEpoch);
     const start = replica.epochStart(replica.leaderEpoch);
     const last = this.#ledger.observed
       .replicaLog(nodeId, replica.log)
@@ -107,9 +107,9 @@ export class Appends {
   #crcsOf(log: string): Map<number, number> {
     const known = this.#crcs.get(log);
     if (known !== undefined) return known;
-    const made = new Map<number, number>();
-    this.#crcs.set(log, made);
-    return made;
+    const created = new Map<number, number>();
+    this.#crcs.set(log, created);
+    return created;
   }
 }
 

@@ -5,7 +5,7 @@ import type { Ledger } from "./ledger.ts";
 import { Violation } from "./violation.ts";
 
 /** Checks that every replica which may be elected as leader (a member of ISR or ELR) has all committed records, byte for byte (P3, P4, P5, P8, P9 of
- * docs/invariants.md), and that the present leader waits for each of these replicas (P6).
+ * docs/invariants.md), and that the current leader waits for each of them before it commits (P6).
  * @throws Violation */
 export function checkCandidates(ledger: Ledger, log: string): void {
   const record = ledger.decisions.partitions.get(log)?.record;
@@ -19,14 +19,14 @@ export function checkCandidates(ledger: Ledger, log: string): void {
     const held = ledger.observed.replicaLog(nodeId, log);
     // `afterDamage` counts batches that were damaged in every replica as held, because a log may end before them.
     const heldUntil = committed.afterDamage((ledger.observed.acknowledgesUnsynced ? held?.endOffset : held?.durableOffset) ?? 0);
-    const why = record.leader === nodeId ? "leads" : record.isr.includes(nodeId) ? "is in sync" : "is eligible";
+    const status = record.leader === nodeId ? "leads" : record.isr.includes(nodeId) ? "is in sync" : "is eligible";
     if (heldUntil < committed.highWatermark && committed.highWatermark > committed.startOffset)
       throw new Violation(
         "P3",
-        `node ${nodeId} ${why} for ${committed.name}, holds ${heldUntil}${ledger.observed.acknowledgesUnsynced ? "" : " durably"}, committed is ${committed.highWatermark}; ${recordText(record)}`,
+        `node ${nodeId} ${status} for ${committed.name}, but has records only up to ${heldUntil}${ledger.observed.acknowledgesUnsynced ? "" : " durably"}, while the committed offset is ${committed.highWatermark}; ${recordText(record)}`,
       );
     const different = committed.check(nodeId, held, committed.highWatermark);
-    if (different !== null) throw new Violation("P5", `node ${nodeId} ${why}, and ${different}; ${recordText(record)}`);
+    if (different !== null) throw new Violation("P5", `node ${nodeId} ${status}, but ${different}; ${recordText(record)}`);
   }
   const leader = leaderOf(ledger, record, log);
   // A leader with too few in-sync replicas commits nothing, so it does not matter which replicas it waits for.

@@ -11,7 +11,7 @@ interface CommittedBatch {
   damaged?: true;
 }
 
-/** What one partition has committed: the highest high watermark of any replica, and the batches below it. The batches are taken from observed files,
+/** The committed data of one partition: the highest high watermark of any replica, and the batches below it. The batches are taken from observed files,
  * not from what brokers report. */
 export class CommittedLog {
   readonly name: string;
@@ -68,13 +68,13 @@ export class CommittedLog {
 
   /** Compares a node's log with the committed batches below an offset.
    * @returns a description of the first difference, or null
-   * @throws Violation if its compacted part has or lacks the wrong records */
+   * @throws Violation if its compacted part has a wrong record, or lacks one that it must have */
   check(nodeId: number, log: ReplicaLog | undefined, upTo: number): string | null {
     const from = Math.max(this.#verified.get(nodeId) ?? 0, this.startOffset, log?.firstOffset ?? 0);
     if (from >= upTo) return null;
     if (log === undefined) return `node ${nodeId} has no log of ${this.name}`;
     if (this.afterDamage(log.endOffset) < upTo)
-      return `the log of ${this.name} at node ${nodeId} ends at ${log.endOffset}, committed is ${upTo}`;
+      return `the log of ${this.name} at node ${nodeId} ends at ${log.endOffset}, but the committed offset is ${upTo}`;
     // The compacted part is compared record by record, and the rest batch by batch.
     if (from < this.compactedTo) this.#latest.check(`${this.name} at node ${nodeId}`, log.batches, this.startOffset, this.compactedTo);
     const bytesFrom = Math.max(from, this.compactedTo);
@@ -174,7 +174,7 @@ export class CommittedLog {
     if (next !== undefined && next !== baseSequence)
       throw new Violation(
         "P17",
-        `${this.name}@${baseOffset}: producer ${producerId}, epoch ${producerEpoch} has sequence ${baseSequence}, ${next} comes next`,
+        `${this.name}@${baseOffset}: producer ${producerId}, epoch ${producerEpoch} has sequence ${baseSequence}, expected ${next}`,
       );
     this.#sequences.set(producer, lastSequence + 1);
   }

@@ -19,7 +19,8 @@ interface LogEntry {
 /** Called when a partition's metadata has changed. `recordedLoss` tells whether the same entry records an election that may have lost records. */
 export type OnPartition = (log: string, record: pb.PartitionRecord, former: pb.PartitionRecord | null, recordedLoss: boolean) => void;
 
-/** Checks the decisions of the controllers. All controllers must replay the same log, and every change of a partition must follow the rules. */
+/** Tracks and checks the metadata that the controllers have committed. All controllers must replay the same log, and every change of a partition must
+ * keep the invariants of docs/invariants.md, which the violations name (R5, P1, …). */
 export class Decisions {
   /** By log: the topic id in hexadecimal digits, a dash and the partition. */
   readonly partitions = new Map<string, CommittedPartition>();
@@ -52,7 +53,7 @@ export class Decisions {
       if (known.content !== content)
         throw new Violation(
           "R5",
-          `entry ${index} at node ${nodeId} (term ${term}) is not that of node ${known.nodeId} (term ${known.term})`,
+          `entry ${index} at node ${nodeId} (term ${term}) differs from that of node ${known.nodeId} (term ${known.term})`,
         );
       return;
     }
@@ -97,13 +98,13 @@ export class Decisions {
         this.changes.set(`${record.value.name}=${record.value.value}`, this.index);
         return;
       case "partition":
-        this.#partition(record.value, recordedLoss);
+        this.#checkPartition(record.value, recordedLoss);
         return;
       default:
     }
   }
 
-  #partition(record: pb.PartitionRecord, recordedLoss: boolean): void {
+  #checkPartition(record: pb.PartitionRecord, recordedLoss: boolean): void {
     const log = `${uuidFromBytes(record.topicId)}-${record.partition}`;
     const former = this.partitions.get(log)?.record ?? null;
     const name = `${this.topics.get(uuidFromBytes(record.topicId)) ?? "?"}-${record.partition}`;
@@ -127,13 +128,13 @@ export class Decisions {
       const leader = `node ${record.leader}, broker epoch ${record.leaderBrokerEpoch}`;
       const key = `${log}@${record.leaderEpoch}`;
       const known = this.#leaders.get(key);
-      if (known !== undefined && known !== leader) fail("P1", `epoch ${record.leaderEpoch} is led by ${leader} and was by ${known}`);
+      if (known !== undefined && known !== leader) fail("P1", `epoch ${record.leaderEpoch} is led by ${leader}, but was already led by ${known}`);
       this.#leaders.set(key, leader);
       if (!record.isr.includes(record.leader)) fail("P10", "the leader is not in sync");
     }
     const unassigned = [...record.isr, ...record.elr].filter((node) => !record.replicas.includes(node));
-    if (unassigned.length > 0) fail("P11", `${unassigned.join(", ")} has no replica`);
-    if (record.elr.some((node) => record.isr.includes(node))) fail("P11", "a node is in sync and eligible too");
+    if (unassigned.length > 0) fail("P11", `${unassigned.join(", ")} is in the ISR or ELR, but is not an assigned replica`);
+    if (record.elr.some((node) => record.isr.includes(node))) fail("P11", "a node is in both the ISR and the ELR");
     this.partitions.set(log, { record, index: this.index });
     this.#onPartition(log, record, former, recordedLoss);
   }

@@ -3,7 +3,7 @@ import { recordText } from "./decisions.ts";
 import type { Ledger } from "./ledger.ts";
 import { Violation } from "./violation.ts";
 
-/** Records that an election has lost. The controllers must write an event about it. */
+/** Records that were lost in an unclean leader election. The controllers must record such an election as an event. */
 export interface ElectionLoss {
   readonly log: string;
   /** How many events the client programs had recorded by then. */
@@ -29,6 +29,7 @@ export class Elections {
   }
 
   /** Called when the controllers have changed a partition.
+   * @param recordedLoss whether the same log entry records an unclean election
    * @throws Violation */
   partitionChanged(log: string, record: pb.PartitionRecord, former: pb.PartitionRecord | null, recordedLoss: boolean): void {
     const ledger = this.#ledger;
@@ -53,14 +54,14 @@ export class Elections {
     const endOffset = committed.agreesUpTo(observed.replicaLog(record.leader, log));
     if (endOffset >= highWatermark) return;
     const candidates = [...new Set(eligible)];
-    const without = candidates.filter(
+    const lacking = candidates.filter(
       (nodeId) => observed.gone(nodeId) || committed.agreesUpTo(observed.replicaLog(nodeId, log)) < highWatermark,
     );
     const needed = Math.min(Math.floor(record.replicas.length / 2) + 1, candidates.length);
-    if (without.length < needed)
+    if (lacking.length < needed)
       throw new Violation(
         "P21",
-        `${committed.name}: node ${record.leader} was elected with a recorded loss from ${endOffset} to ${highWatermark}, but only the disks of nodes ${without.join(",") || "none"} lack these records; ${recordText(record)}, eligible were ${candidates.join(",")}`,
+        `${committed.name}: node ${record.leader} was elected with a recorded loss from ${endOffset} to ${highWatermark}, but only the disks of nodes ${lacking.join(",") || "none"} lack these records; ${recordText(record)}, the eligible replicas were ${candidates.join(",")}`,
       );
     this.losses.push({ log, afterEvents: this.#eventCount(), fromOffset: endOffset, untilOffset: highWatermark });
     committed.loseFrom(endOffset, record.leaderEpoch);

@@ -6,7 +6,7 @@ export const WORKERS = "workers";
 
 interface Member {
   readonly clientId: string;
-  /** The logs of the partitions that it owns, including those that it was told to give up and has not confirmed yet. */
+  /** The partitions that it owns, each as `topicId-partition` (called `log` here), including those whose revocation it has not confirmed yet. */
   readonly held: ReadonlySet<string>;
 }
 
@@ -40,14 +40,14 @@ export class GroupOwnership {
 
   /** Called when a member gets records.
    * @param mayHaveGaps whether records may be missing, because all copies of them were lost
-   * @throws Violation G2 if the member does not own the partition, G3 if no member got the records before */
+   * @throws Violation G2 if the member does not own the partition, G3 if no member got the records that precede these */
   delivered(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
     const member = [...this.#members.values()].find((each) => each.clientId === clientId);
     // A member whose session has timed out may still get records that it had fetched before. Its commits are refused.
     if (member && !member.held.has(log)) throw new Violation("G2", `${clientId} got records of ${log}, which it does not own`);
     const next = this.next(log);
     if (fromOffset > next && !mayHaveGaps)
-      throw new Violation("G3", `${clientId} got ${log} from offset ${fromOffset} on, but no member got ${next} to ${fromOffset - 1}`);
+      throw new Violation("G3", `${clientId} got ${log} from offset ${fromOffset} on, but no member got offsets ${next} to ${fromOffset - 1}`);
     this.#next.set(log, Math.max(next, untilOffset));
   }
 
@@ -64,6 +64,6 @@ export class GroupOwnership {
 
   #committed({ topicId, partition, offset }: Pick<pb.OffsetRecord, "topicId" | "partition" | "offset">): void {
     const log = `${uuidFromBytes(topicId)}-${partition}`;
-    if (offset > this.next(log)) throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got ${this.next(log)}`);
+    if (offset > this.next(log)) throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got offset ${this.next(log)}`);
   }
 }

@@ -29,8 +29,9 @@ interface CheckedReplicas {
   readonly offsets: readonly CheckedOffsets[];
 }
 
-/** Checks after every step what must always hold in a cluster. It compares the files as observed at the disks, the decisions that the controllers have
- * committed, and the high watermarks of the replicas. A step checks only what it has changed. */
+/** Checks the invariants of docs/invariants.md after every step of the simulation. It compares the files as observed at the disks, the metadata that the
+ * controllers have committed, and the high watermarks of the replicas. Only what the step has changed is checked.
+ * A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. */
 export class Invariants {
   readonly decisions: Decisions;
   readonly #ledger: Ledger;
@@ -98,12 +99,12 @@ export class Invariants {
     this.#ledger.runCheck(() => this.#checkCommitted("P15", log, offset, "acknowledged"));
   }
 
-  /** Called when a consumer has got a record. The record must be committed (P16). */
+  /** Called when a consumer has received a record. The record must be committed (P16). */
   delivered(log: string, offset: number): void {
     this.#ledger.runCheck(() => this.#checkCommitted("P16", log, offset, "delivered"));
   }
 
-  /** Called when a worker has got records of its group (G2, G3). */
+  /** Called when a member of the consumer group has received records (G2, G3). */
   deliveredToWorker(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
     this.#ledger.runCheck(() => this.decisions.groups.delivered(clientId, log, fromOffset, untilOffset, mayHaveGaps));
   }
@@ -120,7 +121,7 @@ export class Invariants {
 
   /** Called when a member of the share group has acquired a record whose transaction was never committed (J5). */
   abortedGivenToSharer(log: string, offset: number): void {
-    this.#ledger.report(new Violation("J5", `a worker has got ${this.nameOf(log)}@${offset}, whose transaction was never committed`));
+    this.#ledger.report(new Violation("J5", `a share consumer acquired ${this.nameOf(log)}@${offset}, whose transaction was never committed`));
   }
 
   /** Called when a member of a share group that keeps the order of keys begins to process a record (J7). */
@@ -141,7 +142,7 @@ export class Invariants {
     if (ledger.violation !== null) throw ledger.violation;
   }
 
-  /** The name of a log for people, such as `orders-2`. */
+  /** The name of a log for messages, such as `orders-2`. */
   nameOf(log: string): string {
     return this.#ledger.nameOf(log);
   }
@@ -183,9 +184,9 @@ export class Invariants {
       this.#checkedOffsets.set(replica, seen);
       return seen;
     });
-    const made = { replicas, offsets };
-    this.#checkedReplicas.set(nodeId, made);
-    return made;
+    const checked = { replicas, offsets };
+    this.#checkedReplicas.set(nodeId, checked);
+    return checked;
   }
 
   /** Forgets the state of the former process after a node was started again. */
@@ -206,7 +207,7 @@ export class Invariants {
     if (index > this.#committedIndex) for (const node of this.#ledger.observed.nodes) this.#ledger.runCheck(() => this.#quorum.check(node));
     const committed = this.#committedIndex;
     if (index > committed)
-      this.#ledger.report(new Violation("P20", `the image of node ${nodeId} is at index ${index}, committed is ${committed}`));
+      this.#ledger.report(new Violation("P20", `the image of node ${nodeId} is at index ${index}, but the commit index is ${committed}`));
     this.#imageIndexes.set(nodeId, index);
   }
 
@@ -229,7 +230,7 @@ export class Invariants {
     if (replica.role === "leader" && replica.isr.length < replica.minInSync)
       throw new Violation(
         "P7",
-        `${committed.name} commits at node ${nodeId} with ${replica.isr.length} in sync, needed are ${replica.minInSync}`,
+        `${committed.name} commits at node ${nodeId} with ${replica.isr.length} in sync, but needs ${replica.minInSync}`,
       );
     committed.commitUpTo(nodeId, this.#ledger.observed.replicaLog(nodeId, log), replica.highWatermark);
     if (replica.role === "leader") committed.raiseStableOffset(nodeId, replica.highWatermark, replica.stableOffset);
@@ -242,6 +243,6 @@ export class Invariants {
     // The broker may have raised the watermark within the same step.
     for (const node of this.#ledger.observed.nodes) this.#checkNode(node);
     if (offset >= committed.highWatermark)
-      throw new Violation(invariant, `${committed.name}@${offset} was ${what}, committed is ${committed.highWatermark}`);
+      throw new Violation(invariant, `${committed.name}@${offset} was ${what}, but the high watermark is ${committed.highWatermark}`);
   }
 }

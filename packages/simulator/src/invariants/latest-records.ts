@@ -24,7 +24,7 @@ export class LatestRecords {
     else for (const { offset } of undecided) this.#aborted.add(offset);
   }
 
-  /** Forgets the records from `endOffset` on, which an election has lost. The records that they superseded may be missing, too. The outcome of
+  /** Forgets the records from `endOffset` on, which were lost in an unclean election. The records that they superseded may be missing, too. The outcome of
    * transactions stays, because the controllers have decided it. */
   loseFrom(endOffset: number): void {
     for (const { offset, key } of this.#records.values()) {
@@ -56,7 +56,7 @@ export class LatestRecords {
       next = lastOffset + 1;
       for (const { offset, key, content } of records) {
         if (this.#records.get(offset)?.content !== content)
-          throw new Violation("P5", `${where} has another record at ${offset} than was committed`);
+          throw new Violation("P5", `${where} has a record at ${offset} that differs from the committed one`);
         held.add(offset);
         if (!first.has(key) && !this.#aborted.has(offset)) first.set(key, offset);
       }

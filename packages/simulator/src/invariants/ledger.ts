@@ -13,11 +13,12 @@ export interface Observed {
   replicaLog(nodeId: number, log: string): ReplicaLog | undefined;
   /** Whether bits of the node's files have flipped. It may notice that at any time and truncate its log there. */
   damaged(nodeId: number): boolean;
-  /** Whether the node is lost for good, with its disk. */
+  /** Whether the node is permanently lost, with its disk. */
   gone(nodeId: number): boolean;
 }
 
-/** The data that all checks share: the observed files, the committed decisions, and the committed records that follow from both. */
+/** The data that all invariant checks share: the observed files, the metadata that the controllers have committed (`decisions`), and the committed
+ * records that follow from both. A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. */
 export class Ledger {
   readonly observed: Observed;
   readonly decisions: Decisions;
@@ -36,7 +37,7 @@ export class Ledger {
     return this.observed.nodes.find((one) => one.nodeId === nodeId);
   }
 
-  /** The name of a log for people, such as `orders-2`. */
+  /** The name of a log for messages, such as `orders-2`. */
   nameOf(log: string): string {
     // The first 32 characters of `log` are the topic id; the rest is a dash and the partition.
     return `${this.decisions.topics.get(log.slice(0, 32)) ?? log.slice(0, 32)}${log.slice(32)}`;
@@ -45,9 +46,9 @@ export class Ledger {
   committedLog(log: string): CommittedLog {
     const known = this.committed.get(log);
     if (known !== undefined) return known;
-    const made = new CommittedLog(this.nameOf(log));
-    this.committed.set(log, made);
-    return made;
+    const created = new CommittedLog(this.nameOf(log));
+    this.committed.set(log, created);
+    return created;
   }
 
   report(violation: Violation): void {

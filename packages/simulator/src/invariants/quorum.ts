@@ -1,7 +1,8 @@
 import type { ObservedNode } from "./inspection.ts";
 import { Violation } from "./violation.ts";
 
-/** Checks what the controllers report about their quorum. Raft's own simulation has more checks and runs many more seeds. */
+/** Checks what the controllers report about their quorum against R1, R9, R11 and D1 of docs/invariants.md. Raft's own simulation has more checks and
+ * runs many more seeds. */
 export class QuorumChecks {
   /** The leader of each term. */
   readonly #leaders = new Map<number, number>();
@@ -36,7 +37,7 @@ export class QuorumChecks {
       const digest = Buffer.from(quorum.digest()).toString("hex");
       const known = this.#digests.get(appliedIndex);
       if (known !== undefined && known !== digest)
-        throw new Violation("D1", `the state of node ${nodeId} at index ${appliedIndex} is ${digest}, that of another ${known}`);
+        throw new Violation("D1", `the state of node ${nodeId} at index ${appliedIndex} is ${digest}, but another node had ${known}`);
       this.#digests.set(appliedIndex, digest);
     }
     const seen = this.#lastReports.get(nodeId);

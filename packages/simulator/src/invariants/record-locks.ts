@@ -10,7 +10,7 @@ export class RecordLocks implements LockObserver {
   readonly #report: (violation: Violation) => void;
   readonly #locks = new Map<number, { readonly member: string; readonly untilMs: number }>();
 
-  /** @param name of the partition */
+  /** @param name the partition's name, for messages */
   constructor(name: string, nowMs: () => number, report: (violation: Violation) => void) {
     this.#name = name;
     this.#nowMs = nowMs;
@@ -24,7 +24,7 @@ export class RecordLocks implements LockObserver {
         if (lock !== undefined && this.#nowMs() < lock.untilMs) {
           const leftMs = Math.ceil(lock.untilMs - this.#nowMs());
           this.#report(
-            new Violation("J4", `${this.#name}@${offset} was given to ${member}, while ${lock.member} has it for ${leftMs} ms more`),
+            new Violation("J4", `${this.#name}@${offset} was given to ${member}, while ${lock.member} holds its lock for another ${leftMs} ms`),
           );
         }
         this.#locks.set(offset, { member, untilMs });

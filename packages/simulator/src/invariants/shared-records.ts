@@ -3,7 +3,7 @@ import { Violation } from "./violation.ts";
 
 /** The share group of the simulated workers. */
 export const SHARERS = "sharers";
-/** The number of offsets in a share block, as specified in docs/formats/controller-log.md. */
+/** The number of offsets that one `shareBlock` metadata record covers, as specified in docs/formats/controller-log.md. */
 const OFFSETS_PER_BLOCK = 1024;
 
 interface Progress {
@@ -17,6 +17,7 @@ interface Progress {
 /** Checks the share group of the simulated workers: a finished record stays finished (J1 of docs/invariants.md), an acknowledgement is confirmed only after
  * the controllers have committed it (J2), no record is finished without being processed (J3), and the records of a key keep their order (J7). */
 export class SharedRecords {
+  /** By log, which is `topicId-partition`. */
   readonly #progress = new Map<string, Progress>();
   /** By log, the offsets that a worker has processed. */
   readonly #processed = new Map<string, Set<number>>();
@@ -34,7 +35,7 @@ export class SharedRecords {
     this.#progress.set(log, known);
     if (record.case === "shareBlock") return this.#changeBlock(log, known, record.value);
     if (record.value.end < known.end)
-      throw new Violation("J1", `the share group was at ${known.end} of ${log}, and is at ${record.value.end}`);
+      throw new Violation("J1", `the share group's progress in ${log} went back from ${known.end} to ${record.value.end}`);
     known.formerEnd = known.end;
     known.end = record.value.end;
   }
@@ -42,7 +43,7 @@ export class SharedRecords {
   /** Called when a broker has confirmed a worker's acknowledgement of a record. */
   answered(log: string, offset: number): void {
     if (!this.#isFinished(log, offset))
-      throw new Violation("J2", `a worker was told that ${log}@${offset} is done, which the controllers do not know`);
+      throw new Violation("J2", `the acknowledgement of ${log}@${offset} was confirmed to a worker, but the controllers have not committed it`);
   }
 
   /** Called when a worker of a group that keeps the order of keys begins to process a record. The controllers must have committed that the earlier records of
@@ -56,7 +57,7 @@ export class SharedRecords {
       else if (other < offset)
         throw new Violation(
           "J7",
-          `a worker has begun ${log}@${offset}, but the controllers do not know that ${other} of its key is finished`,
+          `a worker has begun ${log}@${offset}, but the controllers have not committed that offset ${other}, which has the same key, is finished`,
         );
     }
     begun.add(offset);
@@ -96,7 +97,7 @@ export class SharedRecords {
       for (let offset = first + start; offset < first + start + (lengths[at] ?? 0); offset++) now.add(offset);
     for (const offset of now)
       if (offset < formerEnd && !unfinished.has(offset))
-        throw new Violation("J1", `${log}@${offset} was finished, and is to be given out again`);
+        throw new Violation("J1", `${log}@${offset} was finished, but is marked for delivery again`);
     for (const offset of unfinished)
       if (offset >= first && offset < first + OFFSETS_PER_BLOCK && !now.has(offset)) unfinished.delete(offset);
     for (const offset of now) unfinished.add(offset);

@@ -33,6 +33,6 @@ export function checkTruncation(ledger: Ledger, nodeId: number, log: string, rem
   if (lost !== undefined)
     throw new Violation(
       "P13",
-      `node ${nodeId} cut ${committed.name} at ${first.baseOffset}; ${lost.baseOffset} to ${lost.lastOffset} of epoch ${lost.leaderEpoch} is committed (up to ${committed.highWatermark})`,
+      `node ${nodeId} truncated ${committed.name} at ${first.baseOffset}; ${lost.baseOffset} to ${lost.lastOffset} of epoch ${lost.leaderEpoch} is committed (up to ${committed.highWatermark})`,
     );
 }

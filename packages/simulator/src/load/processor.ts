@@ -8,8 +8,8 @@ export const RESULTS = "payments";
 /** When a processor dies in a transaction, readers of the results wait until the transaction times out. */
 export const TRANSACTION_TIMEOUT_MS = 5_000;
 
-/** A member of a group that writes one result for each record, exactly once. At times it fails, is closed and starts again, or loses its connection
- * in the middle of a transaction. */
+/** A simulated consumer group member that writes one result for each record, exactly once. At times it fails, is closed and starts again, or loses its
+ * connection in the middle of a transaction. */
 export class Processor extends RestartingProgram {
   constructor(options: RestartingProgramOptions) {
     super(options, "process");
@@ -36,8 +36,8 @@ export class Processor extends RestartingProgram {
 /** Writes a result for each record, which is the record's partition, offset and leader epoch, into the partition of the same number. Skips records
  * that are damaged in every copy.
  * @param signal stops the consumer; without a signal it stops at the end of the topic
- * @param then called after each record, within its transaction */
-async function processAll(ottla: Ottla, topic: string, signal?: AbortSignal, then?: () => Promise<void>): Promise<void> {
+ * @param afterEach called after each record, within its transaction */
+async function processAll(ottla: Ottla, topic: string, signal?: AbortSignal, afterEach?: () => Promise<void>): Promise<void> {
   const end = signal === undefined ? { until: "end" as const } : { signal };
   await using consumer = ottla.consumer({ group: PROCESSOR_GROUP, topics: [topic], offsetReset: "earliest", ...end });
   await skippingDamage(consumer, topic, () =>
@@ -45,7 +45,7 @@ async function processAll(ottla: Ottla, topic: string, signal?: AbortSignal, the
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       async eachRecord({ partition, offset, leaderEpoch }, tx) {
         void tx.send(RESULTS, { value: `${partition}-${offset}-${leaderEpoch}`, partition });
-        await then?.();
+        await afterEach?.();
       },
     }),
   );

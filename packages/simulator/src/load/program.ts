@@ -13,6 +13,7 @@ export interface ProgramOptions {
   readonly trace: Trace;
   readonly topic: string;
   readonly partitions: number;
+  /** The mean time between two bursts of sends. */
   readonly paceMs: number;
   /** The rack of the program; empty for none. */
   readonly rack: string;
@@ -25,14 +26,14 @@ export interface ProgramOptions {
   indexOf(setting: string): number | undefined;
   /** The newest leader epoch of the partition. */
   epochOf(partition: number): number;
-  /** Called when a reader has got a record. */
+  /** Called when a reader has received a record. */
   onRead(partition: number, offset: number): void;
 }
 
 /** The consumer group of the readers. */
 export const GROUP = "readers";
 
-/** A client program that sends, reads and commits like an application. It records every request and its result. */
+/** A simulated client program that sends, reads and commits like an application. It records every request and its result. */
 export class Program {
   readonly #options: ProgramOptions;
   readonly #ottla: Ottla;
@@ -83,18 +84,18 @@ export class Program {
 
   async #send(producer: Producer, value: string, sequence: number, partition: number): Promise<void> {
     const { recorder, topic, name, onSent, onAcknowledged, epochOf, random, host } = this.#options;
-    const number = recorder.partition(topic, partition);
+    const historyPartition = recorder.partition(topic, partition);
     const text = value.padEnd(20 + random.below(100), ".");
     const invokedMs = host.clock.monotonicMs();
-    const record = recorder.send(name, sequence, number, text);
-    const ended = onSent(number);
+    const recordResult = recorder.send(name, sequence, historyPartition, text);
+    const ended = onSent(historyPartition);
     try {
       const { offset } = await producer.send(topic, { value: text, partition });
-      record("ok", offset, epochOf(number));
-      onAcknowledged(number, offset, invokedMs);
+      recordResult("ok", offset, epochOf(historyPartition));
+      onAcknowledged(historyPartition, offset, invokedMs);
     } catch (error) {
       this.#failed("send", error);
-      record(certainlyNotAppended(error) ? "fail" : "unknown", -1);
+      recordResult(certainlyNotAppended(error) ? "fail" : "unknown", -1);
     } finally {
       ended();
     }
@@ -142,23 +143,23 @@ export class Program {
     const admin = this.#ottla.admin();
     for (let offset = 1; !this.#stopped; offset += 1) {
       const partition = random.below(partitions);
-      const number = recorder.partition(topic, partition);
-      const commit = recorder.commit("commit", name, number, offset);
+      const historyPartition = recorder.partition(topic, partition);
+      const recordCommit = recorder.commit("commit", name, historyPartition, offset);
       try {
         await admin.commitGroupOffsets(name, [{ topic, partition, offset }]);
-        commit("ok", offset);
+        recordCommit("ok", offset);
       } catch (error) {
         this.#failed("commit", error);
-        commit("unknown", offset);
+        recordCommit("unknown", offset);
       }
       await delay(host.clock, 300 + random.below(600));
-      const fetch = recorder.commit("committed", name, number, -1);
+      const recordFetch = recorder.commit("committed", name, historyPartition, -1);
       try {
         const [found] = await admin.fetchGroupOffsets(name, [{ topic, partition }]);
-        fetch("ok", found?.offset ?? -1);
+        recordFetch("ok", found?.offset ?? -1);
       } catch (error) {
         this.#failed("fetch a commit", error);
-        fetch("unknown", -1);
+        recordFetch("unknown", -1);
       }
     }
   }

@@ -65,7 +65,7 @@ function rackFor({ racks, nodes }: Scenario, at: number): string {
   return racks ? rackOf(1 + (at % nodes)) : "";
 }
 
-/** Creates the program that keeps a table, on the machine of the last program. */
+/** Creates the program that keeps a key-value table in a compacted topic, on the machine of the last program. */
 export function tableOf({ cluster, random, trace, scenario, invariants }: ProgramsContext): Table {
   const host = cluster.clients[scenario.programs - 1];
   if (host === undefined) throw new Error("Cannot keep a table without a client machine");
@@ -105,9 +105,9 @@ export function workersOf({ cluster, random, trace, topic, scenario, invariants 
 
 /** Starts the members of the share group, on the last client machines. */
 export function sharersOf({ cluster, random, trace, topic, scenario, invariants }: ProgramsContext): Sharer[] {
-  const before = scenario.programs + scenario.workers + scenario.processors;
+  const firstMachine = scenario.programs + scenario.workers + scenario.processors;
   const logOf = (place: Place): string => invariants.logOf(`${place.topic}-${place.partition}`);
-  return cluster.clients.slice(before).map((host, at) => {
+  return cluster.clients.slice(firstMachine).map((host, at) => {
     const sharer = new Sharer({
       name: `s${at + 1}`,
       host,
@@ -122,7 +122,7 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
       },
       onWorked: (place) => invariants.decisions.shared.worked(logOf(place), place.offset),
       onAnswered: (place) => invariants.answeredToSharer(logOf(place), place.offset),
-      cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[before + at] ?? "", isCutOff),
+      cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
     sharer.start();
     return sharer;
@@ -133,21 +133,21 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
 export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSender {
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot send jobs without a client machine");
-  const own = { name: "job-sender", host, random: new SeededRandom(random.below(2 ** 32)) };
-  return new JobSender({ ...own, trace, topic: JOBS, bootstrap: cluster.bootstrap, cutOff: () => {} });
+  const identity = { name: "job-sender", host, random: new SeededRandom(random.below(2 ** 32)) };
+  return new JobSender({ ...identity, trace, topic: JOBS, bootstrap: cluster.bootstrap, cutOff: () => {} });
 }
 
 /** Starts the programs that process each record exactly once. They use the client machines after those of the workers. */
 export function processorsOf({ cluster, random, trace, topic, scenario }: ProgramsContext): Processor[] {
-  const before = scenario.programs + scenario.workers;
-  return cluster.clients.slice(before, before + scenario.processors).map((host, at) => {
-    const own = { name: `x${at + 1}`, host, random: new SeededRandom(random.below(2 ** 32)) };
+  const firstMachine = scenario.programs + scenario.workers;
+  return cluster.clients.slice(firstMachine, firstMachine + scenario.processors).map((host, at) => {
+    const identity = { name: `x${at + 1}`, host, random: new SeededRandom(random.below(2 ** 32)) };
     const processor = new Processor({
-      ...own,
+      ...identity,
       trace,
       topic,
       bootstrap: cluster.bootstrap,
-      cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[before + at] ?? "", isCutOff),
+      cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
     processor.start();
     return processor;

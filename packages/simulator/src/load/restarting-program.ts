@@ -33,7 +33,7 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
     this.#running = this.#run();
   }
 
-  /** Ends the faults of this program: from now on it stays connected and fails no more. */
+  /** Ends the faults of this program: from now on it stays connected and no longer fails on purpose. */
   endFaults(): void {
     this.#faultsEnded = true;
     this.options.cutOff(false);
@@ -82,8 +82,8 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
 
   async #run(): Promise<void> {
     const { name, host, random } = this.options;
-    for (let life = 1; !this.stopping.aborted; life += 1) {
-      const clientId = `${name}.${life}`;
+    for (let incarnation = 1; !this.stopping.aborted; incarnation += 1) {
+      const clientId = `${name}.${incarnation}`;
       try {
         await this.connect(clientId, (ottla) => this.work(ottla, clientId, host.clock.monotonicMs() + 3_000 + random.below(20_000)));
       } catch (error) {

@@ -22,8 +22,8 @@ export interface SharerOptions extends RestartingProgramOptions {
   onAnswered(place: Place): void;
 }
 
-/** A member of a share group that reads the main topic, the jobs and the compacted table. At times it fails, takes longer than its lock lasts, leaves and
- * rejoins, or loses its connection. */
+/** A simulated share consumer that reads the main topic, the jobs topic and the compacted topic. At times it fails, takes longer than its lock lasts,
+ * leaves and rejoins, or loses its connection. */
 export class Sharer extends RestartingProgram<SharerOptions> {
   constructor(options: SharerOptions) {
     super(options, "share");

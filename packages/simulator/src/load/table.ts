@@ -70,7 +70,7 @@ export class Table {
     const table = await this.#readAll(ottla);
     for (const [key, values] of this.#values) {
       const found = table.get(key) ?? null;
-      if (!values.includes(found)) this.#reportAnomaly(`${key} is ${found} in the table, written was ${values.join(" or ")}`);
+      if (!values.includes(found)) this.#reportAnomaly(`${key} is ${found} in the table, but the last value written was ${values.join(" or ")}`);
     }
     return this.#anomalies;
   }
@@ -80,15 +80,15 @@ export class Table {
     const producer = this.#ottla.producer({ lingerMs: 2, deliveryTimeoutMs: 120_000 });
     while (!this.#stop.signal.aborted) {
       const burst = Array.from({ length: 1 + random.below(MAX_BURST) }, () => this.#set(producer, `k${random.below(KEYS)}`));
-      // The results are noted in the order of the writes.
-      for (const noteResult of burst) (await noteResult)();
+      // The results are applied to `#values` in the order of the writes.
+      for (const applyResult of burst) (await applyResult)();
       await delay(host.clock, (WRITE_EVERY_MS * (50 + random.below(100))) / 100);
     }
     await producer.close();
   }
 
   /** Gives a key a new value, or deletes it.
-   * @returns a function that notes the result */
+   * @returns a function that applies the result to `#values` */
   async #set(producer: Producer, key: string): Promise<() => void> {
     const value = this.#options.random.below(4) === 0 ? null : `${(this.#writes += 1)}`.padEnd(20, ".");
     const before = (): (string | null)[] => this.#values.get(key) ?? [null];
@@ -138,7 +138,7 @@ export class Table {
     const record = `${key}=${value}`;
     const before = this.#records.get(offset);
     if (before === undefined) this.#records.set(offset, record);
-    else if (before !== record) this.#reportAnomaly(`${offset} holds ${record}, before it was ${before}`);
+    else if (before !== record) this.#reportAnomaly(`offset ${offset} holds ${record}, but earlier held ${before}`);
   }
 
   #reportAnomaly(text: string): void {

@@ -14,7 +14,7 @@ export interface WorkerOptions extends RestartingProgramOptions {
   onGiven(clientId: string, partition: number, fromOffset: number, untilOffset: number): void;
 }
 
-/** A member of a consumer group that only reads. At times it is slow, leaves and joins again, or loses its connection. */
+/** A simulated consumer group member that only reads. At times it is slow, leaves and joins again, or loses its connection. */
 export class Worker extends RestartingProgram<WorkerOptions> {
   constructor(options: WorkerOptions) {
     super(options, "work");

@@ -1,12 +1,12 @@
 import type { Clock, Timer } from "@ottla/host";
 
-/** The clock of one process. It can be frozen, and its wall clock can be wrong. */
+/** The clock of one simulated process. The process can be frozen, as by SIGSTOP, and its wall clock can be wrong. */
 export class MachineClock implements Clock {
   readonly #clock: Clock;
   readonly #wallOffsetMs: () => number;
   readonly #onRun: () => void;
   /** While the process is frozen, the callbacks to run when it resumes; otherwise null. */
-  #held: (() => void)[] | null = null;
+  #deferred: (() => void)[] | null = null;
 
   /** @param onRun called whenever the process does something */
   constructor(clock: Clock, wallOffsetMs: () => number, onRun: () => void) {
@@ -49,24 +49,24 @@ export class MachineClock implements Clock {
   /** Resolves when the frozen process continues; null if it is not frozen. */
   get thawed(): Promise<void> | null {
     this.#onRun();
-    return this.#held === null ? null : new Promise((resolve) => this.#held?.push(resolve));
+    return this.#deferred === null ? null : new Promise((resolve) => this.#deferred?.push(resolve));
   }
 
   /** Calls `run` now, or if the process is frozen, when it continues. Calls that were held back are made in order. */
   whenThawed(run: () => void): void {
     this.#onRun();
-    if (this.#held === null) run();
-    else this.#held.push(run);
+    if (this.#deferred === null) run();
+    else this.#deferred.push(run);
   }
 
   freeze(): void {
-    this.#held ??= [];
+    this.#deferred ??= [];
   }
 
   thaw(): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-    for (const run of held)
+    const deferred = this.#deferred ?? [];
+    this.#deferred = null;
+    for (const run of deferred)
       this.#clock.soon(() => {
         this.#onRun();
         run();

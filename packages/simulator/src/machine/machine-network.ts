@@ -1,13 +1,13 @@
 import type { Address, DialOptions, Listener, ListenOptions, MemoryNetwork, Network, Service, Session } from "@ottla/host";
 import type { Trace } from "../trace.ts";
 
-/** A machine's network, which records all frames that the machine sends. */
+/** The network of a simulated machine. It records every frame that the machine sends in the trace of the run. */
 export class MachineNetwork implements Network {
   readonly #network: MemoryNetwork;
   readonly #trace: Trace;
   readonly #onActivity: () => void;
 
-  /** @param onActivity called when something comes from the network: a frame, the end of a session, room for more frames */
+  /** @param onActivity called at each network event: a frame arrives, a session opens or closes, or a send completes */
   constructor(network: MemoryNetwork, trace: Trace, onActivity: () => void = () => {}) {
     this.#network = network;
     this.#trace = trace;

@@ -6,6 +6,7 @@ import { type LogObserver, ReplicaLogs } from "../disk/replica-logs.ts";
 import type { Trace } from "../trace.ts";
 import { NodeProcess, type OnCommitted } from "./node-process.ts";
 
+/** The data directory of every simulated node. */
 export const DATA = "/ottla";
 
 export interface MachineOptions {
@@ -23,7 +24,7 @@ export interface MachineOptions {
   onEnded(error: Error): void;
 }
 
-/** One machine of the cluster. Its node can be started, stopped and killed many times. */
+/** One simulated machine of the cluster. Its node can be started, stopped and killed many times. */
 export class Machine {
   readonly nodeId: number;
   readonly hostName: string;
@@ -33,8 +34,9 @@ export class Machine {
   /** Whether an old copy of its disk was restored. The copy may have logs of topics that were deleted later. The node had confirmed their removal, so it is
    * never told again to remove them. */
   restoredFromCopy = false;
-  /** Whether the machine is lost for good. It is never started, resumed or connected again. */
+  /** Whether the machine is permanently lost. It is never started, resumed or connected again. */
   gone = false;
+  /** How far the machine's wall clock is off. */
   wallOffsetMs = 0;
   /** The latency of the disk without a fault. */
   normalLatencyMs: (operation: string) => number = () => 0;
@@ -104,7 +106,7 @@ export class Machine {
     if (this.#process !== null || this.gone) return;
     if (this.#host.crashed) this.#host = this.#host.restart();
     const host = this.#host;
-    const nodeProcess = this.#begin(host);
+    const nodeProcess = this.#createProcess(host);
     // The disk is read before `prepare` may flip bits, so that damaged batches still count as written.
     if (this.#powerLost) await this.logs.read(host.disk, `${DATA}/log`);
     else this.logs.killed();
@@ -118,7 +120,7 @@ export class Machine {
     // The process may have been killed during the awaits above.
     if (this.#process !== nodeProcess) return;
     this.startCount += 1;
-    this.#options.trace.note(`node ${this.nodeId} starts life ${this.startCount}`);
+    this.#options.trace.note(`node ${this.nodeId} starts (start number ${this.startCount})`);
     host.disk.latencyMs = (operation) => (this.slowLatencyMs ?? this.normalLatencyMs)(operation);
     void this.#run(nodeProcess);
   }
@@ -146,7 +148,7 @@ export class Machine {
     if (nodeProcess.node === null) return this.kill();
     // The process may end in another way before the shutdown is complete, for instance when it is killed.
     await Promise.race([nodeProcess.node.close(), nodeProcess.ended]);
-    if (!this.frozen) this.#endedByItself(nodeProcess);
+    if (!this.frozen) this.#onExit(nodeProcess);
   }
 
   freeze(): void {
@@ -155,7 +157,7 @@ export class Machine {
     this.#process.clock.freeze();
   }
 
-  /** Freezes the machine for good. Its process counts as ended. */
+  /** Freezes the machine permanently. Its process counts as ended. */
   freezeForGood(): void {
     this.freeze();
     this.#process?.end();
@@ -173,12 +175,12 @@ export class Machine {
     else this.#host.disk.unfill();
   }
 
-  #begin(host: MemoryHost): NodeProcess {
+  #createProcess(host: MemoryHost): NodeProcess {
     const nodeProcess = new NodeProcess(host, this.logs, { wallOffsetMs: () => this.wallOffsetMs, onActivity: () => this.#markActive() });
     this.#process = nodeProcess;
     this.#markActive();
     this.frozen = false;
-    this.#options.trace.note(`node ${this.nodeId} begins`);
+    this.#options.trace.note(`node ${this.nodeId} is booting`);
     return nodeProcess;
   }
 
@@ -193,11 +195,11 @@ export class Machine {
       trace.note(`node ${this.nodeId} serves`);
       const error = await node.closed;
       if (this.#process !== nodeProcess) return;
-      this.#endedByItself(nodeProcess);
+      this.#onExit(nodeProcess);
       if (error !== null) onEnded(error);
     } catch (error) {
       if (this.#process !== nodeProcess) return;
-      this.#endedByItself(nodeProcess);
+      this.#onExit(nodeProcess);
       this.#failedStarts += 1;
       onEnded(error instanceof Error ? error : new Error(String(error)));
     }
@@ -207,10 +209,10 @@ export class Machine {
     this.wasActive = true;
   }
 
-  /** Called when the process has ended by itself. Its connections and files are closed. */
-  #endedByItself(nodeProcess: NodeProcess): void {
+  /** Called when the process has exited without being killed. Its connections and files are closed. */
+  #onExit(nodeProcess: NodeProcess): void {
     if (this.#process !== nodeProcess) return;
-    this.#end("has ended");
+    this.#end("has exited");
     nodeProcess.host.kill();
     this.#powerLost = false;
   }

@@ -7,11 +7,12 @@ import { MachineNetwork } from "./machine-network.ts";
 export interface ProgramMachineOptions {
   readonly hostName: string;
   readonly seed: number;
+  /** A host of the same cluster: it shares virtual time and the network with this machine. */
   readonly beside: MemoryHost;
   readonly trace: Trace;
 }
 
-/** A machine for a streams program, which keeps state on its disk. One process runs on it at a time, and can be killed, frozen and restarted. */
+/** A simulated machine for a streams program, which keeps state on its disk. One process runs on it at a time, and can be killed, frozen and restarted. */
 export class ProgramMachine implements NetworkedMachine {
   readonly hostName: string;
   frozen = false;

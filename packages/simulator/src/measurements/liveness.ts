@@ -19,14 +19,14 @@ const POLL_EVERY_MS = 10;
 const MEASURED_FOR_MS = 30_000;
 
 /** What is measured after the beginning of one fault. */
-interface Watch {
+interface Measurement {
   readonly fault: Fault;
   readonly beganMs: number;
   /** The term of the controllers when the fault began. */
   readonly term: number;
   /** The partitions that the affected node led when the fault began. */
   readonly led: ReadonlySet<string>;
-  /** The partitions of `led` to which programs send. If the node led none, all partitions to which they send. */
+  /** The partitions of `led` to which clients send. If the node led none, all partitions to which they send. */
   readonly sentTo: ReadonlySet<string>;
   /** The targets that are not reached yet. */
   readonly open: Set<Target>;
@@ -49,7 +49,7 @@ export class Liveness {
   readonly #sentTo = new Set<string>();
   /** The sends in flight. */
   readonly #sends = new Set<{ readonly log: string; readonly invokedMs: number }>();
-  #watch: Watch | null = null;
+  #watch: Measurement | null = null;
 
   constructor(cluster: Cluster, clock: Clock, decisions: Decisions) {
     this.#cluster = cluster;
@@ -84,13 +84,13 @@ export class Liveness {
     this.#changed(1);
     const led = this.#ledBy(fault.node);
     const sentTo = new Set([...this.#sentTo].filter((log) => led.size === 0 || led.has(log)));
-    const targets = wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorum(fault.node) }) : [];
-    // A send that has waited for longer than the limit already belongs to a client that still backs off after the previous fault.
+    const targets = wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node) }) : [];
+    // If the oldest send has already waited longer than the limit, its client is still backing off from the previous fault, so sends are not measured.
     const waitedMs = this.#clock.monotonicMs() - ([...this.#sends][0]?.invokedMs ?? Infinity);
     const measurable = targets.filter(({ what, limitMs }) => what !== "longest send" || (sentTo.size > 0 && waitedMs <= limitMs));
     if (measurable.length === 0) return;
     const faultChanges = this.#faultChanges;
-    const watch: Watch = {
+    const watch: Measurement = {
       fault,
       led,
       sentTo,
@@ -109,7 +109,7 @@ export class Liveness {
     this.#watch = null;
   }
 
-  /** Called when a node is lost for good, which is a fault that never ends. */
+  /** Called when a node is permanently lost, which is a fault that never ends. */
   nodeLost(): void {
     this.#changed(1);
   }
@@ -124,18 +124,18 @@ export class Liveness {
     this.#watch = null;
   }
 
-  #measure(watch: Watch): void {
-    const nowMs = this.#clock.monotonicMs() - watch.beganMs;
+  #measure(watch: Measurement): void {
+    const elapsedMs = this.#clock.monotonicMs() - watch.beganMs;
     const controllers = this.#cluster.machines.map((machine) => (machine.serving ? machine.controller?.inspect()?.role : null));
     if (!controllers.includes("leader")) watch.leaderlessMs += POLL_EVERY_MS;
     for (const target of watch.open) {
-      const ms = this.#measured(target, watch, nowMs);
-      const soFarMs = ms ?? this.#soFar(target, watch, nowMs);
+      const ms = this.#measured(target, watch, elapsedMs);
+      const soFarMs = ms ?? this.#soFar(target, watch, elapsedMs);
       // The name of a target begins with the two characters of its invariant, such as L4.
       if (soFarMs > TOLERANCE * target.limitMs)
         throw new Violation(
           target.name.slice(0, 2),
-          `${Math.round(soFarMs)} ms for ${target.name} (${watch.fault.kind} of node ${watch.fault.node}), where ${target.limitMs} ms are allowed`,
+          `${Math.round(soFarMs)} ms for ${target.name} (${watch.fault.kind} of node ${watch.fault.node}), but the limit is ${target.limitMs} ms`,
         );
       if (ms === null) continue;
       this.figures.push({ target: target.name, limitMs: target.limitMs, ms });
@@ -144,13 +144,13 @@ export class Liveness {
   }
 
   /** The measured time; null while the target is not reached. */
-  #measured({ what }: Target, watch: Watch, nowMs: number): number | null {
+  #measured({ what }: Target, watch: Measurement, elapsedMs: number): number | null {
     const { node } = watch.fault;
     switch (what) {
       case "next commit":
-        return this.#decisions.term > watch.term ? nowMs : null;
+        return this.#decisions.term > watch.term ? elapsedMs : null;
       case "led elsewhere":
-        return this.#ledBy(node).size === 0 ? nowMs : null;
+        return this.#ledBy(node).size === 0 ? elapsedMs : null;
       case "without leader":
         return this.#decisions.term > watch.term ? watch.leaderlessMs : null;
       case "longest send": {
@@ -163,12 +163,12 @@ export class Liveness {
   }
 
   /** The time that has passed without reaching the target. */
-  #soFar({ what }: Target, watch: Watch, nowMs: number): number {
+  #soFar({ what }: Target, watch: Measurement, elapsedMs: number): number {
     if (what === "without leader") return watch.leaderlessMs;
-    if (what !== "longest send") return nowMs;
+    if (what !== "longest send") return elapsedMs;
     let longest = 0;
     for (const { log, invokedMs } of this.#sends)
-      if (invokedMs >= watch.beganMs && watch.sentTo.has(log)) longest = Math.max(longest, watch.beganMs + nowMs - invokedMs);
+      if (invokedMs >= watch.beganMs && watch.sentTo.has(log)) longest = Math.max(longest, watch.beganMs + elapsedMs - invokedMs);
     return longest;
   }
 
@@ -178,7 +178,7 @@ export class Liveness {
 
   /** The node's role among the controllers. Null if fewer than three voters still have the directory id that they were added with, because then the quorum
    * may need the node for a majority. */
-  #quorum(nodeId: number): "leader" | "voter" | null {
+  #quorumRole(nodeId: number): "leader" | "voter" | null {
     const quorum = this.#cluster.machine(nodeId).controller?.inspect() ?? null;
     const voting = quorum?.voters.filter(
       (voter) => this.#cluster.machine(voter.nodeId).controller?.inspect()?.directoryId === voter.directoryId,

@@ -15,32 +15,33 @@ export interface Target {
 export function targetsOf({ kind }: Fault, { led, quorum }: { led: boolean; quorum: "leader" | "voter" | null }): Target[] {
   if (quorum === null) return [];
   // If the node was also the controller leader, a new one has to be elected first, so the limits are higher.
-  const both = quorum === "leader" ? ", led the controllers too" : "";
+  const ledControllers = quorum === "leader";
+  const suffix = ledControllers ? ", led the controllers too" : "";
   switch (kind) {
     case "kill":
       return [
-        ...(both ? [{ name: "L1 controller leader killed, next commit", limitMs: 5_000, what: "next commit" as const }] : []),
+        ...(ledControllers ? [{ name: "L1 controller leader killed, next commit", limitMs: 5_000, what: "next commit" as const }] : []),
         ...(led
           ? [
-              { name: `L4 killed${both}`, limitMs: both ? 2_000 : 1_000, what: "led elsewhere" as const },
-              { name: `L5 longest send, leader killed${both}`, limitMs: both ? 2_000 : 1_000, what: "longest send" as const },
+              { name: `L4 killed${suffix}`, limitMs: ledControllers ? 2_000 : 1_000, what: "led elsewhere" as const },
+              { name: `L5 longest send, leader killed${suffix}`, limitMs: ledControllers ? 2_000 : 1_000, what: "longest send" as const },
             ]
           : [{ name: "L6 longest send, follower killed", limitMs: 3_000, what: "longest send" as const }]),
       ];
     case "freeze":
     case "isolate":
       return [
-        ...(both ? [{ name: "L2 controller leader silent, next commit", limitMs: 5_000, what: "next commit" as const }] : []),
+        ...(ledControllers ? [{ name: "L2 controller leader silent, next commit", limitMs: 5_000, what: "next commit" as const }] : []),
         ...(led
           ? [
-              { name: `L4 silent${both}`, limitMs: both ? 4_000 : 3_000, what: "led elsewhere" as const },
-              { name: `L5 longest send, leader silent${both}`, limitMs: both ? 5_000 : 4_000, what: "longest send" as const },
+              { name: `L4 silent${suffix}`, limitMs: ledControllers ? 4_000 : 3_000, what: "led elsewhere" as const },
+              { name: `L5 longest send, leader silent${suffix}`, limitMs: ledControllers ? 5_000 : 4_000, what: "longest send" as const },
             ]
           : []),
       ];
     case "stop":
       return [
-        ...(both ? [{ name: "L3 controller leader stopped, time without one", limitMs: 500, what: "without leader" as const }] : []),
+        ...(ledControllers ? [{ name: "L3 controller leader stopped, time without one", limitMs: 500, what: "without leader" as const }] : []),
         ...(led ? [{ name: "L7 longest send, leader stopped", limitMs: 300, what: "longest send" as const }] : []),
       ];
     case "full disk":

@@ -17,7 +17,7 @@ export function unavailability(events: readonly Event[], healedMs: number): Figu
     if (completedMs > healedMs) afterHealingMs = Math.max(afterHealingMs, completedMs - Math.max(invokedMs, healedMs));
   }
   return [
-    { target: "longest time of a partition without an acknowledgement, faults together", limitMs: Infinity, ms: longestMs },
+    { target: "longest time of a partition without an acknowledgement, across all faults", limitMs: Infinity, ms: longestMs },
     { target: "L11 longest send once all is healed", limitMs: WRITABLE_AFTER_MS, ms: afterHealingMs },
   ];
 }
