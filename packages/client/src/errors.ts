@@ -13,7 +13,7 @@ export class OptionError extends Error {
   }
 }
 
-/** A client, producer, consumer or transaction was used after its end, or a consumer by two readers at the same time. */
+/** A client, producer, consumer or transaction was used after it was closed or finished, or a consumer by two readers at the same time. */
 export class ClosedError extends Error {
   constructor(action: string, what: string, state = "closed") {
     super(`Cannot ${action}: ${what} is ${state}`);
@@ -74,7 +74,7 @@ export class ProduceError extends ProtocolError {
 
 /** Some records of a `sendAll` were not acknowledged. */
 export class SendAllError extends ProduceError {
-  // Behind a getter, so that printing the error does not print thousands of outcomes.
+  // Private, with a getter, so that printing the error does not print thousands of outcomes.
   readonly #results: readonly (RecordMetadata | ProduceError)[];
 
   constructor(topic: string, first: ProduceError, results: readonly (RecordMetadata | ProduceError)[]) {
@@ -163,7 +163,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** Some items of a call failed. The others succeeded. */
+/** Some items of an admin call or an offset commit failed. The others succeeded. */
 export class AdminError extends ProtocolError {
   readonly failures: readonly [Failure, ...Failure[]];
 

@@ -17,6 +17,7 @@ export function wholeNumber(option: string, value: number | undefined, defaultVa
   );
 }
 
+/** Returns the value of the option, or `defaultValue` if it is undefined. Throws an OptionError if it is not in `allowed`. */
 export function oneOf<T>(option: string, value: T | undefined, defaultValue: T, allowed: readonly T[]): T {
   if (value === undefined) return defaultValue;
   if (allowed.includes(value)) return value;
@@ -29,20 +30,21 @@ export function onlyKnown(what: string, options: object, known: readonly string[
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
     const nearest =
-      known.find((candidate) => candidate.toLowerCase() === name.toLowerCase()) ?? known.find((candidate) => alike(candidate, name));
+      known.find((candidate) => candidate.toLowerCase() === name.toLowerCase()) ?? known.find((candidate) => isSimilar(candidate, name));
     throw new OptionError(
       name,
-      `Cannot use ${what} option ${name}: there is none; ${nearest === undefined ? `the options are ${known.join(", ")}` : `did you mean ${nearest}?`}`,
+      `Cannot use ${what} option ${name}: there is no such option; ${nearest === undefined ? `the options are ${known.join(", ")}` : `did you mean ${nearest}?`}`,
     );
   }
 }
 
+/** Formats a value for an error message. */
 export function show(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 
 /** Whether two names differ in at most two letters (Levenshtein distance). */
-function alike(one: string, other: string): boolean {
+function isSimilar(one: string, other: string): boolean {
   if (Math.abs(one.length - other.length) > 2) return false;
   let previous = Array.from({ length: other.length + 1 }, (_, column) => column);
   for (let row = 1; row <= one.length; row++) {

@@ -28,16 +28,16 @@ export interface OttlaOptions extends SecurityOptions {
   readonly host?: Host;
   /** A pino logger, or any object with its methods. By default only errors are reported, as process warnings; `false` disables logging. */
   readonly logger?: Logger | false;
-  /** The longest time for one call, with all its retries. 30 000 ms by default. */
+  /** The timeout of one call, with all its retries. 30 000 ms by default. */
   readonly requestTimeoutMs?: number;
   /** The longest time between two refreshes of the metadata, after which new partitions are noticed. A change of leaders is noticed at once, by the error of
    * the former leader. 60 000 ms by default. */
   readonly metadataMaxAgeMs?: number;
 }
 
-/** A client of one cluster, from which producers, consumers and admins are made. It connects when it is first used.
+/** A client of one cluster, from which producers, consumers and admins are created. It connects when it is first used.
  *
- * Calls are retried while brokers fail, move or restart. They reject only when their timeout ends, or when a retry cannot help. Addresses of another
+ * Calls are retried while brokers fail, move or restart. They reject only when their timeout expires, or when a retry cannot help. Addresses of another
  * cluster, and of listeners that are not for clients, are refused with an error that names them.
  *
  * ```ts
@@ -74,10 +74,10 @@ export class Ottla implements AsyncDisposable {
     });
     const security = parseSecurity(options);
     const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
-    const sendsCredentialsOpenly = security.who !== null && security.tls === null;
-    const remote = sendsCredentialsOpenly ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
+    const sendsCredentialsUnencrypted = security.who !== null && security.tls === null;
+    const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
     if (remote !== undefined)
-      logger.warn({ broker: formatAddress(remote) }, "everybody on the way can read the credentials of this client: use the option tls");
+      logger.warn({ broker: formatAddress(remote) }, "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls");
     this.#ownsHost = options.host === undefined;
     this.#host = options.host ?? nodeHost();
     this.#cluster = new Cluster({
@@ -88,7 +88,7 @@ export class Ottla implements AsyncDisposable {
       security,
       requestTimeoutMs,
       metadataMaxAgeMs,
-      threadOptions: this.#ownsHost ? forThread(options) : null,
+      threadOptions: this.#ownsHost ? cloneForWorkerThread(options) : null,
     });
   }
 
@@ -102,15 +102,15 @@ export class Ottla implements AsyncDisposable {
   }
 
   producer(options: ProducerOptions = {}): Producer {
-    this.#checkOpen("make a producer");
+    this.#checkOpen("create a producer");
     return this.#track(new Producer(this.#cluster, options, (producer) => this.#open.delete(producer)));
   }
 
-  /** Makes a consumer that shares the partitions of `topics` with the other members of its group. */
+  /** Creates a consumer that shares the partitions of `topics` with the other members of its group. */
   consumer<const T extends string | Topic<unknown, unknown> = string>(options: GroupConsumerOptions<T>): Consumer<RecordOf<T>>;
-  /** Makes a consumer that shares the records of `topics` with the other members of a share group: each goes to one of them, however many there are. */
+  /** Creates a consumer that shares the records of `topics` with the other members of a share group: each record goes to one member. */
   consumer<const T extends string | Topic<unknown, unknown> = string>(options: ShareConsumerOptions<T>): ShareConsumer<RecordOf<T>>;
-  /** Makes a consumer that reads all partitions in `assign`. */
+  /** Creates a consumer that reads all partitions in `assign`. */
   consumer<const A extends Assignable>(options: ConsumerOptions<A>): Consumer<RecordOf<A>>;
   consumer(
     options:
@@ -118,17 +118,17 @@ export class Ottla implements AsyncDisposable {
       | GroupConsumerOptions<string | Topic<unknown, unknown>>
       | ShareConsumerOptions<string | Topic<unknown, unknown>>,
   ): Consumer<unknown> | ShareConsumer {
-    this.#checkOpen("make a consumer");
+    this.#checkOpen("create a consumer");
     if ("shareGroup" in options) return this.#track(new ShareConsumer(this.#cluster, options, (consumer) => this.#open.delete(consumer)));
     return this.#track(new Consumer<unknown>(this.#cluster, options, (consumer) => this.#open.delete(consumer)));
   }
 
   admin(): Admin {
-    this.#checkOpen("make an admin");
+    this.#checkOpen("create an admin");
     return new Admin(this.#cluster);
   }
 
-  /** Renews all record locks of a share group member on its behalf. The lock thread calls this while the member's event loop is blocked.
+  /** Renews all record locks of a share group member on its behalf. A worker thread calls this while the member's event loop is blocked.
    * @internal */
   async keepLocks(group: string, memberId: string, nodes: readonly number[]): Promise<void> {
     const value = { group, memberId, partitions: [], leaves: false, keepsAll: true };
@@ -166,7 +166,7 @@ export class Ottla implements AsyncDisposable {
 }
 
 /** The options for a client in another thread; null if they contain functions, such as one that gets tokens. */
-function forThread({ logger: _, ...options }: OttlaOptions): OttlaOptions | null {
+function cloneForWorkerThread({ logger: _, ...options }: OttlaOptions): OttlaOptions | null {
   try {
     return structuredClone(options);
   } catch {

@@ -3,7 +3,7 @@ import type { BrokerConnection } from "./broker-connection.ts";
 
 const CHECK_INTERVAL_MS = 250;
 
-/** Notices brokers that leave requests without an answer for too long. Runs only while requests are in flight. */
+/** Calls `onSuspect` when a broker seems to be down, because it has not responded to a request for too long. Runs only while requests are in flight. */
 export class FailureDetector {
   readonly #clock: Clock;
   readonly #connections: () => Iterable<BrokerConnection>;
@@ -17,14 +17,14 @@ export class FailureDetector {
     this.#onSuspect = onSuspect;
   }
 
-  /** Called whenever a request begins to wait. */
+  /** Schedules the next check, unless one is scheduled. Called for each new request. */
   start(): void {
     if (this.#timer !== null || this.#closed) return;
     this.#timer = this.#clock.after(CHECK_INTERVAL_MS, () => {
       this.#timer = null;
-      const waitedFor = [...this.#connections()].filter((connection) => connection.hasPendingRequests);
-      if (waitedFor.length === 0) return;
-      if (waitedFor.some((connection) => connection.suspect)) this.#onSuspect();
+      const busy = [...this.#connections()].filter((connection) => connection.hasPendingRequests);
+      if (busy.length === 0) return;
+      if (busy.some((connection) => connection.suspect)) this.#onSuspect();
       this.start();
     });
   }

@@ -6,7 +6,7 @@ import type { CallLimits, Cluster } from "./cluster.ts";
 import type { TopicInfo } from "./topics.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
-const ATTEMPT_MS = 5_000;
+const ATTEMPT_TIMEOUT_MS = 5_000;
 /** A storage error that lasts longer comes from damaged files, which no retry repairs. Within this time a new leader may take over from a broker with a
  * failing disk. */
 const STORAGE_RETRY_MS = 5_000;
@@ -34,8 +34,8 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   send: (requests: readonly Q[], limits: CallLimits) => Promise<readonly A[]>,
   { timeoutMs = cluster.requestTimeoutMs, signal: callerSignal }: CallLimits,
 ): Promise<Map<Q, A | ProtocolError>> {
-  using following = follow(callerSignal);
-  const { signal } = following;
+  using childSignal = follow(callerSignal);
+  const { signal } = childSignal;
   const { clock, random } = cluster.host;
   const startedMs = clock.monotonicMs();
   const untilMs = startedMs + timeoutMs;
@@ -46,9 +46,9 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
     await Promise.all(
       byLeader(cluster, pending, failures).map(async ({ node, batch }) => {
         using leadership = new LeadershipWatch(cluster, node, batch, signal);
-        const limits = { node, timeoutMs: Math.max(1, Math.min(leftMs, ATTEMPT_MS)), signal: leadership.signal };
+        const limits = { node, timeoutMs: Math.max(1, Math.min(leftMs, ATTEMPT_TIMEOUT_MS)), signal: leadership.signal };
         try {
-          sortResponses(cluster, batch, await send(batch, limits), done, failures);
+          collectResponses(cluster, batch, await send(batch, limits), done, failures);
         } catch (error) {
           if (!(error instanceof ProtocolError)) throw error;
           for (const request of batch) failures.set(request, error);
@@ -85,7 +85,8 @@ function inOrder<Q, A>(requests: readonly Q[], done: ReadonlyMap<Q, A>): Map<Q, 
   return ordered;
 }
 
-/** Groups the requests by leader. Several requests for one partition go into separate groups, because their responses could not be told apart. */
+/** Groups the requests by leader. Several requests for one partition go into separate groups, because their responses could not be told apart.
+ * A request whose partition has no reachable leader goes into `failures`. */
 function byLeader<Q extends PartitionRequest>(
   cluster: Cluster,
   requests: readonly Q[],
@@ -97,7 +98,7 @@ function byLeader<Q extends PartitionRequest>(
     const { topic, partition } = request;
     const node = cluster.metadata.partition(topic.id, partition)?.leader ?? -1;
     if (node < 0 || cluster.connection(node) === undefined) {
-      failures.set(request, new ProtocolError("LEADER_NOT_AVAILABLE", `${topic.name}-${partition} has no leader that can be reached`));
+      failures.set(request, new ProtocolError("LEADER_NOT_AVAILABLE", `${topic.name}-${partition} has no reachable leader`));
       continue;
     }
     const repetition = repetitions.get(`${topic.id}-${partition}`) ?? 0;
@@ -110,7 +111,7 @@ function byLeader<Q extends PartitionRequest>(
 }
 
 /** Puts successful responses into `done` and errors into `failures`. */
-function sortResponses<Q extends PartitionRequest, A extends PartitionResponse>(
+function collectResponses<Q extends PartitionRequest, A extends PartitionResponse>(
   cluster: Cluster,
   batch: readonly Q[],
   responses: readonly A[],
@@ -122,7 +123,7 @@ function sortResponses<Q extends PartitionRequest, A extends PartitionResponse>(
     const { topic, partition } = request;
     const response = found.get(`${topic.id}-${partition}`);
     if (response === undefined)
-      failures.set(request, new ProtocolError("INVALID_REQUEST", `the response of the leader lacks ${topic.name}-${partition}`));
+      failures.set(request, new ProtocolError("INVALID_REQUEST", `the leader's response does not include ${topic.name}-${partition}`));
     else if (response.errorCode === 0) done.set(request, response);
     else {
       const error = errorName(response.errorCode);
@@ -136,7 +137,7 @@ function sortResponses<Q extends PartitionRequest, A extends PartitionResponse>(
 }
 
 function timeoutError({ topic, partition }: PartitionRequest, timeoutMs: number, cause: ProtocolError): ProtocolError {
-  return new ProtocolError(cause.error, `${topic.name}-${partition}: not answered within ${timeoutMs} ms; last: ${messageOf(cause)}`, {
+  return new ProtocolError(cause.error, `${topic.name}-${partition}: timed out after ${timeoutMs} ms; last error: ${messageOf(cause)}`, {
     cause,
   });
 }
@@ -155,7 +156,7 @@ class LeadershipWatch implements Disposable {
         const leader = cluster.metadata.partition(topic.id, partition)?.leader ?? -1;
         if (leader >= 0 && leader !== node)
           this.#moved.abort(
-            new ProtocolError("NOT_LEADER_OR_FOLLOWER", `broker ${leader} leads ${topic.name}-${partition} now instead of ${node}`),
+            new ProtocolError("NOT_LEADER_OR_FOLLOWER", `the leader of ${topic.name}-${partition} moved from broker ${node} to ${leader}`),
           );
       }
     });

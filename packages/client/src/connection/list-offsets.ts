@@ -17,6 +17,7 @@ export interface OffsetRequest extends PartitionRequest {
 /** 0: read uncommitted, 1: read committed. */
 export type Isolation = 0 | 1;
 
+/** Sends ListOffsets to the leaders of the partitions, with retries. Returns the offset or the error for each request. */
 export function listOffsets<Q extends OffsetRequest>(
   cluster: Cluster,
   requests: readonly Q[],

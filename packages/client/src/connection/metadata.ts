@@ -15,6 +15,7 @@ export interface MetadataOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly maxAgeMs: number;
+  /** Aborts when the client closes. */
   readonly closing: AbortSignal;
   /** Whether the node cannot be reached, or does not answer. */
   readonly isSuspect: (nodeId: number) => boolean;
@@ -85,13 +86,14 @@ export class Metadata {
   }
 
   /** Keeps the metadata of the topic up to date until the returned function is called.
-   * @param creates called at each refresh; returns whether to auto-create the topic when it is missing, if the brokers allow that */
-  watch(name: string, creates: () => boolean = () => false): () => void {
+   * @param shouldCreate called at each refresh; returns whether to auto-create the topic when it is missing, if the brokers allow that */
+  watch(name: string, shouldCreate: () => boolean = () => false): () => void {
     // The minimum interval applies to repeated refreshes, not to the first one of a topic.
     if (!this.#watched.has(name)) this.#notBeforeMs = Number.NEGATIVE_INFINITY;
-    const end = this.#watched.add(name, creates);
+    const removeWatcher = this.#watched.add(name, shouldCreate);
     return () => {
-      if (end()) this.#topics.forget(name);
+      const wasLastWatcher = removeWatcher();
+      if (wasLastWatcher) this.#topics.forget(name);
     };
   }
 
@@ -151,9 +153,9 @@ export class Metadata {
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason */
   async resolve(name: string, callerSignal: AbortSignal): Promise<TopicInfo> {
     const { clock, closing } = this.#options;
-    using following = follow(callerSignal);
-    const { signal } = following;
-    this.#notBeforeMs = Number.NEGATIVE_INFINITY; // this caller has not requested a refresh before
+    using childSignal = follow(callerSignal);
+    const { signal } = childSignal;
+    this.#notBeforeMs = Number.NEGATIVE_INFINITY; // the minimum interval does not apply to a caller's first refresh
     for (;;) {
       closing.throwIfAborted();
       callerSignal.throwIfAborted();
@@ -168,7 +170,7 @@ export class Metadata {
     }
   }
 
-  /** The error to report when no known address can ever work; null as long as a retry may help. */
+  /** Returns the error of the last refresh if connecting failed in a way that no retry can fix; else null. */
   #unusableClusterError(): ProtocolError | null {
     if (!(this.#failure instanceof ConnectionError) || this.#failure.retriable) return null;
     return new ProtocolError(this.#failure.error, this.#failure.message, { notAppended: true, cause: this.#failure });
@@ -192,8 +194,8 @@ export class Metadata {
     this.#avoided.clear();
     const [toCreate, others] = [this.#watched.namesToRequest(true), this.#watched.namesToRequest(false)];
     try {
-      if (toCreate.length > 0) this.#apply(await request(callFor(toCreate, true)));
-      if (others.length > 0 || toCreate.length === 0) this.#apply(await request(callFor(others, false)));
+      if (toCreate.length > 0) this.#apply(await request(metadataRequest(toCreate, true)));
+      if (others.length > 0 || toCreate.length === 0) this.#apply(await request(metadataRequest(others, false)));
       this.#failure = null;
     } catch (error) {
       this.#failure = error;
@@ -203,7 +205,7 @@ export class Metadata {
       throw error;
     } finally {
       this.#notBeforeMs = clock.monotonicMs() + MIN_INTERVAL_MS;
-      this.#scheduleByAge();
+      this.#scheduleMaxAgeRefresh();
       if (!this.#options.closing.aborted && this.#hasMissingLeader()) this.#leaderSearch.scheduleNext();
     }
     this.#notify();
@@ -226,7 +228,7 @@ export class Metadata {
     return [...leaders].some((leader) => leader < 0 || this.#options.isSuspect(leader));
   }
 
-  #scheduleByAge(): void {
+  #scheduleMaxAgeRefresh(): void {
     this.#ageTimer?.cancel();
     this.#ageTimer = null;
     const { clock, maxAgeMs, closing } = this.#options;
@@ -234,6 +236,6 @@ export class Metadata {
   }
 }
 
-function callFor(names: string[], allowAutoCreation: boolean): pb.MetadataCall {
+function metadataRequest(names: string[], allowAutoCreation: boolean): pb.MetadataCall {
   return { names, topicIds: [], allTopics: false, allowAutoCreation };
 }

@@ -8,17 +8,18 @@ export interface OutageWatchOptions {
   readonly logger: Logger;
   /** Whether any broker has ever answered this client. */
   readonly answered: () => boolean;
-  /** Whether a broker that has answered seems to be up. */
+  /** Whether any broker that has answered before still seems to be up. */
   readonly reachable: () => boolean;
-  /** The reasons why brokers cannot be reached; null if there are none, or if calls report them because no retry can help. */
+  /** The connection errors of the brokers, as text. Null if there are none, or if they are permanent: the calls themselves then reject with them. */
   readonly errors: () => string | null;
 }
 
-/** Logs an error if no broker answers for some seconds, at the start or later, and then logs when one answers again. Calls wait much longer before they reject,
- * and the default logger shows no warnings. */
+/** Logs an error when no broker has answered for a few seconds, and logs again when the cluster is back. Without this a program would seem to hang: its calls
+ * retry much longer before they reject, and the default logger hides warnings. */
 export class OutageWatch {
   readonly #options: OutageWatchOptions;
   #timer: Timer | null = null;
+  /** When the current outage was logged; null while none has been logged. */
   #reportedMs: number | null = null;
   #closed = false;
 

@@ -6,10 +6,10 @@ const MAX_CORRELATION_ID = 2 ** 31 - 1;
 export const SUSPECT_AFTER_MS = 1_000;
 
 export interface RequestOptions {
-  /** The time for the answer, including that for opening the stream. */
+  /** How long to wait for the response, including the time to open the stream. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** For error texts, such as `Fetch`. */
+  /** The name of the request in error messages, such as `Fetch`. */
   readonly what: string;
   /** {@link SUSPECT_AFTER_MS} by default. */
   readonly suspectAfterMs?: number | undefined;
@@ -24,7 +24,7 @@ export interface PendingRequest<A> {
   readonly startedMs: number;
   /** Whether the request may have reached the broker. */
   sent: boolean;
-  /** Stops the timer and the listener for the signal. */
+  /** Cancels the timeout and removes the abort listener. */
   end: () => void;
 }
 
@@ -43,7 +43,7 @@ export class PendingRequests<A> {
   }
 
   /** Adds a request, which stays until it is answered or fails. It fails by itself only when its signal aborts.
-   * @param timedOut called when the timeout ends; it must call {@link fail}
+   * @param timedOut called when the timeout expires; it must call {@link fail}
    * @returns the correlation id */
   add(
     options: RequestOptions,
@@ -86,12 +86,12 @@ export class PendingRequests<A> {
   }
 
   /** By how much the broker's silence exceeds `suspectAfterMs` of a pending request. Negative if it does not yet; null without pending requests.
-   * @param heardMs the monotonic time of the last frame from the broker */
-  overdueMs(nowMs: number, heardMs: number): number | null {
+   * @param lastFrameMs the monotonic time of the last frame from the broker */
+  overdueMs(nowMs: number, lastFrameMs: number): number | null {
     let overdueMs: number | null = null;
     for (const { startedMs, options } of this.#requests.values()) {
       const { suspectAfterMs = SUSPECT_AFTER_MS } = options;
-      const silentMs = nowMs - Math.max(startedMs, heardMs);
+      const silentMs = nowMs - Math.max(startedMs, lastFrameMs);
       overdueMs = Math.max(overdueMs ?? Number.NEGATIVE_INFINITY, silentMs - suspectAfterMs);
       // Later requests with at least the default `suspectAfterMs` cannot be more overdue than this one, so the search can end here.
       if (suspectAfterMs <= SUSPECT_AFTER_MS) break;

@@ -3,7 +3,7 @@ import { ClosedError, ConnectionError } from "../errors.ts";
 import { type RequestOptions, PendingRequests, type PendingRequest } from "./pending-requests.ts";
 
 export interface RequestStreamOptions<A> {
-  /** For error texts, such as `broker 1 (localhost:9093)`. */
+  /** The name of the broker in error messages, such as `broker 1 (localhost:9093)`. */
   readonly broker: string;
   readonly clock: Clock;
   /** @throws ConnectionError */
@@ -26,7 +26,7 @@ export class RequestStream<A extends { correlationId: number }> {
   #opening: Promise<void> | null = null;
   /** One function for all requests, so that none needs a closure of its own. */
   readonly #onTimeout = (id: number, request: PendingRequest<A>): void => this.#timedOut(id, request);
-  #heardMs = Number.NEGATIVE_INFINITY;
+  #lastFrameMs = Number.NEGATIVE_INFINITY;
   #closed = false;
 
   constructor(options: RequestStreamOptions<A>) {
@@ -39,8 +39,8 @@ export class RequestStream<A extends { correlationId: number }> {
   }
 
   /** See {@link PendingRequests.overdueMs}. */
-  overdueMs(nowMs: number, heardMs: number): number | null {
-    return this.#pending.overdueMs(nowMs, heardMs);
+  overdueMs(nowMs: number, lastFrameMs: number): number | null {
+    return this.#pending.overdueMs(nowMs, lastFrameMs);
   }
 
   /** @throws ConnectionError */
@@ -54,7 +54,7 @@ export class RequestStream<A extends { correlationId: number }> {
   }
 
   /** Sends a request, in the order of the calls, and resolves with its answer.
-   * @param encode gets the correlation id
+   * @param encode builds the frame for the given correlation id
    * @throws ConnectionError, or the reason of the signal */
   request(encode: (correlationId: number) => Frame, options: RequestOptions): Promise<A> {
     if (options.signal?.aborted) return Promise.reject(options.signal.reason);
@@ -112,20 +112,20 @@ export class RequestStream<A extends { correlationId: number }> {
     try {
       for await (const frame of session.frames) {
         hadFrames = true;
-        this.#heardMs = this.#options.clock.monotonicMs();
+        this.#lastFrameMs = this.#options.clock.monotonicMs();
         this.#options.onFrame();
         const answer = this.#options.decode(frame);
         this.#pending.answer(answer.correlationId, answer);
       }
       const reason = await session.closed;
-      this.#broken(session, hadFrames, reason.message, reason.code);
+      this.#onBroken(session, hadFrames, reason.message, reason.code);
     } catch (error) {
       session.close({ code: "INVALID_REQUEST", message: messageOf(error) });
-      this.#broken(session, hadFrames, messageOf(error), undefined);
+      this.#onBroken(session, hadFrames, messageOf(error), undefined);
     }
   }
 
-  #broken(session: Session, hadFrames: boolean, why: string, code: string | undefined, lostResponses = false): void {
+  #onBroken(session: Session, hadFrames: boolean, why: string, code: string | undefined, lostResponses = false): void {
     if (this.#session !== session) return;
     this.#session = null;
     const { broker } = this.#options;
@@ -164,12 +164,12 @@ export class RequestStream<A extends { correlationId: number }> {
   #timedOut(id: number, request: PendingRequest<A>): void {
     const { broker } = this.#options;
     const { what, timeoutMs } = request.options;
-    const silent = request.sent && this.#heardMs <= request.startedMs;
-    const where = request.sent ? "got no answer" : "could not be sent";
+    const silent = request.sent && this.#lastFrameMs <= request.startedMs;
+    const problem = request.sent ? "got no answer from" : "could not be sent to";
     this.#pending.fail(
       id,
       request,
-      new ConnectionError(broker, request.sent, `${what}: ${where} from ${broker} within ${Math.round(timeoutMs)} ms`, {
+      new ConnectionError(broker, request.sent, `${what}: ${problem} ${broker} within ${Math.round(timeoutMs)} ms`, {
         error: "REQUEST_TIMED_OUT",
       }),
     );
@@ -177,7 +177,7 @@ export class RequestStream<A extends { correlationId: number }> {
     if (silent && this.#session !== null) {
       const session = this.#session;
       session.close({ code: "REQUEST_TIMED_OUT", message: `no frame for ${Math.round(timeoutMs)} ms` });
-      this.#broken(session, false, `it sent nothing for ${Math.round(timeoutMs)} ms`, undefined, true);
+      this.#onBroken(session, false, `it sent nothing for ${Math.round(timeoutMs)} ms`, undefined, true);
     }
   }
 

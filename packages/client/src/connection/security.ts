@@ -12,10 +12,10 @@ import { OptionError } from "../errors.ts";
 import { onlyKnown, show } from "../options.ts";
 
 export interface TlsOptions {
-  /** Certificates in PEM of the authorities to trust, such as the content of the `ca.pem` that `ottla cert` makes. By default those that Node.js knows. */
+  /** The CA certificates to trust, in PEM, such as the content of the `ca.pem` that `ottla cert` creates. By default, Node.js's built-in CAs. */
   readonly ca?: string | Uint8Array | undefined;
-  /** Certificate revocation lists in PEM, such as the content of the `crl.pem` that `ottla cert` makes: brokers whose certificates are on them are refused.
-   * Each authority in `ca` needs one. */
+  /** Certificate revocation lists in PEM, such as the content of the `crl.pem` that `ottla cert` creates. A broker with a revoked certificate is refused.
+   * Each CA in `ca` needs a list. */
   readonly crl?: string | Uint8Array | undefined;
   /** The certificate of this client in PEM, for clusters that ask for one. */
   readonly cert?: string | Uint8Array | undefined;
@@ -23,18 +23,19 @@ export interface TlsOptions {
   readonly key?: string | Uint8Array | undefined;
   /** The password of the private key, if that is encrypted. */
   readonly passphrase?: string | undefined;
-  /** The name that the brokers' certificates bear, if it is not the host by which they are reached. */
+  /** The host name in the brokers' certificates, if it differs from the host that the client connects to. */
   readonly serverName?: string | undefined;
 }
 
 /** How a client encrypts its connections, and how it authenticates. */
 export interface SecurityOptions {
-  /** Encrypts all connections; `true` trusts the authorities that Node.js knows. */
+  /** Encrypts all connections; `true` trusts Node.js's built-in CAs. */
   readonly tls?: boolean | TlsOptions | undefined;
   /** The name of a user of the cluster; needs `password`. */
   readonly user?: string | undefined;
   readonly password?: string | undefined;
-  /** An OAuth token, instead of `user` and `password`. A function is called for each connection, so that it can return a new one before the old one expires. */
+  /** An OAuth token, instead of `user` and `password`. A function is called for each connection, so that it can return a new token before the old one
+   * expires. */
   readonly token?: string | (() => string | Promise<string>) | undefined;
 }
 
@@ -44,13 +45,14 @@ export const securityOptionNames = ["tls", "user", "password", "token"] as const
 export interface Security {
   /** Null for connections that are not encrypted. */
   readonly tls: DialTls | null;
-  /** For error texts, such as `user "billing"`; null for a client without user, token and certificate. */
+  /** The client's identity in error messages, such as `user "billing"`; null for a client without user, token and certificate. */
   readonly who: string | null;
   /** The attributes of a new session that authenticate the client. */
   credentials(): Promise<Attributes>;
 }
 
-/** @throws OptionError naming the option, and never its value if that is secret */
+/** Validates the TLS and authentication options of a client.
+ * @throws OptionError naming the option, but never a secret value */
 export function parseSecurity({ tls, user, password, token }: SecurityOptions): Security {
   const parsed = tls === undefined || tls === false ? null : parseTls(tls);
   if (token !== undefined) {
@@ -83,7 +85,7 @@ function checkToken(token: unknown): string {
 }
 
 function parseTls(tls: unknown): DialTls {
-  if (tls === true) return dialWith({}, undefined);
+  if (tls === true) return toDialTls({}, undefined);
   if (typeof tls !== "object" || tls === null)
     throw new OptionError("tls", `Cannot use tls: ${show(tls)}: it must be true, or an object such as { ca: readFileSync("ca.pem") }`);
   onlyKnown("tls", tls, ["ca", "crl", "cert", "key", "passphrase", "serverName"]);
@@ -113,14 +115,14 @@ function parseTls(tls: unknown): DialTls {
   } catch (error) {
     const which = cert === undefined ? "tls.ca" : "tls.cert and tls.key";
     const why = messageOf(error);
-    const whose = why.includes("password") ? " (option tls.passphrase; --tls-key-password-file of commands)" : "";
-    throw new OptionError("tls", `Cannot use ${which}: ${why}${whose}`);
+    const hint = why.includes("password") ? " (option tls.passphrase; --tls-key-password-file of commands)" : "";
+    throw new OptionError("tls", `Cannot use ${which}: ${why}${hint}`);
   }
-  return dialWith(crl === undefined ? keys : withRevocationLists(keys, crl), options.serverName);
+  return toDialTls(crl === undefined ? keys : withRevocationLists(keys, crl), options.serverName);
 }
 
 function withRevocationLists(keys: TlsKeys, crl: string): TlsKeys {
-  if (keys.ca === undefined) throw new OptionError("tls", "Cannot use tls.crl without tls.ca, the authorities whose lists it has");
+  if (keys.ca === undefined) throw new OptionError("tls", "Cannot use tls.crl without tls.ca, the CAs that issued the revocation lists");
   const checked = { ...keys, crls: splitRevocationLists(crl) ?? [] };
   try {
     readRevocationLists(checked);
@@ -130,7 +132,7 @@ function withRevocationLists(keys: TlsKeys, crl: string): TlsKeys {
   }
 }
 
-function dialWith(keys: TlsKeys, serverName: string | undefined): DialTls {
+function toDialTls(keys: TlsKeys, serverName: string | undefined): DialTls {
   return { keys: () => keys, ...(serverName === undefined ? {} : { serverName }) };
 }
 
@@ -141,17 +143,18 @@ function pem(option: string, value: unknown, label: string): string | undefined 
   if (value === undefined) return undefined;
   const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
   if (typeof text === "string" && text.includes(`${label}-----`)) return withPemLines(text);
-  throw new OptionError(option, `Cannot use ${option}: it holds no "${label}" in PEM; ${whyNoPem(text, label)}`);
+  throw new OptionError(option, `Cannot use ${option}: it contains no "${label}" in PEM; ${explainMissingPem(text, label)}`);
 }
 
-const derCommands: Readonly<Record<string, string>> = { CERTIFICATE: "x509", "X509 CRL": "crl" };
+const opensslCommandByLabel: Readonly<Record<string, string>> = { CERTIFICATE: "x509", "X509 CRL": "crl" };
 
 /** Explains what the text is instead of PEM, and what to do. */
-function whyNoPem(text: unknown, label: string): string {
+function explainMissingPem(text: unknown, label: string): string {
   const other = typeof text === "string" ? /-----BEGIN ([A-Z ]+)-----/.exec(text)?.[1] : undefined;
-  if (other !== undefined) return `it holds a "${other}", so perhaps two files are swapped`;
+  if (other !== undefined) return `it contains a "${other}", so perhaps two files are swapped`;
   // DER begins with a sequence, whose length takes two more bytes. The byte that announces such a length (0x82) is not valid UTF-8.
+  // As text, DER therefore begins with "0" (the sequence tag 0x30) and the replacement character.
   if (typeof text === "string" && text.startsWith("0\ufffd"))
-    return `it looks like DER, which this converts: openssl ${derCommands[label] ?? "pkey"} -inform DER -in FILE -out FILE.pem`;
+    return `it looks like DER; convert it with: openssl ${opensslCommandByLabel[label] ?? "pkey"} -inform DER -in FILE -out FILE.pem`;
   return "give the content of the file, not its path";
 }

@@ -5,7 +5,7 @@ import { errorName, errors, ProtocolError, uuidFromBytes, type ErrorName, type U
 /** A topic that a broker does not know may still be new: brokers learn of new topics within a fraction of this time. */
 const UNKNOWN_TOPIC_GRACE_MS = 2_000;
 /** The metadata of a broker is outdated for at most this long. If brokers still report an older leader epoch or topic id after this time, the client accepts
- * it. */
+ * the older value. */
 const MAX_STALE_MS = 10_000;
 
 export interface PartitionInfo {
@@ -13,8 +13,8 @@ export interface PartitionInfo {
   /** The node id of the leader; -1 if there is none. */
   readonly leader: number;
   readonly leaderEpoch: number;
-  /** Set while no broker has named the leader of `leaderEpoch`: the monotonic time at which this client learned of the epoch. */
-  readonly unnamedSinceMs?: number | undefined;
+  /** Set while the client knows `leaderEpoch` only from consumed records or committed offsets, and not its leader: the monotonic time when it learned of it. */
+  readonly leaderUnknownSinceMs?: number | undefined;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
   readonly offline: readonly number[];
@@ -31,6 +31,7 @@ export interface TopicInfo {
   readonly isCompacted: boolean;
 }
 
+/** The error that the last metadata response had for a topic. */
 export interface TopicProblem {
   readonly error: ErrorName;
   readonly message: string;
@@ -80,7 +81,8 @@ export class Topics {
     this.#replaced.delete(name);
   }
 
-  /** @param current whether the broker had the newest metadata of the controllers when it answered */
+  /** Updates the cache from a metadata response.
+   * @param current whether the broker had the newest metadata of the controllers when it answered */
   apply(answers: readonly pb.TopicMetadata[], current: boolean, nowMs: number): void {
     for (const answer of answers) {
       if (answer.errorCode === 0) this.#update(answer, nowMs);
@@ -94,7 +96,7 @@ export class Topics {
     const topic = this.#byId.get(id);
     const known = topic?.partitions[partition];
     if (topic === undefined || known === undefined || leaderEpoch <= known.leaderEpoch) return false;
-    this.#store({ ...topic, partitions: topic.partitions.with(partition, { ...known, leader, leaderEpoch, unnamedSinceMs: undefined }) });
+    this.#store({ ...topic, partitions: topic.partitions.with(partition, { ...known, leader, leaderEpoch, leaderUnknownSinceMs: undefined }) });
     return true;
   }
 
@@ -104,8 +106,8 @@ export class Topics {
     const topic = this.#byId.get(id);
     const known = topic?.partitions[partition];
     if (topic === undefined || known === undefined || leaderEpoch <= known.leaderEpoch) return false;
-    const unnamed = { ...known, leader: -1, leaderEpoch, unnamedSinceMs: nowMs };
-    this.#store({ ...topic, partitions: topic.partitions.with(partition, unnamed) });
+    const leaderless = { ...known, leader: -1, leaderEpoch, leaderUnknownSinceMs: nowMs };
+    this.#store({ ...topic, partitions: topic.partitions.with(partition, leaderless) });
     return true;
   }
 
@@ -153,14 +155,15 @@ export class Topics {
   }
 }
 
-/** Keeps the partition with the higher leader epoch. An epoch whose leader no broker has named gives way to an older one after `MAX_STALE_MS`. */
+/** Returns the entry with the higher leader epoch. If the leader of the cached epoch has been unknown for `MAX_STALE_MS`, the received entry wins anyway. */
 function newer(known: PartitionInfo | undefined, received: PartitionInfo | undefined, nowMs: number): PartitionInfo | undefined {
   if (known === undefined || received === undefined) return known ?? received;
-  const { unnamedSinceMs = nowMs } = known;
-  return received.leaderEpoch < known.leaderEpoch && nowMs - unnamedSinceMs < MAX_STALE_MS ? known : received;
+  const { leaderUnknownSinceMs = nowMs } = known;
+  return received.leaderEpoch < known.leaderEpoch && nowMs - leaderUnknownSinceMs < MAX_STALE_MS ? known : received;
 }
 
-/** @param known whether the topic existed before */
+/** Returns the error to report for a topic; null while a retry may still help.
+ * @param known whether the topic existed before */
 function permanentError(
   { error, message, sinceMs, certain }: TopicProblem,
   name: string,

@@ -1,7 +1,7 @@
 /** A producer or consumer that uses a topic. */
 interface Watcher {
   /** Whether the watcher currently wants the topic to be auto-created if it is missing. */
-  readonly creates: () => boolean;
+  readonly shouldCreate: () => boolean;
 }
 
 /** The topics whose metadata is kept up to date, because a producer or consumer uses them. */
@@ -22,13 +22,13 @@ export class WatchedTopics {
 
   /** With `create`, returns the topics that brokers may auto-create; otherwise all other watched topics. */
   namesToRequest(create: boolean): string[] {
-    return [...this.#topics].filter(([, watchers]) => [...watchers].some(({ creates }) => creates()) === create).map(([name]) => name);
+    return [...this.#topics].filter(([, watchers]) => [...watchers].some(({ shouldCreate }) => shouldCreate()) === create).map(([name]) => name);
   }
 
   /** Watches the topic until the returned function is called. That function returns whether it removed the topic's last watcher. */
-  add(name: string, creates: () => boolean): () => boolean {
+  add(name: string, shouldCreate: () => boolean): () => boolean {
     const watchers = this.#topics.get(name) ?? new Set();
-    const watcher = { creates };
+    const watcher = { shouldCreate };
     this.#topics.set(name, watchers.add(watcher));
     return () => watchers.delete(watcher) && watchers.size === 0 && this.#topics.delete(name);
   }

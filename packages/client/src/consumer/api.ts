@@ -70,8 +70,9 @@ export type RecordOf<A> = A extends string
       ? RecordOf<T>
       : never;
 
+/** How `run` retries a callback that throws. */
 export interface RetryOptions {
-  /** The most times that the callback is called for a record. */
+  /** The maximum number of times that the callback is called for a record. */
   readonly attempts: number;
   /** The wait before the second attempt, which doubles for each further one, up to a minute. 1 000 ms by default. */
   readonly backoffMs?: number;
@@ -81,7 +82,7 @@ export interface RetryOptions {
  * unless `retry` or `deadLetterTopic` say otherwise. */
 export type RunOptions<R> = {
   readonly signal?: AbortSignal;
-  /** The most callbacks that run at the same time. 1 by default. Offsets are committed up to the first record that is not finished. */
+  /** The maximum number of concurrent callbacks. 1 by default. Offsets are committed up to the first record that is not finished. */
   readonly concurrency?: number;
   /** Retries a callback that has failed. Records of other partitions, or with `order: "key"` of other keys, go on meanwhile. */
   readonly retry?: RetryOptions;
@@ -101,12 +102,12 @@ export type RunOptions<R> = {
 /** How {@link Consumer.runExactlyOnce} processes records: give one of the two functions. */
 export interface ExactlyOnceOptions<R> {
   readonly signal?: AbortSignal;
-  /** The records that the callback sends with `tx` are committed together with the offset of the record that it processes, or neither is. The promises of
+  /** The records that the callback sends with `tx` and the offset of the input record are committed atomically. The promises of
    * `tx.send` need not be awaited, which is faster. */
   readonly eachRecord?: (record: R, tx: Transaction) => unknown;
   readonly eachBatch?: (batch: ConsumerBatch<R>, tx: Transaction) => unknown;
-  /** The longest time for a record, or a batch with `eachBatch`. 30 000 ms by default. After a crash, consumers of the sent records may have to wait this
-   * long. */
+  /** The time limit for processing a record, or a batch with `eachBatch`. 30 000 ms by default. After a crash, consumers of the sent records may have to
+   * wait this long. */
   readonly transactionTimeoutMs?: number;
 }
 

@@ -9,13 +9,13 @@ import { Partitions } from "./partitions.ts";
 /** A topic that does not exist yet is looked up again after this time. */
 const MISSING_TOPIC_RETRY_MS = 1_000;
 
-/** The partitions that `assign` names. Finds them and the offsets where they begin, and follows topics that get more partitions. */
+/** The partitions of a consumer with the option `assign` (manual assignment). Finds them and their start offsets, and picks up partitions added later. */
 export class AssignedPartitions implements PartitionSource {
   readonly partitions: Partitions;
   hasStarted = false;
   readonly #options: AssignmentOptions;
   readonly #topics: AssignedTopics;
-  readonly #pausedAtStart: { chosen: readonly TopicPartition[] | undefined; paused: boolean }[] = [];
+  readonly #earlyPauseCalls: { chosen: readonly TopicPartition[] | undefined; paused: boolean }[] = [];
   readonly #missing: MissingTopics;
   #started: Promise<void> | null = null;
 
@@ -37,7 +37,7 @@ export class AssignedPartitions implements PartitionSource {
     return this.#started;
   }
 
-  /** Without `until: "end"` it also waits for topics that do not exist yet.
+  /** Waits for the next records. Unless the consumer has `until: "end"`, it also waits for topics that do not exist yet.
    * @throws ConsumeError when a partition cannot continue: `seek` may help */
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     const { settings, signal: closing } = this.#options;
@@ -48,7 +48,7 @@ export class AssignedPartitions implements PartitionSource {
       } catch (error) {
         if (closing.aborted) break;
         if (settings.untilEnd) throw error;
-        // The loop waits for a missing topic, or for an open transaction that commits the group's offsets. `report` throws every other error.
+        // The loop waits for a missing topic, or for an open transaction that commits the group's offsets. Every other error is rethrown.
         if (!isUnstable(error)) this.#missing.report(error);
         await this.partitions.woken(MISSING_TOPIC_RETRY_MS);
       }
@@ -56,9 +56,9 @@ export class AssignedPartitions implements PartitionSource {
     return await this.partitions.next(signal);
   }
 
-  /** A call before the start is applied when the partitions are found. */
+  /** Pauses or resumes partitions. A call before the partitions are found is applied once they are. */
   pause(chosen: readonly TopicPartition[] | undefined, paused: boolean): void {
-    if (this.partitions.all.length === 0) this.#pausedAtStart.push({ chosen, paused });
+    if (this.partitions.all.length === 0) this.#earlyPauseCalls.push({ chosen, paused });
     else this.partitions.pause(chosen, paused);
   }
 
@@ -70,7 +70,7 @@ export class AssignedPartitions implements PartitionSource {
       this.#options.signal.throwIfAborted();
       found = partitions;
       this.partitions.add(found);
-      for (const { chosen, paused } of this.#pausedAtStart) this.partitions.pause(chosen, paused);
+      for (const { chosen, paused } of this.#earlyPauseCalls) this.partitions.pause(chosen, paused);
       this.#topics.start(topics, () => this.#metadataChanged());
     } catch (error) {
       this.partitions.remove(found);

@@ -6,7 +6,7 @@ import { deletedTopicError } from "./assignment.ts";
 import { Partition } from "./partition.ts";
 import type { Assignment } from "./settings.ts";
 
-/** Watches the topics that `assign` names: notices when they are deleted or get more partitions. */
+/** Watches the topics in a consumer's option `assign`: notices when they are deleted or get more partitions. */
 export class AssignedTopics {
   readonly #cluster: Cluster;
   readonly #assignments: readonly Assignment[];
@@ -18,11 +18,13 @@ export class AssignedTopics {
     this.#assignments = assignments;
   }
 
+  /** Makes the client keep the metadata of the topics up to date. */
   watch(): void {
     for (const name of new Set(this.#assignments.map((each) => each.name))) this.#unsubscribers.push(this.#cluster.metadata.watch(name));
   }
 
-  /** @param topics the topics as they are at the start
+  /** Remembers the topic ids, to detect a topic that is deleted and created again.
+   * @param topics the topics as they are at the start
    * @param onChange called after each change of the metadata from now on */
   start(topics: readonly TopicInfo[], onChange: () => void): void {
     for (const { name, id } of topics) this.#ids.set(name, id);
@@ -52,6 +54,6 @@ export class AssignedTopics {
   }
 
   end(): void {
-    for (const end of this.#unsubscribers.splice(0)) end();
+    for (const unsubscribe of this.#unsubscribers.splice(0)) unsubscribe();
   }
 }

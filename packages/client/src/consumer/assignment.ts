@@ -26,7 +26,7 @@ interface PartitionStart {
   readonly start: SeekTarget | null;
 }
 
-/** Finds the partitions that `assign` names, and the offset where each begins. Their topics must be watched.
+/** Finds the partitions in a consumer's option `assign`, and the start offset of each. The caller must watch their topics (`Metadata.watch`).
  * @param isNew whether a topic was created after the consumer started: it is then read from its beginning
  * @throws ConsumeError when a topic or partition does not exist, or no broker answers in time */
 export async function findAssigned(
@@ -43,11 +43,11 @@ export async function findAssigned(
       return ofTopic.flatMap((each) => select(info, each, ofTopic));
     });
     const partitions = partitionsToStart.map(({ partition }) => partition);
-    const within = { ...options, signal: limit.signal };
+    const optionsWithDeadline = { ...options, signal: limit.signal };
     const created = partitionsToStart.filter(({ partition }) => isNew(partition.topic.name));
     const others = partitionsToStart.filter((each) => !created.includes(each));
-    await setStarts(within, others, settings.offsetReset === "earliest" ? "beginning" : "end");
-    await startAtBeginning(within, created);
+    await setStarts(optionsWithDeadline, others, settings.offsetReset === "earliest" ? "beginning" : "end");
+    await startAtBeginning(optionsWithDeadline, created);
     if (settings.untilEnd) {
       const requests = partitions.map((partition) => ({ partition, timestamp: LATEST }));
       for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, limit.signal)) partition.endOffset = end;
@@ -83,7 +83,7 @@ export function deletedTopicError({ metadata }: Cluster, name: string, id: Uuid)
   if (error !== null) return new ConsumeError(error.error, name, null, `Cannot go on consuming "${name}": ${error.message}`, error);
   const info = metadata.topic(name);
   if (info === undefined || info.id === id) return null;
-  const why = "it was deleted and created again; make another consumer for the new one";
+  const why = "it was deleted and created again; create a new consumer to read the new topic";
   return new ConsumeError("UNKNOWN_TOPIC_ID", name, null, `Cannot go on consuming "${name}": ${why}`);
 }
 
@@ -98,7 +98,8 @@ export async function resolveTopic(cluster: Cluster, name: string, signal: Abort
   }
 }
 
-/** @param ofTopic all assignments of the topic: an assignment without a partition covers the partitions that no other assignment names */
+/** Returns the partitions that one entry of `assign` selects.
+ * @param ofTopic all assignments of the topic: an assignment without a partition covers the partitions that no other assignment names */
 function select(info: TopicInfo, { name, codecs, partition, start }: Assignment, ofTopic: readonly Assignment[]): PartitionStart[] {
   const isChosen = (each: number): boolean =>
     partition === null ? !ofTopic.some((other) => other.partition === each) : partition === each;
@@ -110,18 +111,18 @@ function select(info: TopicInfo, { name, codecs, partition, start }: Assignment,
   return all.map((each) => ({ partition: new Partition(info, each, codecs), start }));
 }
 
-/** Sets the start of each partition: the offset in `assign`, else the committed one of the group, else `otherwise`. */
+/** Sets the start of each partition: the offset in `assign`, else the committed one of the group, else `fallback`. */
 async function setStarts(
   { cluster, settings, commits, signal }: AssignmentOptions,
   partitionsToStart: readonly PartitionStart[],
-  otherwise: SeekTarget,
+  fallback: SeekTarget,
 ): Promise<void> {
   const withoutStart = partitionsToStart.filter(({ start }) => start === null).map(({ partition }) => partition);
   if (commits !== null && withoutStart.length > 0) await loadCommitted(cluster, commits, withoutStart, signal);
   const targets = partitionsToStart.map(({ partition, start }) => {
     const target = start ?? (partition.committed < 0 ? undefined : partition.committed);
     if (target === undefined && settings.offsetReset === "none") throw noStartError(partition, settings);
-    return { partition, target: target ?? otherwise };
+    return { partition, target: target ?? fallback };
   });
   for (const [partition, offset] of await locate(cluster, targets, settings.isolation, signal)) partition.seek(offset);
 }

@@ -1,7 +1,7 @@
 import { type Codec, readsJson, readsText } from "../topic/codec.ts";
 
 /** Up to this length, V8's `slice` copies a substring. A longer substring points into the whole string and keeps it in memory. */
-const MAX_COPIED = 12;
+const MAX_COPIED_LENGTH = 12;
 /** Up to this average size, the records of a batch are turned into text together. */
 const SMALL_RECORD_BYTES = 256;
 
@@ -21,7 +21,7 @@ export class BatchText {
   decode<T>(codec: Codec<T>, from: number, until: number): T {
     if (this.#hasSmallRecords) {
       if (readsJson(codec) && this.#isAscii(from, until)) return JSON.parse(this.#text(from, until)) as T;
-      if (readsText(codec) && until - from <= MAX_COPIED && this.#isAscii(from, until)) return this.#text(from, until) as T;
+      if (readsText(codec) && until - from <= MAX_COPIED_LENGTH && this.#isAscii(from, until)) return this.#text(from, until) as T;
     }
     return codec.decode(this.bytes.subarray(from, until));
   }

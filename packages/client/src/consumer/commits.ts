@@ -5,7 +5,8 @@ import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, type Failure } from "../errors.ts";
 import type { Partition } from "./partition.ts";
 
-/** The cluster aborts transactions after 15 minutes at the latest, unless its `transaction.max.timeout.ms` was raised. */
+/** How long to wait for a transaction with pending offsets. The cluster aborts transactions after 15 minutes at the latest, unless its
+ * `transaction.max.timeout.ms` was raised. */
 const MAX_UNSTABLE_MS = 1_200_000;
 const LOG_INTERVAL_MS = 60_000;
 
@@ -18,11 +19,12 @@ interface OffsetWithEpoch extends OffsetToStore {
   readonly leaderEpoch: number;
 }
 
-/** The member that commits offsets. */
+/** The group member in whose name offsets are committed. */
 export interface Committer {
-  /** Rises each time the group removes the member, which loses its partitions. Offsets read before a loss must not be committed after it. */
+  /** How often the group has removed the member, which then loses its partitions. Offsets read before a removal must not be committed after it. */
   readonly losses: number;
-  /** @throws GroupError while it is not a member */
+  /** Returns the member id and epoch for a commit request.
+   * @throws GroupError while the consumer is not a member */
   identity(): pb.GroupMember;
   /** Resolves once the member has an epoch other than `epoch`. */
   epochAfter(epoch: number, signal: AbortSignal): Promise<void>;
@@ -34,9 +36,9 @@ export class Commits {
   readonly #group: string;
   /** null for a consumer that is not a member of the group. */
   committer: Committer | null = null;
-  /** How long the cluster keeps the offsets at least; 0: as long as its `offsets.retention.minutes` says. */
+  /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
   retentionMs = 0;
-  #last: Promise<unknown> = Promise.resolve();
+  #lastCommit: Promise<unknown> = Promise.resolve();
   #timer: Timer | null = null;
   #inTransaction = false;
   /** When it was last logged that the group waits for a transaction. */
@@ -47,13 +49,14 @@ export class Commits {
     this.#group = group;
   }
 
-  /** @throws AdminError naming each offset that was refused; ProtocolError */
+  /** Commits the offsets, after all earlier commits.
+   * @throws AdminError naming each offset that was refused; ProtocolError */
   store(offsets: readonly OffsetToStore[], limits: CallLimits = {}): Promise<void> {
-    const earlier = this.#last;
+    const earlier = this.#lastCommit;
     const withEpochs = offsets.map(withEpoch);
     const stored = abortable(earlier, limits.signal).then(() => this.#store(withEpochs, limits));
     // If this call is aborted before its turn, the next one must still wait for the earlier commits.
-    this.#last = stored.catch(() => earlier); // the caller gets the error
+    this.#lastCommit = stored.catch(() => earlier); // the caller gets the error
     return stored;
   }
 
@@ -68,7 +71,7 @@ export class Commits {
     };
   }
 
-  /** Whether a transaction is open that commits offsets, see {@link during}. */
+  /** Whether a transaction is open that commits offsets, see {@link runTransaction}. */
   get inTransaction(): boolean {
     return this.#inTransaction;
   }
@@ -77,7 +80,7 @@ export class Commits {
   async during(transaction: () => Promise<void>): Promise<void> {
     this.#inTransaction = true;
     try {
-      await this.#last;
+      await this.#lastCommit;
       await transaction();
     } finally {
       this.#inTransaction = false;
@@ -121,7 +124,7 @@ export class Commits {
     const nowMs = this.#cluster.host.clock.monotonicMs();
     const isStuck = nowMs - sinceMs > MAX_UNSTABLE_MS;
     const labels = unstable.map(({ label }) => label).join(", ");
-    const why = `a transaction that commits offsets of group "${this.#group}" for ${labels} has yet to end`;
+    const why = `a transaction that commits offsets of group "${this.#group}" for ${labels} is still open`;
     const advice = "ottla transaction list --open shows it, and ottla transaction abort ends it";
     if (!isStuck && nowMs - this.#waitLoggedMs >= LOG_INTERVAL_MS) {
       this.#waitLoggedMs = nowMs;
@@ -149,7 +152,7 @@ export class Commits {
     return found;
   }
 
-  /** Calls `run` every `intervalMs` until {@link stop}. `run` must not reject. */
+  /** Calls `run` every `intervalMs` until {@link stopTimer}. `run` must not reject. */
   every(intervalMs: number, run: () => Promise<void>): void {
     this.#timer = this.#cluster.host.clock.after(
       intervalMs,
@@ -192,13 +195,13 @@ export class Commits {
   /** Sends a commit, and retries it with the new member epoch after STALE_MEMBER_EPOCH. */
   async #commit(commit: Omit<pb.CommitOffsetsCall, "member">, limits: CallLimits): Promise<pb.CommitOffsetsAnswer> {
     const { committer } = this;
-    const losses = committer?.losses;
+    const removalsAtStart = committer?.losses;
     for (;;) {
       const member = committer?.identity();
-      if (committer?.losses !== losses)
+      if (committer?.losses !== removalsAtStart)
         throw new ProtocolError(
           "UNKNOWN_MEMBER_ID",
-          `Group "${this.#group}" took the partitions from this consumer before their offsets were committed`,
+          `Group "${this.#group}" removed this consumer before its offsets were committed`,
         );
       const isStale = (error: ErrorName): boolean => member !== undefined && error === "STALE_MEMBER_EPOCH";
       try {

@@ -29,7 +29,7 @@ const LAST_COMMIT_TIMEOUT_MS = 5_000;
 const CALLBACK_TIMEOUT_MS = 30_000;
 const CENTURY_MS = 100 * 365 * 86_400_000;
 
-/** Reads the records of its partitions: those that `assign` names, or with `topics` those that its group assigns to it. Made
+/** Reads the records of its partitions: either those in the option `assign`, or with the option `topics` those that its group assigns to it. Created
  * by {@link Ottla.consumer}.
  *
  * Read with `for await (const record of consumer)`, `for await (const batch of consumer.batches())` or `run`, one at a time. Reading waits for new
@@ -46,7 +46,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #closing = new AbortController();
   readonly #onClosed: () => void;
   #closed: Promise<void> | null = null;
-  /** Settles once the last record is committed and the group left. */
+  /** Settles once the last record is committed and the consumer has left its group. */
   #finished: Promise<void> = Promise.resolve();
   #lastCommitFailed = false;
 
@@ -73,7 +73,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       count: this.#settings.count,
       closing: this.#closing.signal,
       signal: options.signal,
-      onRead: (isRead) => this.#groupPartitions?.setRead(isRead),
+      onRead: (isActive) => this.#groupPartitions?.setRead(isActive),
       onFenced: (transactionalId) => this.#groupPartitions?.takeOver(transactionalId),
       finished: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
     });
@@ -117,7 +117,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * ```
    * @throws TransactionError when another process uses the same `instanceId`, or a record takes longer than `transactionTimeoutMs`; ProduceError for a record that cannot be sent */
   async runExactlyOnce(options: ExactlyOnceOptions<R>): Promise<void> {
-    const commits = this.#commitsFor("run exactly once");
+    const commits = this.#requireCommits("run exactly once");
     const { isolation, membership, assignments } = this.#settings;
     // Isolation 1 is read_committed.
     if (isolation !== 1)
@@ -140,13 +140,15 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     return this.#groupPartitions?.memberId ?? "";
   }
 
-  /** Called once a former process with the same `instanceId` is fenced: this consumer then need not wait for that process's session to expire.
+  /** Called once a former process with the same `instanceId` is fenced. This consumer may then replace it in the group at once, without waiting for
+   * its session to expire.
    * @internal */
   takeOver(transactionalId = ""): void {
     this.#groupPartitions?.takeOver(transactionalId);
   }
 
-  /** Checks that this consumer is still a member of its group. Resolves at once, unless the process was paused or cut off: then it asks the group, which may have given the partitions to others.
+  /** Checks that this consumer is still a member of its group. Resolves at once, unless the process was paused or cut off. Then it waits for
+   * a heartbeat response, because the group may have reassigned the partitions.
    * @internal
    * @throws GroupError when it is no longer a member */
   async confirmMembership(): Promise<void> {
@@ -164,11 +166,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Makes the cluster keep the offsets that are committed from now on until the group is deleted, even if it has no members for long.
    * @internal */
   keepOffsets(): void {
-    this.#commitsFor("keep committed offsets").retentionMs = CENTURY_MS;
+    this.#requireCommits("keep committed offsets").retentionMs = CENTURY_MS;
   }
 
-  /** Returns this consumer, whose {@link batches} from now on have {@link UnreadBatch}es in place of records, so that the caller decodes each record when it needs it. Called before
-   * reading begins; the topics must have no codecs.
+  /** Switches this consumer to lazy decoding and returns it: {@link batches} then contain {@link UnreadBatch}es instead of records, and the caller decodes
+   * each record when it needs it. Must be called before reading begins; the topics must have no codecs.
    * @internal */
   unread(): Consumer<UnreadBatch> {
     this.#source.partitions.leaveUnread();
@@ -201,7 +203,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */
   async committed(): Promise<TopicPartitionOffset[]> {
-    const commits = this.#commitsFor("read committed offsets");
+    const commits = this.#requireCommits("read committed offsets");
     const offsets = await commits.load((await this.#startedPartitions()).all);
     return [...offsets].map(([{ topic, partition }, offset]) => ({ topic: topic.name, partition, offset }));
   }
@@ -210,7 +212,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * several at a time, it commits only those before the first unfinished one.
    * @throws GroupError when the group has given the partitions to others; OptionError for an offset beyond the delivered records; AdminError naming each offset that was refused */
   async commit(offsets?: readonly TopicPartitionOffset[]): Promise<void> {
-    const commits = this.#commitsFor("commit");
+    const commits = this.#requireCommits("commit");
     if (commits.inTransaction)
       throw new OptionError(
         "offsets",
@@ -226,11 +228,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
   async commitWithin(producer: pb.TransactionalProducer, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null> {
-    const commits = this.#commitsFor("commit in a transaction");
+    const commits = this.#requireCommits("commit in a transaction");
     if (this.#settings.autoCommit)
       throw new OptionError(
         "autoCommit",
-        "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; make it with autoCommit: false",
+        "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
     const offsetsToStore = await this.#offsetsToStore(offsets);
     return offsetsToStore.length === 0 ? null : await commits.storeWithin(producer, offsetsToStore);
@@ -249,8 +251,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const { lost } = this.#reader;
     if (offsets === undefined && lost !== null) throw partitionLostError(this.#settings.group ?? "", lost.label);
     // In a parallel run, records before `position` may be unfinished. An offset of -1 means that the partition has no start yet.
-    const next = this.#reader.parallel ? "processed" : "position";
-    return chosen ?? partitions.all.flatMap((each) => (each[next] < 0 ? [] : { partition: each, offset: each[next] }));
+    const field = this.#reader.parallel ? "processed" : "position";
+    return chosen ?? partitions.all.flatMap((each) => (each[field] < 0 ? [] : { partition: each, offset: each[field] }));
   }
 
   /** Stops delivering records of these partitions (all by default) until {@link resume}, also if a partition goes to another consumer
@@ -279,8 +281,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   /** Ends reading, commits the processed records with `autoCommit`, and leaves the group, so that its other members get the partitions at once. Does not
-   * wait for the record that is being processed, because its callback may be what calls `close`. That record is committed, and the group left, when
-   * the callback has finished, before the loop or `run` ends. */
+   * wait for the record that is being processed, because its callback may be what calls `close`. Once that callback has finished, and
+   * before the loop or `run` ends, the consumer commits the record and leaves the group. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -293,7 +295,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     if (this.#reader.isActive && !this.#source.hasStarted)
       logger.error(
         { group: this.#settings.group },
-        "the consumer was closed before it had begun to read. If that was not intended, await its run, runExactlyOnce or loop",
+        "the consumer was closed before it had begun to read. If that was not intended, await run or runExactlyOnce, or finish the for await loop, before closing it",
       );
     await this.close();
     const limit = deadline(this.#cluster.host.clock, CALLBACK_TIMEOUT_MS, "The callback of run");
@@ -322,7 +324,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       .then(this.#onClosed, this.#onClosed);
   }
 
-  /** Commits when the consumer closes, and again when its reader has finished. A failure is an error, because nothing will retry it; it is logged once. */
+  /** Commits when the consumer closes, and again when its reader has finished. A failure is logged once, as an error, because nothing retries it. */
   async #commitLast(): Promise<void> {
     if (!this.#settings.autoCommit) return;
     const { host, logger } = this.#cluster;
@@ -345,7 +347,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     }
   }
 
-  #commitsFor(action: string): Commits {
+  #requireCommits(action: string): Commits {
     if (this.#commits === null)
       throw new OptionError("group", `Cannot ${action}: this consumer has no group; name one: consumer({ group: "…", … })`);
     return this.#commits;
@@ -373,6 +375,6 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 }
 
 function partitionLostError(group: string, partition: string): GroupError {
-  const why = "the group took it from this consumer while the record was in progress, and delivers that to another member";
+  const why = "the group reassigned the partition while the record was being processed; another member will get the record";
   return new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit ${partition} for group "${group}": ${why}`);
 }

@@ -10,11 +10,11 @@ import { corruptBatch, UnreadBatch } from "./unread-batch.ts";
 /** Small batches are decoded together until there are this many records. */
 const MIN_RECORDS = 500;
 
-/** Decodes buffered batches of the partition, at least one.
- * @param isUnread whether the reader gets {@link UnreadBatch}es in place of records
+/** Removes at least one fetched batch from the partition's buffer and decodes its records.
+ * @param isLazy whether to return {@link UnreadBatch}es, which decode their records on demand, instead of records
  * @returns the records, and how many bytes were taken from the buffer
  * @throws ConsumeError if the first batch cannot be decoded */
-export async function decodeNext(partition: Partition, codecs: Codecs, isUnread: boolean): Promise<{ cursor: Cursor; bytes: number }> {
+export async function decodeNext(partition: Partition, codecs: Codecs, isLazy: boolean): Promise<{ cursor: Cursor; bytes: number }> {
   const { generation } = partition;
   const records: RawRecord[] = [];
   let [count, bytes] = [0, 0];
@@ -24,13 +24,13 @@ export async function decodeNext(partition: Partition, codecs: Codecs, isUnread:
     if (batch === undefined) break;
     let decoded: RawRecord[];
     try {
-      decoded = await decodeBatch(partition, batch, codecs, isUnread);
+      decoded = await decodeBatch(partition, batch, codecs, isLazy);
     } catch (error) {
-      // The batches before it are out of the buffer already. They are delivered first, and the next call fails at this one.
+      // Earlier batches have already left the buffer, so they are delivered first. The next call then fails at this batch.
       if (bytes > 0) break;
       throw error;
     }
-    if (partition.generation !== generation) break;
+    if (partition.generation !== generation) break; // a seek has discarded the buffer meanwhile
     partition.batches.shift();
     partition.bufferedBytes -= batch.bytes.length;
     bytes += batch.bytes.length;
@@ -72,19 +72,19 @@ export function decodeRecords(partition: Partition, records: readonly RawRecord[
   return decoded;
 }
 
-async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch, codecs: Codecs, isUnread: boolean): Promise<RawRecord[]> {
+async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch, codecs: Codecs, isLazy: boolean): Promise<RawRecord[]> {
   try {
     const opened = openBatch(bytes, 0, codecs);
     const places = opened instanceof Promise ? await opened : opened;
     // The cursor treats the whole batch as one record, of which it uses nothing but the offset.
-    if (isUnread) return [new UnreadBatch(partition, header, places) as unknown as RawRecord];
+    if (isLazy) return [new UnreadBatch(partition, header, places) as unknown as RawRecord];
     return toRecords(partition, header.leaderEpoch, places);
   } catch (cause) {
     throw corruptBatch(partition, header, cause);
   }
 }
 
-/** Makes the records of a batch that the reader wants: the batch may begin before the partition's position, and extend beyond its end offset. */
+/** Creates the records of a batch that are to be delivered: the batch may begin before the partition's position, and extend beyond its end offset. */
 function toRecords({ topic, partition, codecs, position, endOffset }: Partition, leaderEpoch: number, places: RecordPlaces): RawRecord[] {
   const records: RawRecord[] = [];
   // Codecs get a Uint8Array, because its `slice` makes a copy and that of a Buffer does not.

@@ -19,10 +19,12 @@ interface UnfinishedDelivery {
   readonly nextOffset: number;
 }
 
-/** Delivers records to the reader and tracks which are processed: a record or batch counts as processed when the reader requests the next one. */
+/** Delivers records to the reader (the application's `for await` loop or `run` callback) and tracks which are processed: a record or batch counts as
+ * processed when the reader requests the next one. */
 export class DeliveryTracker {
   readonly #source: PartitionSource;
   readonly #budget: RecordBudget;
+  /** The decoded records being delivered. They are obsolete once a seek or a revocation has raised the `generation` of their partition. */
   #cursor: Cursor | null = null;
   #unfinished: UnfinishedDelivery | null = null;
   /** The partition whose record or batch the reader is processing. */
@@ -36,7 +38,7 @@ export class DeliveryTracker {
   /** The partition of the record or batch in progress, if the group gave it to another consumer meanwhile. */
   get lost(): Partition | null {
     const partition = this.#processing;
-    // `leaving` aborts as soon as the group asks for the partition. The generation rises when the partition is actually removed.
+    // The signal aborts as soon as the group revokes the partition. The generation rises when the partition is actually removed.
     return partition !== null && partition.leaving.aborted && this.#unfinished?.cursor.generation !== partition.generation
       ? partition
       : null;
@@ -65,7 +67,7 @@ export class DeliveryTracker {
     if (this.#unfinished === null) return;
     const { cursor, nextOffset } = this.#unfinished;
     const { partition } = cursor;
-    // An explicit commit may already be ahead, if its records are delivered again because the reader failed.
+    // `processed` never goes back. It may be ahead already, if the reader committed these records explicitly, then failed and got them again.
     if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
     this.#unfinished = null;
     this.#stopProcessing();

@@ -46,7 +46,7 @@ export class FetchResponseHandler {
       if (answer.errorCode === 0) this.#onPartitionData(partition, answer);
       else this.#onPartitionError(partition, answer);
     }
-    // The response may lack partitions. These are fetched again.
+    // Partitions that are missing from the response are marked as not in flight too, so that they are fetched again.
     for (const { partition, token } of sent) if (partition.fetching.token === token) partition.fetching.node = null;
   }
 
@@ -83,7 +83,7 @@ export class FetchResponseHandler {
       return metadata.requestRefresh();
     }
     if (answer.divergesAt !== undefined) return this.#options.diverged(partition, answer.divergesAt);
-    // This fetch only checked that the log has not lost records. The partition is beyond its end offset, so nothing is buffered.
+    // The consumer started beyond the offset at which it is to stop. This fetch only checked the log for truncation, so nothing is buffered.
     if (partition.startsBeyondEnd) {
       partition.startsBeyondEnd = false;
       return this.#options.arrived(partition);

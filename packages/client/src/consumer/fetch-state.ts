@@ -28,7 +28,7 @@ export class FetchState {
     this.storageFailsSinceMs = null;
   }
 
-  /** Ignores the answer to the fetch that is in flight. */
+  /** Abandons the fetch in flight, so that its response is ignored. */
   drop(): void {
     this.token++;
     this.node = null;

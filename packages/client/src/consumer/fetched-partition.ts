@@ -14,7 +14,8 @@ const retriedForFetch: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "INCONSISTENT_TOPIC_ID",
 ]);
 
-/** Adds the fetched batches to the buffer of the partition, up to the first that is corrupt. Control batches, aborted batches and empty batches are skipped. */
+/** Adds the batches of a fetch response to the partition's buffer, up to the first corrupt one. Control, aborted and empty batches are skipped.
+ * @param isolation 1 for `read_committed`, 0 for `read_uncommitted` */
 export function bufferBatches(
   partition: Partition,
   answer: pb.FetchedPartition,
@@ -29,7 +30,7 @@ export function bufferBatches(
     for (const { header, bytes } of batches(answer.records)) {
       const isAborted = aborted.has(header);
       if (header.lastOffset < partition.fetchOffset) continue;
-      // A whole batch counts as processed at once. Batches beyond the end offset are therefore not buffered, and are left to the next consumer.
+      // `endOffset` is where this consumer stops (`until: "end"`). Later batches are not buffered: they would count as processed without being delivered.
       if (partition.endOffset !== null && header.baseOffset >= partition.endOffset) {
         partition.passOver(partition.endOffset, -1);
         break;
@@ -74,7 +75,7 @@ export function reactionTo(
       logger.warn({ topic: topic.name, partition: number, offset, error: why }, "the broker cannot read the partition; trying again");
     }
     if (nowMs - fetching.storageFailsSinceMs < STORAGE_RETRY_MS) return "retry";
-    return failed(`${why} (the same for ${STORAGE_RETRY_MS / 1000} s; seek past it to read on)`);
+    return failed(`${why} (this error has lasted ${STORAGE_RETRY_MS / 1000} s; seek past this offset to continue)`);
   }
   fetching.storageFailsSinceMs = null;
   if (error === "OFFSET_OUT_OF_RANGE") return "out-of-range";

@@ -8,10 +8,11 @@ import { fetchRequest } from "./fetch-request.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
-/** The fetches in flight to one broker for partitions with a backlog: one can be transferred while the broker reads the next. */
+/** The limit of concurrent fetches to one broker for partitions with a backlog. Several let one response travel while the broker reads the next. */
 const MAX_BACKLOG_FETCHES = 3;
-/** The long polls in flight to one broker for partitions without a backlog. */
+/** The limit of concurrent long polls to one broker for partitions without a backlog. */
 const MAX_IDLE_FETCHES = 5;
+/** How much longer than `maxWaitMs` a fetch may take before it times out. */
 const RESPONSE_SLACK_MS = 3_000;
 
 export interface FetcherOptions {
@@ -25,7 +26,7 @@ export interface FetcherOptions {
   readonly failed: (partition: Partition, error: ConsumeError) => void;
 }
 
-/** Fetches records of all partitions ahead of the reader, up to `prefetchBytes`, with few long polls for each broker. */
+/** Prefetches the records of a consumer's partitions, up to `prefetchBytes`. The caught-up partitions of a broker share a few long polls. */
 export class Fetcher {
   readonly #options: FetcherOptions;
   readonly #responses: FetchResponseHandler;
@@ -80,12 +81,13 @@ export class Fetcher {
     this.schedule();
   }
 
+  /** Sends the fetches that are due, in the next turn of the event loop. */
   schedule(): void {
     if (this.#scheduled || this.#closing.signal.aborted) return;
     this.#scheduled = true;
     this.#options.cluster.host.clock.soon(() => {
       this.#scheduled = false;
-      if (!this.#closing.signal.aborted) this.#run();
+      if (!this.#closing.signal.aborted) this.#sendFetches();
     });
   }
 
@@ -94,7 +96,7 @@ export class Fetcher {
     this.#closing.abort(new Error("the consumer is closed"));
   }
 
-  #run(): void {
+  #sendFetches(): void {
     const { cluster, settings } = this.#options;
     const nowMs = cluster.host.clock.monotonicMs();
     const byNode = new Map<number, Partition[]>();
@@ -130,21 +132,22 @@ export class Fetcher {
     const { maxBytes, maxPartitionBytes } = this.#options.settings;
     const backlog = partitions.filter(({ highWatermark, fetchOffset }) => highWatermark > fetchOffset);
     const maxPartitionsPerFetch = Math.max(1, Math.floor(maxBytes / maxPartitionBytes));
-    // The partitions per request: the backlog is spread over `MAX_BACKLOG_FETCHES` requests, or more if they would exceed `maxBytes`.
-    const each = Math.min(maxPartitionsPerFetch, Math.ceil(backlog.length / MAX_BACKLOG_FETCHES));
-    for (let from = 0; from < backlog.length; from += each) this.#fetch("backlog", node, backlog.slice(from, from + each), maxBytes);
+    // The backlog is spread over `MAX_BACKLOG_FETCHES` requests, or more if they would exceed `maxBytes`.
+    const partitionsPerFetch = Math.min(maxPartitionsPerFetch, Math.ceil(backlog.length / MAX_BACKLOG_FETCHES));
+    for (let from = 0; from < backlog.length; from += partitionsPerFetch)
+      this.#fetch("backlog", node, backlog.slice(from, from + partitionsPerFetch), maxBytes);
     const idle = partitions.filter(({ highWatermark, fetchOffset }) => highWatermark <= fetchOffset);
     // Long polls reserve little of the buffer, so that a backlog can use the rest.
     if (idle.length > 0) this.#fetch("idle", node, idle, Math.min(maxBytes, maxPartitionBytes));
   }
 
-  #fetch(kind: "backlog" | "idle", node: number, partitions: readonly Partition[], mostBytes: number): void {
+  #fetch(kind: "backlog" | "idle", node: number, partitions: readonly Partition[], limitBytes: number): void {
     const { cluster, settings } = this.#options;
     const connection = cluster.connection(node);
     const inFlight = this.#inFlight[kind];
     const count = inFlight.get(node) ?? 0;
     const maxBytes = Math.min(
-      mostBytes,
+      limitBytes,
       partitions.length * settings.maxPartitionBytes,
       settings.prefetchBytes - this.#bufferedBytes - this.#expectedBytes,
     );
@@ -175,7 +178,7 @@ export class Fetcher {
           onSettled();
           this.#responses.onResponse(sent, response);
           // The next fetch is sent at once, so that it is in flight while the reader processes these records.
-          if (!this.#closing.signal.aborted) this.#run();
+          if (!this.#closing.signal.aborted) this.#sendFetches();
         },
         (error: unknown) => {
           onSettled();

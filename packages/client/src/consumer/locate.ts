@@ -10,7 +10,8 @@ export interface PartitionTarget {
   readonly target: SeekTarget;
 }
 
-/** Finds the offset that each target stands for.
+/** Resolves seek targets ("beginning", "end", a timestamp or an offset) to offsets.
+ * @param isolation 1 for `read_committed`, 0 for `read_uncommitted`
  * @throws ConsumeError */
 export async function locate(
   cluster: Cluster,
@@ -65,7 +66,7 @@ export async function offsetsAt(
   return offsets;
 }
 
-/** Finds where to continue when the leader does not have `fetchOffset`. Returns that offset if it is within the log now, because the leader was only behind.
+/** Returns the offset at which to continue after OFFSET_OUT_OF_RANGE. That is `fetchOffset` itself if the log contains it by now: the leader was only lagging.
  * @throws ConsumeError when `offsetReset` is none */
 export async function resetOffset(
   cluster: Cluster,
@@ -76,7 +77,7 @@ export async function resetOffset(
 ): Promise<number> {
   const { fetchOffset } = partition;
   const start = (await offsetsAt(cluster, [{ partition, timestamp: EARLIEST }], isolation, signal)).get(partition) ?? -1;
-  // With isolation 0, the end is the high watermark. A valid offset may lie between the last stable offset and the high watermark.
+  // With isolation 0, the end is the high watermark. A valid offset may be between the last stable offset and the high watermark.
   const end = (await offsetsAt(cluster, [{ partition, timestamp: LATEST }], 0, signal)).get(partition) ?? -1;
   if (fetchOffset >= start && fetchOffset <= end) return fetchOffset;
   if (offsetReset === "none") {
@@ -84,7 +85,7 @@ export async function resetOffset(
       "OFFSET_OUT_OF_RANGE",
       partition.topic.name,
       partition.partition,
-      `Cannot consume ${partition.label} from offset ${fetchOffset}: it holds ${start} to ${end} (exclusive), and offsetReset is none; seek to an offset in that range, or set offsetReset to earliest or latest`,
+      `Cannot consume ${partition.label} from offset ${fetchOffset}: the log has offsets ${start} to ${end} (exclusive), and offsetReset is none; seek to an offset in that range, or set offsetReset to earliest or latest`,
     );
   }
   const latest = [{ partition, timestamp: LATEST }];

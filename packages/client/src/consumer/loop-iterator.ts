@@ -6,15 +6,15 @@ export interface LoopIteratorOptions {
   readonly take: () => unknown;
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
-  /** Called after the consumer was closed, once the last record is processed. */
+  /** Does the final commit of a closed consumer. Called once the last record is processed. */
   readonly finished: () => Promise<void>;
-  /** Makes a waiting `delivery` check its signal. */
+  /** Interrupts a wait of `delivery` for records, so that it notices an aborted signal. */
   readonly wake: () => void;
   /** Called once, when the loop has ended. */
   readonly onEnd: () => void;
 }
 
-/** Iterates over records or batches for one loop of a program. Requesting the next one marks the last one as processed. */
+/** The iterator behind a `for await` loop over the records or batches of a consumer. Requesting the next one marks the last one as processed. */
 export class LoopIterator<T> implements AsyncIterator<T> {
   readonly #options: LoopIteratorOptions;
   readonly #calls = new CallQueue();
@@ -49,7 +49,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
     if (closing.aborted) return finished().then(() => this.#end());
     try {
       const next = take();
-      return next === undefined ? this.#wait() : found(next);
+      return next === undefined ? this.#wait() : toResult(next);
     } catch (error) {
       this.#end();
       throw error;
@@ -61,7 +61,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
     try {
       while (await delivery.fill(this.#exited.signal)) {
         const next = take();
-        if (next !== undefined) return found(next);
+        if (next !== undefined) return toResult(next);
       }
       return this.#end();
     } catch (error) {
@@ -78,7 +78,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
 }
 
 /** Wraps a record or batch as an iterator result. The cast is safe: `T` is derived from the codecs in `assign`, which have decoded the records. */
-function found<T>(next: unknown): IteratorResult<T> {
+function toResult<T>(next: unknown): IteratorResult<T> {
   return { done: false, value: next as T };
 }
 
@@ -89,21 +89,21 @@ class CallQueue {
 
   /** Runs the call at once if no other one is waiting, without the cost of a queue. */
   run<T>(call: () => T | Promise<T>): Promise<T> {
-    if (this.#last !== null) return this.#wait(this.#last.then(call, call));
+    if (this.#last !== null) return this.#track(this.#last.then(call, call));
     try {
-      const answer = call();
-      return answer instanceof Promise ? this.#wait(answer) : Promise.resolve(answer);
+      const result = call();
+      return result instanceof Promise ? this.#track(result) : Promise.resolve(result);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #wait<T>(answer: Promise<T>): Promise<T> {
-    this.#last = answer;
+  #track<T>(result: Promise<T>): Promise<T> {
+    this.#last = result;
     const onSettled = (): void => {
-      if (this.#last === answer) this.#last = null;
+      if (this.#last === result) this.#last = null;
     };
-    answer.then(onSettled, onSettled);
-    return answer;
+    result.then(onSettled, onSettled);
+    return result;
   }
 }

@@ -3,7 +3,8 @@ import { ConsumeError } from "../errors.ts";
 
 export const REPEAT_MS = 60_000;
 
-/** The topics in `assign` that do not exist yet, so that the consumer waits for them. Each is logged at once and then every minute, because its name may be misspelt. */
+/** The topics in a consumer's option `assign` that do not exist yet, and for which it waits. Each is logged at once and then every minute, because its
+ * name may be misspelt. */
 export class MissingTopics {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -14,13 +15,13 @@ export class MissingTopics {
     this.#logger = logger;
   }
 
-  /** Whether the consumer waited for the topic, so that all its records are newer than the consumer. */
+  /** Whether the topic was missing when the consumer started. If so, all its records were written after that. */
   has(name: string): boolean {
     return this.#loggedMs.has(name);
   }
 
   /** Logs the missing topic that the error names.
-   * @throws the error itself if it has another reason */
+   * @throws the error itself if it is not about a missing topic */
   report(error: unknown): void {
     if (!(error instanceof ConsumeError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION" || error.partition !== null) throw error;
     const { topic } = error;

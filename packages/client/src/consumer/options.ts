@@ -14,19 +14,19 @@ interface ReadOptions {
   readonly isolation?: "read_uncommitted" | "read_committed";
   /** The longest time that a broker waits for `minBytes` before it answers. 500 ms by default. */
   readonly maxWaitMs?: number;
-  /** 1 by default. */
+  /** A broker answers a fetch as soon as it has this many bytes. 1 by default. */
   readonly minBytes?: number;
-  /** The most bytes in one answer. 4 MiB by default; a larger batch is still sent whole. */
+  /** The size limit of one fetch response. 4 MiB by default; a larger batch is still sent whole. */
   readonly maxBytes?: number;
-  /** The most bytes of one partition in one answer. 1 MiB by default. */
+  /** The size limit for one partition in a fetch response. 1 MiB by default. */
   readonly maxPartitionBytes?: number;
-  /** The most bytes that are fetched before the reader needs them, in all partitions together. 16 MiB by default. */
+  /** The limit for bytes that are fetched ahead of processing, for all partitions together. 16 MiB by default. */
   readonly prefetchBytes?: number;
   /** `end`: stop at the offsets that were the end of the partitions at the start. A consumer that shares `topics` with others stops once the group has
    * committed everything up to there: until then it waits for the others, and takes over the partitions of members that leave. */
   readonly until?: "end";
-  /** Where this program runs: a value of the brokers' `broker.rack`. It reads from replicas there if the cluster allows that (`replica.selector.class`), and a
-   * group gives it partitions with a replica there if possible. */
+  /** The rack of this consumer, matching the brokers' `broker.rack`. The consumer reads from replicas in that rack if the cluster allows it
+   * (`replica.selector.class`), and its group prefers to assign it partitions with a replica there. */
   readonly rack?: string;
   /** Stop after this many records. */
   readonly count?: number;
@@ -34,6 +34,7 @@ interface ReadOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Options of a consumer that chooses its partitions itself (manual assignment). */
 export interface ConsumerOptions<A extends Assignable = Assignable> extends ReadOptions {
   /** Topics, or some of their partitions. If a topic is listed both as a whole and with single partitions, the whole-topic entry covers all other
    * partitions, including those added later. */
@@ -55,10 +56,11 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   /** The topics to read; those that do not exist yet are read once they do. A regular expression subscribes to every topic whose name contains a match; the
    * cluster evaluates it, in RE2's syntax. */
   readonly topics: readonly T[] | RegExp;
-  /** Where partitions begin for which the group has no committed offset, or one that is no longer in the log. `earliest` by default: a new group gets all
-   * records that there are, so that it does not miss one that was written just before it joined. `latest` begins at the end that a partition has when it is
-   * first assigned to the group, and commits that at once; partitions that a topic gets later are still read from their beginning, and so are those whose
-   * first record is newer than the last commit of the group. `none` makes it an error. */
+  /** The start position when the group has no committed offset for a partition, or the offset is no longer in the log.
+   * - `earliest` (default): a new group reads all existing records, so that it misses none that were written just before it joined.
+   * - `latest`: starts at the partition's end at its first assignment, and commits that offset at once. Partitions that are added to a topic later are still
+   *   read from their beginning, and so are partitions whose first record is newer than the group's last commit.
+   * - `none`: fails with an error. */
   readonly offsetReset?: "earliest" | "latest" | "none";
   /** A name for this member that stays the same when the program restarts. Its partitions then stay reserved for it (static membership) for the session
    * timeout of the cluster (`group.consumer.session.timeout.ms`, 45 s), instead of moving twice. Each running process needs its own. */
@@ -68,7 +70,7 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   /** How the cluster assigns the partitions: evenly with few moves (`uniform`, the default), or neighbouring ones together (`range`). */
   readonly assignor?: "uniform" | "range";
   /** The longest time to finish the records in progress when partitions go to another member. 300 000 ms by default. If it is exceeded, the group takes
-   * all partitions from this consumer: `onLost`. While no partition has to move, a record may take as long as it likes. */
+   * all partitions from this consumer: `onLost`. While no partition has to move, processing a record has no time limit. */
   readonly rebalanceTimeoutMs?: number;
   /** How soon other members get the partitions of a killed consumer: once its connection has been broken for this long, and it has not reconnected through
    * any broker. 5 000 ms by default. With an `instanceId` the default is to wait for the session timeout, which also applies whenever the machine or the
@@ -79,7 +81,7 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   /** Called when partitions go to another member, or the consumer closes: their last records are processed and, with `autoCommit`, committed. It may
    * `commit`; no other member gets the partitions before the callback has resolved. */
   readonly onRevoked?: PartitionsCallback;
-  /** Called when the group gave partitions to others without waiting for this consumer, because the cluster had not heard from it for too long, or
+  /** Called when the group reassigned partitions without waiting for this consumer, because its heartbeats were missing for too long, or
    * it exceeded `rebalanceTimeoutMs`. Records in progress are delivered again to the others, and commits are refused. The consumer joins again by itself. */
   readonly onLost?: PartitionsCallback;
 }

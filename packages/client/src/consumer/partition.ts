@@ -27,7 +27,8 @@ export interface Cursor {
   readonly highWatermark: number;
 }
 
-/** The state of one assigned partition. Always fetchOffset >= position, and position >= processed unless committed records are delivered again. */
+/** A consumer's state of one assigned partition. It has three offsets: `fetchOffset` (next to fetch) >= `position` (next to deliver) >= `processed` (next to
+ * commit). `processed` exceeds `position` only while committed records are delivered again. "The reader" is the application's loop or `run` callback. */
 export class Partition {
   readonly topic: TopicInfo;
   readonly partition: number;
@@ -40,28 +41,28 @@ export class Partition {
   /** Whether `fetchOffset` was beyond `endOffset` from the start. One fetch is sent anyway, because only the leader can tell whether the log has lost
    * records. */
   startsBeyondEnd = false;
-  /** Set while an open transaction commits another offset for the group (KIP-447): the monotonic time at which this consumer learned of it. Until the transaction has ended, it is
-   * unknown where to begin. */
+  /** Set while an open transaction has a pending offset commit for this partition (KIP-447): the monotonic time at which this consumer learned of it. The
+   * start offset is unknown until the transaction ends. */
   unstableSinceMs: number | null = null;
-  /** Rises with each seek. */
+  /** Incremented by each seek, and when the partition is removed. Work that began under an older generation is discarded. */
   generation = 0;
   paused = false;
   /** Whether the group is handing the partition over, to or from this consumer: none of its records are fetched or delivered then. */
   suspended = false;
-  /** Whether a parallel run has enough unfinished records of the partition, and takes records of others first. */
+  /** Backpressure: set while a `run` with concurrency has enough unfinished records of this partition, so that other partitions are delivered first. */
   heldBack = false;
   readonly fetching = new FetchState();
   readonly processing = new ProcessingState();
   /** The offset after the last record that this consumer may read, according to the last response. With `read_committed` and open transactions it is below the high watermark of
    * the log. */
   highWatermark = -1;
-  /** The offset where consuming ends; null if it goes on. */
+  /** The offset at which a consumer with `until: "end"` stops; null without that option. */
   endOffset: number | null = null;
   /** The error that stopped the partition. A seek clears it. */
   failure: ConsumeError | null = null;
   readonly batches: FetchedBatch[] = [];
   bufferedBytes = 0;
-  /** Decoded records that a reader did not take before it stopped or the partition was paused. */
+  /** Decoded records that were not delivered before the reader stopped or the partition was paused. */
   undelivered: Cursor | null = null;
   #position = -1;
   #processed = -1;
@@ -69,7 +70,7 @@ export class Partition {
   readonly #epochs = new ReadEpochs();
   /** The last range of fetched offsets without a record for the reader: it holds transaction markers, and records that were aborted or compacted away. */
   #gap = { from: -1, until: -1 };
-  readonly #leaving = new AbortController();
+  readonly #revoked = new AbortController();
 
   constructor(topic: TopicInfo, partition: number, codecs: Topic<unknown, unknown> | null) {
     this.topic = topic;
@@ -84,7 +85,7 @@ export class Partition {
   }
 
   set position(offset: number) {
-    this.#position = this.#beyondGap(offset);
+    this.#position = this.#afterGap(offset);
   }
 
   /** The offset after the last processed record, which automatic commits use. */
@@ -93,7 +94,7 @@ export class Partition {
   }
 
   set processed(offset: number) {
-    this.#processed = this.#beyondGap(offset);
+    this.#processed = this.#afterGap(offset);
   }
 
   /** The committed offset of the group, as this consumer last read or committed it. */
@@ -112,14 +113,14 @@ export class Partition {
     return this.#epochs.before(offset);
   }
 
-  /** Called when everything up to this offset was fetched.
+  /** Moves `fetchOffset` to `until`, after everything before it was fetched.
    * @param leaderEpoch -1 if unknown */
   fetched(until: number, leaderEpoch: number): void {
     this.#epochs.add(leaderEpoch, this.fetchOffset, this.processed);
     this.fetchOffset = until;
   }
 
-  /** Called when the next fetched offsets, before `until`, hold no record for the reader. If the reader has processed all earlier records, `processed` moves
+  /** Skips the offsets from `fetchOffset` to `until`, which contain no record to deliver. If the reader has processed all earlier records, `processed` moves
    * to `until`: otherwise the lag of a partition that ends with a transaction would never be 0. */
   passOver(until: number, leaderEpoch: number): void {
     if (until === this.fetchOffset) return;
@@ -140,6 +141,7 @@ export class Partition {
     return this.paused || this.suspended;
   }
 
+  /** Whether records can be delivered now. */
   get ready(): boolean {
     return !this.stopped && !this.heldBack && (this.undelivered !== null || this.batches.length > 0);
   }
@@ -149,19 +151,20 @@ export class Partition {
     return this.located && !this.startsBeyondEnd && this.endOffset !== null && this.fetchOffset >= this.endOffset;
   }
 
+  /** Whether everything up to the end offset has been delivered. */
   get finished(): boolean {
     return this.exhausted && this.batches.length === 0 && this.undelivered === null;
   }
 
-  /** Called when the group takes the partition away: records in progress are finished, no other is begun. */
+  /** Called when the group revokes the partition: records in progress are finished, but no new ones are started. */
   leave(): void {
     this.suspended = true;
-    this.#leaving.abort();
+    this.#revoked.abort();
   }
 
-  /** Aborts when the group takes the partition away. */
+  /** Aborts when the group revokes the partition. */
   get leaving(): AbortSignal {
-    return this.#leaving.signal;
+    return this.#revoked.signal;
   }
 
   /** Continues at `offset` and discards everything that was fetched.
@@ -227,7 +230,7 @@ export class Partition {
     this.position = offset;
   }
 
-  #beyondGap(offset: number): number {
+  #afterGap(offset: number): number {
     const { from, until } = this.#gap;
     return offset >= from && offset < until ? until : offset;
   }

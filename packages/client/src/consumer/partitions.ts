@@ -17,7 +17,8 @@ export interface PartitionsOptions {
   readonly signal: AbortSignal;
 }
 
-/** The partitions that a consumer reads at present. Fetches their records ahead, and delivers them in turn. */
+/** The partitions that a consumer reads at present. Prefetches their records, and delivers them round-robin to the reader (the application's
+ * loop or `run` callback). */
 export class Partitions {
   readonly #options: PartitionsOptions;
   readonly #fetcher: Fetcher;
@@ -26,8 +27,9 @@ export class Partitions {
   #allPaused = false;
   /** The pause state of each partition that the program has named in `pause` or `resume`, by label. Kept while the partition is assigned to another
    * consumer. */
-  readonly #chosenPaused = new Map<string, boolean>();
+  readonly #pausedByLabel = new Map<string, boolean>();
   #failure: Error | null = null;
+  /** Ends the wait of `next` or `waitForWake`. */
   #wake: () => void = () => {};
   /** Called when partitions are resumed, and when partitions were removed. */
   onChange: () => void = () => {};
@@ -40,7 +42,7 @@ export class Partitions {
       settings,
       arrived: (partition) => {
         this.#ready.add(partition);
-        // The reader is woken in the next turn of the event loop. The reader may use up a whole turn, so the next fetch should be sent first.
+        // Wakes the reader only in the next turn of the event loop, so that the next fetch is sent before the reader occupies the thread.
         cluster.host.clock.soon(() => this.#wake());
       },
       outOfRange: (partition) => void this.#reset(partition),
@@ -59,12 +61,12 @@ export class Partitions {
     return this.#all;
   }
 
-  /** See {@link Consumer.unread}. */
+  /** Makes the reader get batches that decode their records on demand. See {@link Consumer.unread}. */
   leaveUnread(): void {
     this.#ready.leavesUnread = true;
   }
 
-  /** Whether all records before the ends have been delivered. */
+  /** Whether every partition has been delivered up to its end offset (`until: "end"`). */
   get finished(): boolean {
     return this.#all.every((each) => each.finished);
   }
@@ -85,11 +87,11 @@ export class Partitions {
   /** Adds partitions. Each is fetched once it has a position. */
   add(partitions: readonly Partition[]): void {
     this.#all.push(...partitions);
-    for (const partition of partitions) partition.paused ||= this.#chosenPaused.get(partition.label) ?? this.#allPaused;
+    for (const partition of partitions) partition.paused ||= this.#pausedByLabel.get(partition.label) ?? this.#allPaused;
     this.#fetcher.add(partitions);
   }
 
-  /** Discards partitions and what was fetched of them. */
+  /** Removes partitions and discards their fetched records. */
   remove(partitions: readonly Partition[]): void {
     const removed = new Set(partitions);
     this.#all = this.#all.filter((partition) => !removed.has(partition));
@@ -129,7 +131,7 @@ export class Partitions {
     }
   }
 
-  /** Resolves when a waiting reader is woken, at the latest after `withinMs`. */
+  /** Resolves when records arrive, the partitions change or {@link wake} is called, at the latest after `withinMs`. */
   async woken(withinMs: number): Promise<void> {
     const { clock } = this.#options.cluster.host;
     await new Promise<void>((resolve) => {
@@ -176,13 +178,13 @@ export class Partitions {
   pause(chosen: readonly TopicPartition[] | undefined, paused: boolean): void {
     // A partition that was paused and is with another consumer now may be resumed too.
     const isWithOtherConsumer = (label: string): boolean =>
-      !paused && this.#chosenPaused.has(label) && !this.#all.some((each) => each.label === label);
+      !paused && this.#pausedByLabel.has(label) && !this.#all.some((each) => each.label === label);
     const present = chosen?.filter(({ topic, partition }) => !isWithOtherConsumer(`${topic}-${partition}`)).map((each) => this.find(each));
     if (chosen === undefined) {
       this.#allPaused = paused;
-      this.#chosenPaused.clear();
+      this.#pausedByLabel.clear();
     }
-    for (const { topic, partition } of chosen ?? []) this.#chosenPaused.set(`${topic}-${partition}`, paused);
+    for (const { topic, partition } of chosen ?? []) this.#pausedByLabel.set(`${topic}-${partition}`, paused);
     for (const partition of present ?? this.#all) {
       partition.paused = paused;
       if (!paused) this.arrived(partition);
@@ -191,7 +193,8 @@ export class Partitions {
     this.#fetcher.schedule();
   }
 
-  /** @throws ConsumeError */
+  /** Discards the fetched records of the partitions, and continues at the targets.
+   * @throws ConsumeError */
   async seek(targets: readonly PartitionTarget[]): Promise<void> {
     for (const { partition } of targets) this.#fetcher.freed(partition.clearPosition());
     await this.locate(targets);
@@ -221,6 +224,7 @@ export class Partitions {
     this.#fail(partition, error instanceof ConsumeError ? error : new ConsumeError(kind, topic.name, number, messageOf(error), error));
   }
 
+  /** Handles OFFSET_OUT_OF_RANGE from a fetch. */
   async #reset(partition: Partition): Promise<void> {
     const { cluster, settings, signal } = this.#options;
     const { generation, fetchOffset, topic, partition: number } = partition;
@@ -234,7 +238,7 @@ export class Partitions {
       const offset = await resetOffset(cluster, partition, settings.offsetReset, settings.isolation, signal);
       if (partition.generation !== generation) return;
       this.#fetcher.freed(partition.reset(offset));
-      // The same leader has the offset after all, so it refused the fetch because it does not know the leader epoch that the fetch named.
+      // The offset is in range and the leader is unchanged. So the fetch failed only because the leader does not know the epoch of the last fetched record.
       if (offset === fetchOffset && cluster.metadata.leadership(topic.id, number) === leadership) partition.forgetEpochs();
       this.#wake();
     } catch (error) {
@@ -250,8 +254,8 @@ export class Partitions {
     // The log may have lost a whole leader epoch and still be longer than the offset. Then it is unknown which of the records were replaced.
     const isLossKnown = offset < from;
     if (isLossKnown && settings.offsetReset === "none") {
-      const why = `the cluster has lost the records from offset ${offset} on that were read, and offsetReset is none`;
-      const fix = `seek to offset ${offset} to read what has taken their place, or set offsetReset to earliest or latest`;
+      const why = `the cluster has lost records that were already read, from offset ${offset} on, and offsetReset is none`;
+      const fix = `seek to offset ${offset} to read the records that replaced them, or set offsetReset to earliest or latest`;
       return this.#fail(
         partition,
         new ConsumeError("OFFSET_OUT_OF_RANGE", topic.name, number, `Cannot consume ${label} from offset ${from}: ${why}; ${fix}`),
@@ -260,7 +264,7 @@ export class Partitions {
     if (isLossKnown)
       cluster.logger.warn(
         { topic: topic.name, partition: number, from, to: offset },
-        "the cluster has lost records that were read; continuing with what has taken their place",
+        "the cluster has lost records that were already read; continuing with the records that replaced them",
       );
     // The seek discards the buffer, so it goes back to `position` if records before `offset` are not delivered yet.
     this.#fetcher.freed(partition.seek(Math.min(offset, partition.position)));

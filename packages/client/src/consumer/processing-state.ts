@@ -1,16 +1,17 @@
-/** Tells whether the reader is processing records of one partition, so that the group takes the partition away only afterwards. */
+/** Tracks whether the reader (the application's loop or `run` callback) is processing records of one partition. A rebalance releases the partition only
+ * once it is idle. */
 export class ProcessingState {
   /** How many records or batches the reader is processing. */
   #running = 0;
   #overtaken = false;
   readonly #waitingForIdle: (() => void)[] = [];
 
-  /** Whether the reader is processing records, or has yet to process a record that later ones have overtaken. */
+  /** Whether the reader is processing records, or an overtaken record (see {@link overtaken}) is still unfinished. */
   get isActive(): boolean {
     return this.#running > 0 || this.#overtaken;
   }
 
-  /** Whether a parallel run has processed later records before one that still waits. */
+  /** Set by a `run` with concurrency while a record is unfinished although delivery has moved past it, for example to records with other keys. */
   set overtaken(overtaken: boolean) {
     this.#overtaken = overtaken;
     this.#checkIdle();

@@ -18,21 +18,21 @@ export interface ReaderOptions {
   readonly cluster: Cluster;
   readonly group: string | null;
   readonly source: PartitionSource;
-  /** The most records to deliver. */
+  /** The maximum number of records to deliver. */
   readonly count: number;
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
   /** The signal of the caller, which closes the consumer too. */
   readonly signal: AbortSignal | undefined;
   /** Called when a loop or `run` begins and ends. */
-  readonly onRead: (isRead: boolean) => void;
-  /** See {@link ExactlyOnceRunOptions.onFenced}. */
+  readonly onRead: (isActive: boolean) => void;
+  /** Called by `runExactlyOnce` once every former process with the same transactional id is fenced. */
   readonly onFenced: (transactionalId: string) => void;
-  /** Called after the consumer was closed, once the last record is processed. */
+  /** Does the final commit of a closed consumer. Called once the last record is processed. */
   readonly finished: () => Promise<void>;
 }
 
-/** Iterates over records or batches, or calls functions with them. Only one reader may be active at a time. */
+/** Implements the ways to read from a consumer: `for await` loops, `run` and `runExactlyOnce`. Only one of them may be active at a time. */
 export class Reader<R> {
   readonly #options: ReaderOptions;
   readonly #budget: RecordBudget;
@@ -57,7 +57,7 @@ export class Reader<R> {
     return this.#running;
   }
 
-  /** See {@link DeliveryTracker.lost}. */
+  /** The partition of the record in progress, if the group has reassigned it meanwhile; else null. */
   get lost(): Partition | null {
     return this.#delivery.lost;
   }
@@ -78,8 +78,8 @@ export class Reader<R> {
   async run(options: RunOptions<R>): Promise<void> {
     const settings = runSettings(options);
     const { signal } = options;
-    const isPlain = settings.concurrency === 1 && settings.attempts === 1 && settings.deadLetterTopic === null;
-    await this.#run(() => (isPlain ? this.#runInTurn(settings, signal) : this.#runInParallel(settings, signal)));
+    const isSequential = settings.concurrency === 1 && settings.attempts === 1 && settings.deadLetterTopic === null;
+    await this.#run(() => (isSequential ? this.#runSequentially(settings, signal) : this.#runInParallel(settings, signal)));
   }
 
   /** @param commits the commits of the consumer's group
@@ -96,11 +96,11 @@ export class Reader<R> {
 
   async #run(run: () => Promise<void>): Promise<void> {
     this.#begin();
-    this.#running = this.#untilEnd(run);
+    this.#running = this.#runAndCleanUp(run);
     await this.#running;
   }
 
-  async #untilEnd(run: () => Promise<void>): Promise<void> {
+  async #runAndCleanUp(run: () => Promise<void>): Promise<void> {
     const { closing, finished } = this.#options;
     try {
       await run();
@@ -110,7 +110,7 @@ export class Reader<R> {
     }
   }
 
-  async #runInTurn({ each, callback }: RunSettings, signal: AbortSignal | undefined): Promise<void> {
+  async #runSequentially({ each, callback }: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { closing, source } = this.#options;
     const take = each === "record" ? () => this.#delivery.record() : () => this.#delivery.batch();
     const stopListening = signal === undefined ? null : onAbort(signal, () => source.partitions.wake());
@@ -166,7 +166,7 @@ export class Reader<R> {
     // If the signal aborted before reading began, reading ends at once without an error.
     const { closing, signal } = this.#options;
     if (closing.aborted && signal?.aborted !== true) throw new ClosedError("read", "this consumer");
-    if (this.#reading) throw new ClosedError("read", "this consumer", "being read already, by another loop or run");
+    if (this.#reading) throw new ClosedError("read", "this consumer", "already being read by another loop or run");
     this.#reading = true;
     this.#options.onRead(true);
   }

@@ -9,7 +9,7 @@ export class ReadyPartitions {
   readonly #freed: (bytes: number) => void;
   readonly #ready = new Set<Partition>();
   readonly #failed = new Set<Partition>();
-  /** Whether the reader gets {@link UnreadBatch}es in place of records. */
+  /** Whether the consumer delivers {@link UnreadBatch}es, which decode their records on demand, instead of records. */
   leavesUnread = false;
 
   /** @param freed called with the number of bytes that left the buffer */

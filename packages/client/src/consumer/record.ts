@@ -3,7 +3,7 @@ import type { ReceivedRecord } from "./api.ts";
 
 type Fields<V, K> = Omit<ReceivedRecord<V, K>, "header">;
 
-/** A record as the reader gets it. `header` is a method of the prototype, so that records can be cloned, compared and printed like plain objects. */
+/** A record as a consumer delivers it. `header` is a method of the prototype, so that records can be cloned, compared and printed like plain objects. */
 export class Received<V, K> implements ReceivedRecord<V, K> {
   readonly topic: string;
   readonly partition: number;
@@ -32,6 +32,7 @@ export class Received<V, K> implements ReceivedRecord<V, K> {
 
 const NO_HEADERS: ReceivedRecord["headers"] = Object.freeze([]);
 
+/** Returns the headers with their values as Buffers, without copying the bytes. */
 export function headerBuffers(headers: readonly Header[]): ReceivedRecord["headers"] {
   return headers.length === 0 ? NO_HEADERS : headers.map(({ key, value }) => ({ key, value: value && bufferView(value, 0, value.length) }));
 }

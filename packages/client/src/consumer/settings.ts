@@ -22,11 +22,12 @@ export interface ConsumerSettings {
   /** Empty for a member of a group, which gets its partitions from the cluster. */
   readonly assignments: readonly Assignment[];
   readonly group: string | null;
-  /** null for a consumer with assigned partitions. */
+  /** null for a consumer with the option `assign`, which does not join its group. */
   readonly membership: GroupSettings | null;
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly autoCommit: boolean;
   readonly autoCommitIntervalMs: number;
+  /** 0: `read_uncommitted`, 1: `read_committed`. */
   readonly isolation: 0 | 1;
   readonly maxWaitMs: number;
   readonly minBytes: number;
@@ -57,14 +58,15 @@ const OPTIONS_OF_MEMBERS = [
 /** Options of `run`, which users easily pass to the consumer by mistake. */
 const OPTIONS_OF_RUN = ["concurrency", "retry", "order", "deadLetterTopic", "eachRecord", "eachBatch"];
 
-/** @throws OptionError */
+/** Validates the options of a consumer and fills in the defaults.
+ * @throws OptionError */
 export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions<string | Topic<unknown, unknown>>): ConsumerSettings {
   const isMember = "topics" in options;
   for (const name of Object.keys(options)) {
     if (OPTIONS_OF_RUN.includes(name))
-      throw new OptionError(name, `Cannot use ${name} here: it belongs to run, as in consumer.run({ ${name}: … })`);
+      throw new OptionError(name, `Cannot use ${name} here: it is an option of run, as in consumer.run({ ${name}: … })`);
     if (!isMember && OPTIONS_OF_MEMBERS.includes(name))
-      throw new OptionError(name, `Cannot use ${name} with assign: it is for members of a group, which name topics instead`);
+      throw new OptionError(name, `Cannot use ${name} with assign: it applies only to members of a group; use the option topics instead of assign`);
   }
   onlyKnown("the consumer", options, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;

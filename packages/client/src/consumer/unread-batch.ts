@@ -16,8 +16,9 @@ export class UnreadBatch {
   readonly sizeBytes: number;
   readonly #partition: Partition;
   readonly #header: BatchHeader;
+  /** A cursor over the encoded records. */
   readonly #places: RecordPlaces;
-  /** The offset of the first record that the reader wants. */
+  /** The consumer's position: records before this offset are skipped. */
   readonly #from: number;
   readonly #origin: Origin;
 

@@ -3,7 +3,7 @@ import type { TopicPartitionOffset } from "../consumer/api.ts";
 import type { HeadersInput } from "../topic/headers.ts";
 import type { Topic } from "../topic/topic.ts";
 
-/** What {@link Producer.send} takes. With a plain topic name, keys and values are text or bytes. */
+/** A record for {@link Producer.send}. With a plain topic name, keys and values are text or bytes. */
 export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array> {
   /** null writes a tombstone: on a compacted topic it deletes the key. */
   readonly value: V | null;
@@ -19,7 +19,7 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
   readonly timestamp?: number;
 }
 
-/** The place of an acknowledged record in the log. */
+/** The position of an acknowledged record in the log. */
 export interface RecordMetadata {
   readonly topic: string;
   readonly partition: number;
@@ -33,6 +33,7 @@ export interface PartitionerInput {
   readonly topic: string;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
+  /** The number of partitions of the topic. */
   readonly partitions: number;
 }
 
@@ -48,11 +49,11 @@ export interface SendOptions {
 }
 
 export interface ProducerOptions {
-  /** When a record counts as sent. `all` (default): enough replicas hold it, as durable as the topic's flush policy says. 1: the leader holds it. 0: at
+  /** When a record counts as sent. `all` (default): enough replicas have stored it, flushed if the topic's flush policy says so. 1: the leader has it. 0: at
    * once, without an answer. */
   readonly acks?: "all" | 1 | 0;
   /** How long a batch waits for more records. 5 ms by default; 0 sends the records of one turn of the event loop together. While another batch of
-   * its partition is in flight, a batch takes more records until that one is acknowledged or it is full. */
+   * its partition is in flight, a batch accepts more records until that one is acknowledged or it is full. */
   readonly lingerMs?: number;
   /** The largest size of a batch. 1 000 000 by default, just below the default of `max.message.bytes`. If a topic has a lower limit, that
    * applies. */
@@ -74,15 +75,15 @@ export interface ProducerOptions {
   readonly transactionTimeoutMs?: number;
 }
 
-/** A consumer, as far as {@link Transaction.commitOffsets} uses it. */
+/** The part of a consumer that {@link Transaction.commitOffsets} needs. */
 export interface OffsetSource {
   /** @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
   commitWithin(producer: pb.TransactionalProducer, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;
 }
 
-/** What the callback of {@link Producer.transaction} gets. Its methods need not be awaited: the transaction is committed once all have succeeded, and aborted if one
- * fails. */
+/** The argument of the callback of {@link Producer.transaction}. Its methods need not be awaited: the transaction is committed once all have succeeded,
+ * and aborted if one fails. */
 export interface Transaction {
   /** Like {@link Producer.send}. */
   send<V, K>(topic: Topic<V, K>, record: OutgoingRecord<V, K>, options?: SendOptions): Promise<RecordMetadata>;

@@ -3,19 +3,20 @@ import type { ProduceError } from "../errors.ts";
 import type { BatchMemory } from "./batch-memory.ts";
 import type { Outgoing } from "./outgoing.ts";
 
-/** Receives the outcomes of the records of one call, each with the record's index in the call. */
+/** Receives the outcomes of the records of one `send` or `sendAll` call, each with the record's index in the call. */
 export interface Delivery {
   /** Takes the fields of a {@link RecordMetadata} as arguments, because not every call needs the object. */
   delivered(index: number, topic: string, partition: number, offset: number, timestamp: number): void;
   failed(error: ProduceError, index: number): void;
 }
 
-/** Records of one partition that are sent together. A batch is open while it takes records, then sealed, then sent, then settled (acknowledged or failed). */
+/** Records of one partition that are sent together. A batch is open while it accepts records, then sealed, then sent, then settled (acknowledged or failed). */
 export class Batch {
   readonly #writer: BatchWriter;
   readonly #memory: BatchMemory;
   /** The timestamp of each record. */
   readonly timestamps: number[] = [];
+  /** For each record, the receiver of its outcome. */
   readonly deliveries: Delivery[] = [];
   /** The index of each record in its call. */
   readonly indexes: number[] = [];
@@ -110,7 +111,7 @@ export class Batch {
   #part(from: number, until: number): Batch {
     const part = new Batch(this.startedMs, this.#memory, this.bytes);
     for (const record of decodeBatchSync(this.encode({})).slice(from, until)) part.#writer.append(record);
-    // One by one, because `push(...items)` takes only about a hundred thousand arguments.
+    // One by one, because `push(...items)` accepts only about a hundred thousand arguments.
     for (const timestamp of this.timestamps.slice(from, until)) part.timestamps.push(timestamp);
     for (const delivery of this.deliveries.slice(from, until)) part.deliveries.push(delivery);
     for (const index of this.indexes.slice(from, until)) part.indexes.push(index);

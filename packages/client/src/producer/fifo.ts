@@ -1,3 +1,4 @@
+/** The array is compacted once more than this many slots at its start are empty, and they are more than half of it. */
 const compactAbove = 1024;
 
 /** A first-in-first-out queue with constant cost per item. `Array.shift` moves all remaining items once there are thousands. */

@@ -12,21 +12,22 @@ interface Lingering {
 export class Linger {
   readonly #clock: Clock;
   readonly #lingerMs: number;
-  readonly #due: (queue: PartitionQueue) => void;
+  readonly #onDue: (queue: PartitionQueue) => void;
   #waiting: Lingering[] = [];
   #timer: Timer | null = null;
   #flushes = 0;
 
-  constructor(clock: Clock, lingerMs: number, due: (queue: PartitionQueue) => void) {
+  /** @param onDue called when the open batch of a queue has waited long enough */
+  constructor(clock: Clock, lingerMs: number, onDue: (queue: PartitionQueue) => void) {
     this.#clock = clock;
     this.#lingerMs = lingerMs;
-    this.#due = due;
+    this.#onDue = onDue;
   }
 
   add(queue: PartitionQueue, batch: Batch): void {
     if (this.#lingerMs === 0 || this.#flushes > 0) {
       batch.due = true;
-      this.#due(queue);
+      this.#onDue(queue);
       return;
     }
     this.#waiting.push({ queue, batch, dueMs: this.#clock.monotonicMs() + this.#lingerMs });
@@ -60,7 +61,7 @@ export class Linger {
   #release(waiting: readonly Lingering[]): void {
     for (const { queue, batch } of waiting) {
       batch.due = true;
-      if (queue.open === batch) this.#due(queue);
+      if (queue.open === batch) this.#onDue(queue);
     }
   }
 }

@@ -7,7 +7,7 @@ import type { Topic } from "../topic/topic.ts";
 import type { OutgoingRecord } from "./api.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
 
-/** The most that a record takes besides its key, value and headers: lengths, deltas and attributes. */
+/** The maximum size of a record apart from its key, value and headers: lengths, deltas and attributes. */
 const RECORD_OVERHEAD_BYTES = 32;
 const HEADER_OVERHEAD_BYTES = 10;
 /** Text keys of up to this length stay text until they are written into a batch. Longer ones become bytes at once, because their hash needs the bytes. */
@@ -16,18 +16,19 @@ export const SHORT_KEY = 40;
 const MAX_ESTIMATED_LENGTH = 1_000;
 const MAX_CHARACTER_BYTES = 3;
 const NO_HEADERS: [] = [];
-/** The year 33658. */
+/** The largest allowed `deliverAt`, in the year 33658. */
 const LATEST_DELIVERY_MS = 999_999_999_999_999;
 
 /** A record whose key, value and headers are encoded, ready for a batch. */
 export interface Outgoing extends RecordToEncode {
   /** The partition that the caller chose, or null. */
   readonly partition: number | null;
-  /** The most bytes that it takes in a batch before compression. */
+  /** An upper bound of its size in a batch, before compression. */
   readonly bytes: number;
 }
 
-/** @throws ProduceError when it cannot be written or is too large; OptionError for a partition or timestamp out of range */
+/** Validates and encodes a record that the application sends.
+ * @throws ProduceError when it cannot be encoded or is too large; OptionError for a partition or timestamp out of range */
 export function toOutgoing(topic: string | Topic<unknown, unknown>, input: OutgoingRecord<unknown, unknown>, nowMs: number): Outgoing {
   const name = typeof topic === "string" ? topic : topic.name;
   const { timestamp = nowMs, partition = null } = input;
@@ -53,7 +54,8 @@ export function toOutgoing(topic: string | Topic<unknown, unknown>, input: Outgo
   return checkSize(name, { key, value, headers, timestamp, partition, bytes });
 }
 
-/** @throws OptionError for a time that a share group could not read, or that is obviously a mistake */
+/** Returns the headers plus the one that tells share groups when to deliver the record.
+ * @throws OptionError for a time that a share group could not read, or that is obviously a mistake */
 function withDeliveryTime(topic: string, headers: HeadersInput, deliverAt: number, nowMs: number): HeadersInput {
   // A delay, or a time in seconds, would be a time in 1970, and the record would be delivered at once.
   const isMistaken = deliverAt > 0 && deliverAt < nowMs / 100;
@@ -74,7 +76,7 @@ function checkSize(topic: string, outgoing: Outgoing): Outgoing {
     topic,
     outgoing.partition,
     "not-appended",
-    `Cannot send a record of ${outgoing.bytes} bytes to "${topic}": no message may exceed ${MAX_RECORD_BYTES} bytes; split it, or store it elsewhere and send where`,
+    `Cannot send a record of ${outgoing.bytes} bytes to "${topic}": no message may exceed ${MAX_RECORD_BYTES} bytes; split it, or store it elsewhere and send a reference to it`,
   );
 }
 

@@ -14,7 +14,7 @@ export interface ProducerId {
   readonly isTransactional: boolean;
 }
 
-/** The batches of one partition, from the first record to the outcome, and their sequence numbers.
+/** A producer's batches for one partition, until each is acknowledged or has failed, and their sequence numbers.
  *
  * A batch gets its sequence when it is first sent and keeps it over all retries, so that the broker recognizes a duplicate. If a batch fails permanently,
  * its sequence is missing, and the broker refuses every later one of this producer id. From then on no new batch gets a sequence. Batches that were
@@ -25,16 +25,18 @@ export class PartitionQueue {
   readonly idempotent: boolean;
   readonly #partitioner: TopicPartitioner;
   topic: TopicInfo;
-  /** The batch that still takes records. */
+  /** The batch that still accepts records. */
   open: Batch | null = null;
   /** The size of the previous batch: the next one will probably need as much memory. */
   lastBatchBytes = 0;
   producerId: ProducerId | null = null;
   /** The node that the last batch was sent to. */
   sentTo: number | null = null;
+  /** Whether the queue waits for a new producer id. */
   awaitsProducerId = false;
   /** Nothing is sent before this monotonic time. */
   retryAtMs = Number.NEGATIVE_INFINITY;
+  /** How many attempts have failed since the last acknowledgement. */
   failures = 0;
   /** The leader and its epoch at the last failure: a new leader is tried without waiting. */
   failedUnder: string | null = null;
@@ -90,7 +92,7 @@ export class PartitionQueue {
     this.#sequenceGap = false;
   }
 
-  /** The open batch takes no more records, and records without a key go on to another partition. */
+  /** Closes the open batch. Records without a key then go to another partition (sticky partitioning). */
   seal(): void {
     if (this.open === null) return;
     this.#sealed.push(this.open);
@@ -102,7 +104,7 @@ export class PartitionQueue {
   /** Returns the next batch to send, or to encode first; null if none may be sent now.
    *
    * Without idempotence only one batch is in flight, because a retry could otherwise overtake the next one. With idempotence there is also only one until
-   * the first acknowledgement, because a broker accepts any first sequence of a producer id that it does not know (P17). */
+   * the first acknowledgement, because a broker accepts any first sequence of a producer id that it does not know, and would miss a gap. */
   take(nowMs: number): Batch | null {
     if (nowMs < this.retryAtMs) return null;
     const window = this.idempotent && this.#producerIdKnown ? MAX_IN_FLIGHT : 1;
@@ -110,13 +112,13 @@ export class PartitionQueue {
     for (const batch of this.#sent) if (batch.inFlight) inFlight++;
     if (inFlight >= window) return null;
     const retry = this.#sent.find((batch) => !batch.inFlight && !batch.acknowledged);
-    // Several batches may be compressed at the same time.
+    // A batch that is still being compressed does not hold up the next one, so that several can be compressed at the same time.
     if (retry === undefined || retry.encoding) return this.#takeNew(window);
     return retry.waitsFor === null || !this.#sent.includes(retry.waitsFor) ? retry : null;
   }
 
-  /** An acknowledged batch stays in the window until all earlier ones are acknowledged. The broker remembers only the last five batches and would not
-   * recognize a duplicate of an older one. */
+  /** Marks the batch as acknowledged. It still counts against `MAX_IN_FLIGHT` until all earlier ones are acknowledged too:
+   * the broker remembers only the last five batches and would not recognize a duplicate of an older one. */
   acknowledged(batch: Batch): void {
     batch.acknowledged = true;
     this.#removeAcknowledged();
@@ -189,7 +191,7 @@ export class PartitionQueue {
 
   #takeNew(window: number): Batch | null {
     if (this.#sequenceGap || this.#sent.length >= window || (this.idempotent && this.producerId === null)) return null;
-    // While another batch is in flight the open one takes more records: few large batches are faster than many small ones.
+    // While another batch is in flight the open one accepts more records: few large batches are faster than many small ones.
     if (this.#sealed.length === 0 && this.open?.due === true && this.#sent.length === 0) this.seal();
     const batch = this.#sealed.shift();
     if (batch === undefined) return null;

@@ -29,7 +29,7 @@ export class GroupCallbacks {
   async #call(name: keyof GroupSettings["callbacks"], partitions: readonly Partition[]): Promise<void> {
     const { group, callbacks, rebalanceTimeoutMs } = this.#settings;
     const { host, logger } = this.#cluster;
-    // The group takes all partitions from a member that exceeds `rebalanceTimeoutMs`. Half of that time is reserved for finishing the records in progress.
+    // The group removes a member that exceeds `rebalanceTimeoutMs`. Finishing the records in progress may use half of that time; a callback gets a third.
     const limit = deadline(host.clock, rebalanceTimeoutMs / 3, name);
     try {
       const named = partitions.map(({ topic, partition }) => ({ topic: topic.name, partition }));

@@ -18,12 +18,12 @@ export interface GroupEndOptions extends AssignmentOptions {
   readonly partitions: Partitions;
 }
 
-/** Decides when reading with `until: "end"` is over: once the group as a whole has processed the records that its topics held when this consumer began. */
+/** Decides when a group member with the option `until: "end"` stops: once the whole group has processed all records that existed when this member began. */
 export class GroupEnd {
   readonly #options: GroupEndOptions;
   /** The end offsets that the group has not committed yet; null before {@link begin}. */
   #pendingEnds: Map<Partition, number> | null = null;
-  #watches: (() => void)[] = [];
+  #unwatchers: (() => void)[] = [];
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** The uncommitted offset ranges at the last check, as text. `#remainingSinceMs` is the time at which they last changed. */
   #remaining = "";
@@ -34,14 +34,14 @@ export class GroupEnd {
     options.signal.addEventListener("abort", () => this.#unwatch(), { once: true });
   }
 
-  /** Notes the present end offsets of all topics, unless that is done already.
+  /** Records the current end offsets of all subscribed topics, on the first successful call.
    * @throws ConsumeError when a topic does not exist, or the leader of a partition does not answer in time */
   async begin(signal: AbortSignal): Promise<void> {
     if (this.#pendingEnds !== null) return;
     const { cluster, settings } = this.#options;
     try {
-      const names = await this.#names(signal);
-      this.#watches = names.map((name) => cluster.metadata.watch(name));
+      const names = await this.#topicNames(signal);
+      this.#unwatchers = names.map((name) => cluster.metadata.watch(name));
       const topics = await Promise.all(names.map((name) => resolveTopic(cluster, name, signal)));
       const all = topics.flatMap((info) => info.partitions.map(({ partition }) => new Partition(info, partition, null)));
       const requests = all.map((partition) => ({ partition, timestamp: LATEST }));
@@ -52,8 +52,9 @@ export class GroupEnd {
     }
   }
 
-  /** Called when the consumer has delivered its own partitions up to their ends. While other members still read, this consumer goes on with newer records: a
-   * member that started later has later end offsets, and may be waiting for those records to be committed.
+  /** Returns whether the group has reached the end. Called when this consumer has delivered its own partitions up to their end offsets.
+   * While other members still read, this consumer continues with newer records: a member that started later has later end offsets, and may be
+   * waiting for those records to be committed.
    * @throws GroupError with `autoCommit: false`, when no member commits any more; the signal's reason */
   async isReached(signal: AbortSignal): Promise<boolean> {
     const { cluster, group } = this.#options;
@@ -61,7 +62,7 @@ export class GroupEnd {
     try {
       remaining = await this.#findRemaining(signal);
       if (remaining === "") return true;
-      await this.#extend(signal);
+      await this.#extendEndOffsets(signal);
     } catch (error) {
       signal.throwIfAborted();
       const what = `cannot find out whether group "${group.group}" has reached the end; trying again`;
@@ -71,7 +72,7 @@ export class GroupEnd {
     return false;
   }
 
-  /** @returns which records the group has not committed yet; empty if it has reached the end */
+  /** @returns the offset ranges that the group has not committed yet, as text; empty if it has reached the end */
   async #findRemaining(signal: AbortSignal): Promise<string> {
     const { cluster, settings, commits, partitions } = this.#options;
     const pendingEnds = this.#pendingEnds ?? new Map<Partition, number>();
@@ -91,7 +92,7 @@ export class GroupEnd {
     }));
     for (const [partition, next] of await offsetsAt(cluster, requests, settings.isolation, signal))
       if (next < 0 || next >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
-    // With autoCommit: false the program may commit its own partitions only after the last record, so they do not count as left.
+    // With autoCommit: false the program may commit its own partitions only after the last record, so they do not count as remaining.
     const own = settings.autoCommit ? [] : partitions.all.filter(({ finished }) => finished).map(({ label }) => label);
     const remaining = [...pendingEnds].filter(([{ label }]) => !own.includes(label));
     return remaining
@@ -100,7 +101,7 @@ export class GroupEnd {
   }
 
   /** Advances `endOffset` of the partitions that this consumer has finished to their current end offsets. */
-  async #extend(signal: AbortSignal): Promise<void> {
+  async #extendEndOffsets(signal: AbortSignal): Promise<void> {
     const { cluster, settings, partitions } = this.#options;
     const requests = partitions.all.filter(({ finished }) => finished).map((partition) => ({ partition, timestamp: LATEST }));
     const ends = await offsetsAt(cluster, requests, settings.isolation, signal);
@@ -109,7 +110,7 @@ export class GroupEnd {
     if (longer.length > 0) partitions.start(longer.map(([partition]) => partition));
   }
 
-  async #names(signal: AbortSignal): Promise<readonly string[]> {
+  async #topicNames(signal: AbortSignal): Promise<readonly string[]> {
     const { cluster, group } = this.#options;
     const { names, expression } = group;
     if (expression === null) return names;
@@ -117,11 +118,11 @@ export class GroupEnd {
     const { topics } = await cluster.call("metadata", { case: "metadata", value }, { signal });
     const found = topics.map(({ name }) => name).filter((name) => expression.test(name));
     if (found.length > 0) return found;
-    const why = `Cannot consume ${String(expression)} until the end: no topic has such a name`;
+    const why = `Cannot consume ${String(expression)} until the end: no topic name matches`;
     throw new ConsumeError("UNKNOWN_TOPIC_OR_PARTITION", String(expression), null, why);
   }
 
-  /** Logs which offsets are left. Members that all commit only after their last record would wait for each other for ever: that deadlock is reported as an
+  /** Logs the remaining offsets. If all members commit only after their last record, they wait for each other forever; this deadlock is reported as an
    * error.
    * @throws GroupError */
   #noteRemaining(remaining: string): void {
@@ -142,6 +143,6 @@ export class GroupEnd {
   }
 
   #unwatch(): void {
-    for (const end of this.#watches.splice(0)) end();
+    for (const unwatch of this.#unwatchers.splice(0)) unwatch();
   }
 }

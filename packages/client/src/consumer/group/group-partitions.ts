@@ -14,32 +14,33 @@ import { ProgressWatch } from "./progress-watch.ts";
 import { WaitingWatch } from "./waiting-watch.ts";
 
 /** How long a consumer that leaves its group waits for the record that is being processed. After this time the other members get its partitions anyway. */
-const LAST_RECORD_MS = 30_000;
+const LAST_RECORD_TIMEOUT_MS = 30_000;
 /** With `until: "end"`, a consumer that has read its own partitions checks the progress of the other members at this interval. */
-const END_CHECK_MS = 500;
+const END_CHECK_INTERVAL_MS = 500;
 
 type GroupPartitionsOptions = Omit<HandoverOptions, "partitions" | "member" | "onReady">;
 
-/** The partitions that a group gives to this consumer, one of its members. */
+/** The partitions of a consumer that is a group member. Connects the heartbeats (`Member`), the starting and releasing of partitions after a rebalance
+ * (`Handover`), and the watches that report a consumer that makes no progress. */
 export class GroupPartitions implements PartitionSource {
   readonly partitions: Partitions;
   hasStarted = false;
   readonly #options: GroupPartitionsOptions;
   readonly #member: Member;
   readonly #handover: Handover;
-  readonly #progress: ProgressWatch;
-  /** null for a consumer that reads without an end. */
-  readonly #end: GroupEnd | null;
-  /** null for a consumer that reads to an end: a missing topic is an error then. */
-  readonly #missing: MissingWatch | null;
-  readonly #waiting: WaitingWatch;
+  readonly #progressWatch: ProgressWatch;
+  /** null unless the consumer has the option `until: "end"`. */
+  readonly #endDetector: GroupEnd | null;
+  /** null with `until: "end"`, where a missing topic is an error. */
+  readonly #missingTopicsWatch: MissingWatch | null;
+  readonly #noPartitionsWatch: WaitingWatch;
   /** Settles when the consumer has left the group because no loop or `run` read from it. */
-  #leavingUnread: Promise<void> = Promise.resolve();
+  #leavingWhileIdle: Promise<void> = Promise.resolve();
   #started: Promise<void> | null = null;
   #joining: { readonly joined: () => void; readonly refused: (error: Error) => void } | null = null;
   #leaving: Promise<void> | null = null;
   /** Whether the consumer is leaving the group, so that it takes over no more partitions. */
-  #isEnding = false;
+  #isLeaving = false;
 
   constructor(options: GroupPartitionsOptions) {
     this.#options = options;
@@ -49,25 +50,25 @@ export class GroupPartitions implements PartitionSource {
       cluster,
       settings: group,
       onAssignment: (topics) => {
-        if (!this.#isEnding) this.#handover.begin(topics);
+        if (!this.#isLeaving) this.#handover.begin(topics);
       },
-      onLost: (reason) => this.#lost(reason),
-      onRefused: (reason) => this.#refused(reason),
+      onLost: (reason) => this.#onLost(reason),
+      onRefused: (reason) => this.#onRefused(reason),
     });
     const onReady = (): void => this.#joining?.joined();
     this.#handover = new Handover({ ...options, partitions: this.partitions, member: this.#member, onReady });
     const { clock } = cluster.host;
     const { partitions } = this;
-    this.#progress = new ProgressWatch({ clock, logger: cluster.logger, group, partitions, onUnread: () => this.#leaveUnread() });
-    this.#end = options.settings.untilEnd ? new GroupEnd({ ...options, partitions }) : null;
-    this.#missing = options.settings.untilEnd ? null : new MissingWatch(cluster, group, signal);
-    this.#waiting = new WaitingWatch(cluster, group, () => partitions.all.length === 0, signal);
+    this.#progressWatch = new ProgressWatch({ clock, logger: cluster.logger, group, partitions, onUnread: () => this.#leaveWhileIdle() });
+    this.#endDetector = options.settings.untilEnd ? new GroupEnd({ ...options, partitions }) : null;
+    this.#missingTopicsWatch = options.settings.untilEnd ? null : new MissingWatch(cluster, group, signal);
+    this.#noPartitionsWatch = new WaitingWatch(cluster, group, () => partitions.all.length === 0, signal);
     commits.committer = this.#member;
     const stopListening = cluster.metadata.onChange(() => this.partitions.leadersMayHaveMoved());
     signal.addEventListener("abort", stopListening, { once: true });
   }
 
-  /** Joins the group, unless that is done already. Resolves when the consumer has its first partitions, of which there may be none.
+  /** Joins the group, unless that is done already. Resolves when the consumer has its first assignment, which may be empty.
    * @throws GroupError when the cluster refuses the consumer, or no broker answers in time */
   start(): Promise<void> {
     this.#started ??= this.#start().catch((error: unknown) => {
@@ -86,10 +87,10 @@ export class GroupPartitions implements PartitionSource {
       await abortable(this.start(), ended.signal);
       for (;;) {
         const cursor = await this.partitions.next(signal);
-        if (cursor !== null || this.#end === null || ended.signal.aborted) return cursor;
+        if (cursor !== null || this.#endDetector === null || ended.signal.aborted) return cursor;
         // Other members may still be reading, or die and leave their partitions to this consumer.
-        if (await this.#end.isReached(ended.signal)) return null;
-        if (this.partitions.finished && !ended.signal.aborted) await this.partitions.woken(END_CHECK_MS);
+        if (await this.#endDetector.isReached(ended.signal)) return null;
+        if (this.partitions.finished && !ended.signal.aborted) await this.partitions.woken(END_CHECK_INTERVAL_MS);
       }
     } catch (error) {
       if (ended.signal.aborted) return null;
@@ -100,8 +101,8 @@ export class GroupPartitions implements PartitionSource {
   }
 
   /** Called when a loop or `run` begins and ends. */
-  setRead(isRead: boolean): void {
-    this.#progress.isRead = isRead;
+  setRead(isActive: boolean): void {
+    this.#progressWatch.isRead = isActive;
   }
 
   /** See {@link Member.id}. */
@@ -140,21 +141,21 @@ export class GroupPartitions implements PartitionSource {
     let limit = newLimit();
     this.partitions.setFailure(null);
     try {
-      await abortable(this.#leavingUnread, limit.signal);
-      await this.#end?.begin(limit.signal);
+      await abortable(this.#leavingWhileIdle, limit.signal);
+      await this.#endDetector?.begin(limit.signal);
       await this.#handover.prepare(limit.signal);
       const joined = new Promise<void>((resolve, reject) => (this.#joining = { joined: resolve, refused: reject }));
       this.#member.join();
       // The session of a killed process with the same instance id may outlast `requestTimeoutMs`. The member decides when it has waited long enough.
-      const extend = (error: unknown): void => {
+      const extendOrRethrow = (error: unknown): void => {
         if (!limit.signal.aborted || signal.aborted || !this.#member.waitsForInstance) throw error;
         limit = newLimit();
       };
-      for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extend);
+      for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
       this.hasStarted = true;
-      this.#progress.start();
-      this.#missing?.start();
-      this.#waiting.start();
+      this.#progressWatch.start();
+      this.#missingTopicsWatch?.start();
+      this.#noPartitionsWatch.start();
     } catch (error) {
       if (!limit.signal.aborted || signal.aborted) throw error;
       const why = cluster.connectionErrors ?? messageOf(this.#member.failure ?? error);
@@ -168,19 +169,19 @@ export class GroupPartitions implements PartitionSource {
     }
   }
 
-  #lost(reason: ProtocolError): void {
+  #onLost(reason: ProtocolError): void {
     const { cluster, group } = this.#options;
     const count = this.#handover.lose();
     if (count === 0) return;
-    const what = `group "${group.group}" took ${count} partition${count === 1 ? "" : "s"} from this consumer, which joins again: ${reason.message}`;
+    const what = `group "${group.group}" took ${count} partition${count === 1 ? "" : "s"} from this consumer, which will rejoin: ${reason.message}`;
     cluster.logger.error({ group: group.group, partitions: count, error: reason.message }, what);
   }
 
-  #refused(reason: GroupError): void {
+  #onRefused(reason: GroupError): void {
     this.#started = null;
-    this.#progress.stop();
-    this.#missing?.stop();
-    this.#waiting.stop();
+    this.#progressWatch.stop();
+    this.#missingTopicsWatch?.stop();
+    this.#noPartitionsWatch.stop();
     this.#handover.lose();
     // The error goes to `start` if that is waiting for the join, and otherwise to the reader.
     if (this.#joining === null) this.partitions.setFailure(reason);
@@ -188,28 +189,28 @@ export class GroupPartitions implements PartitionSource {
   }
 
   /** Leaves the group, so that other members get the partitions, until a loop or `run` reads from this consumer again. */
-  #leaveUnread(): void {
+  #leaveWhileIdle(): void {
     const { cluster, group } = this.#options;
-    const what = `no loop or run has read from this consumer for ${group.rebalanceTimeoutMs} ms (rebalanceTimeoutMs): it leaves group "${group.group}" until one does`;
+    const what = `no loop or run has read from this consumer for ${group.rebalanceTimeoutMs} ms (rebalanceTimeoutMs): it leaves group "${group.group}" until reading resumes`;
     cluster.logger.error({ group: group.group }, what);
     this.#started = null;
-    this.#leavingUnread = this.#leave();
+    this.#leavingWhileIdle = this.#leave();
   }
 
   async #leave(): Promise<void> {
     const { cluster, group } = this.#options;
-    this.#progress.stop();
-    this.#missing?.stop();
-    this.#waiting.stop();
-    this.#isEnding = true;
+    this.#progressWatch.stop();
+    this.#missingTopicsWatch?.stop();
+    this.#noPartitionsWatch.stop();
+    this.#isLeaving = true;
     try {
-      await this.#handover.releaseAll(LAST_RECORD_MS).catch(() => {}); // rejects only if the group took the partitions, which `onLost` has reported
+      await this.#handover.releaseAll(LAST_RECORD_TIMEOUT_MS).catch(() => {}); // rejects only if the group took the partitions, which `onLost` has reported
       await this.#member.leave();
     } catch (error) {
-      const what = "no broker was told that the consumer leaves its group; others get the partitions when its session has ended";
+      const what = "cannot notify the cluster that the consumer leaves its group; other members get its partitions when its session expires";
       cluster.logger.warn({ group: group.group, error: messageOf(error) }, what);
     } finally {
-      this.#isEnding = false;
+      this.#isLeaving = false;
     }
   }
 }

@@ -11,11 +11,12 @@ import type { GroupSettings } from "./settings.ts";
 
 const RETRY = { firstMs: 50, maxMs: 1_000 };
 
-/** Finds the topics that a group names by their ids, and keeps their metadata up to date while the consumer reads them. */
+/** Resolves the topic ids in a group's assignment, and keeps the metadata of those topics up to date while the consumer reads them. Also finds the
+ * partitions that are new to the group, which are read from their beginning even with `offsetReset: "latest"`. */
 export class GroupTopics {
   readonly #cluster: Cluster;
   readonly #watched = new Map<Uuid, () => void>();
-  /** How many partitions each topic had before the consumer joined; null until {@link noteFormer}. */
+  /** How many partitions each topic had before the consumer joined; null until {@link recordStateBeforeJoin}. */
   #partitionCountsAtJoin: ReadonlyMap<Uuid, number> | null = null;
   /** When the group last committed before the consumer joined; 0 if it never did. */
   #lastCommitMs = 0;
@@ -47,7 +48,7 @@ export class GroupTopics {
     return found;
   }
 
-  /** Waits until a broker knows the topic: it may be so new that only the controllers do.
+  /** Returns the metadata of a topic. Retries until a broker knows it, because a new topic may be known only to the controllers.
    * @throws ProtocolError when no broker answers in time; the signal's reason */
   async find(topicId: Uint8Array, signal: AbortSignal): Promise<TopicInfo> {
     const { metadata, host } = this.#cluster;
@@ -71,9 +72,9 @@ export class GroupTopics {
 
   /** Stops watching all topics except those in `ids`. */
   keep(ids: ReadonlySet<Uuid>): void {
-    for (const [id, end] of this.#watched) {
+    for (const [id, unwatch] of this.#watched) {
       if (ids.has(id)) continue;
-      end();
+      unwatch();
       this.#watched.delete(id);
     }
   }

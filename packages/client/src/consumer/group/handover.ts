@@ -26,7 +26,7 @@ export interface HandoverOptions extends AssignmentOptions {
   readonly member: Member;
   /** Passed to `onAssigned`, `onRevoked` and `onLost`. */
   readonly consumer: Consumer<unknown>;
-  /** Called when partitions were taken over, and when there is nothing to take over. */
+  /** Called when newly assigned partitions have been added, and when the target assignment is reached. */
   readonly onReady: () => void;
 }
 
@@ -40,8 +40,8 @@ export class Handover {
   /** Aborts when the group has removed this member, which cancels the reconciliation in progress. */
   #membership = new AbortController();
   /** Settles when the consumer holds the latest target assignment, or that target was replaced. */
-  #last: Promise<void> = Promise.resolve();
-  /** How many calls of {@link begin} are not finished. */
+  #lastReconciliation: Promise<void> = Promise.resolve();
+  /** How many calls of {@link reconcile} are not finished. */
   #unfinished = 0;
 
   constructor(options: HandoverOptions) {
@@ -55,14 +55,14 @@ export class Handover {
     if (this.#options.settings.offsetReset === "latest") await this.#topics.noteFormer(this.#options.group, signal);
   }
 
-  /** Gives up and takes over partitions until the consumer holds exactly those in `topics`. */
+  /** Starts to release and add partitions until the consumer holds exactly those in `topics`. */
   begin(topics: readonly pb.TopicPartitions[]): void {
     const { member } = this.#options;
     const { signal } = this.#membership;
     this.#held.setTarget(topics);
     this.#unfinished++;
     member.busy = true;
-    this.#last = this.#last
+    this.#lastReconciliation = this.#lastReconciliation
       .then(() => this.#run(signal))
       .then(() => {
         if (--this.#unfinished === 0) member.busy = false;
@@ -95,7 +95,7 @@ export class Handover {
     const { signal } = this.#membership;
     const limit = deadline(cluster.host.clock, withinMs, "the last record", signal);
     try {
-      await idle(partitions.all, limit.signal);
+      await waitUntilIdle(partitions.all, limit.signal);
     } catch (error) {
       signal.throwIfAborted();
       cluster.logger.warn(
@@ -122,7 +122,8 @@ export class Handover {
     }
   }
 
-  /** Gives up the partitions that are not in the target, or else takes over the missing ones. The order matters: the group assigns no partition that a member still holds.
+  /** Releases the partitions that are not in the target, or else starts the missing ones. Releasing comes first, because the group assigns no partition that
+   * a member still holds.
    * @returns whether the consumer holds its target */
   async #step(signal: AbortSignal): Promise<boolean> {
     const { toGiveUp } = this.#held;
@@ -131,9 +132,9 @@ export class Handover {
       await this.#release(toGiveUp, signal);
       return false;
     }
-    if (this.#held.addMissing()) this.#report();
+    if (this.#held.addMissing()) this.#reportHeld();
     const missing = this.#held.all.filter(({ partition }) => partition === null);
-    if (missing.length > 0) await this.#takeOver(missing, signal);
+    if (missing.length > 0) await this.#startAssigned(missing, signal);
     return missing.length === 0;
   }
 
@@ -143,21 +144,22 @@ export class Handover {
     const limit = deadline(cluster.host.clock, group.rebalanceTimeoutMs / 2, "Finishing the last records", signal);
     for (const partition of leaving) partition.leave();
     try {
-      await idle(leaving, limit.signal);
+      await waitUntilIdle(leaving, limit.signal);
     } catch {
       signal.throwIfAborted();
-      // Half of `rebalanceTimeoutMs` has passed: records that are not in progress are left to the next owner, even if later ones have been processed already.
+      // Half of `rebalanceTimeoutMs` has passed. From now on only running callbacks are awaited. Queued records of a parallel run are left to the next owner,
+      // even those that later records have overtaken.
       for (const partition of leaving) {
         partition.paused = true;
         partition.processing.overtaken = false;
       }
-      await idle(leaving, signal);
+      await waitUntilIdle(leaving, signal);
     } finally {
       limit.cancel();
     }
   }
 
-  async #takeOver(missing: readonly HeldPartition[], signal: AbortSignal): Promise<void> {
+  async #startAssigned(missing: readonly HeldPartition[], signal: AbortSignal): Promise<void> {
     const { cluster, commits, partitions, onReady } = this.#options;
     const found = await this.#find(missing, signal);
     const added = [...found.values()];
@@ -209,7 +211,7 @@ export class Handover {
     await this.#callbacks.run("onRevoked", leaving, signal);
     partitions.remove(leaving);
     this.#forget(held);
-    this.#report();
+    this.#reportHeld();
   }
 
   async #commit(leaving: readonly Partition[], signal: AbortSignal, withinMs?: number): Promise<void> {
@@ -219,7 +221,7 @@ export class Handover {
       await commits.storeProcessed(leaving, { signal: limit.signal });
     } catch (error) {
       signal.throwIfAborted();
-      // Partitions are also taken away because their topic was deleted, and its offsets with it.
+      // Partitions are also revoked when their topic is deleted. Its offsets are gone then, so the failed commit does not matter.
       if (error instanceof AdminError && error.failures.every((failure) => failure.error === "UNKNOWN_TOPIC_ID")) return;
       const what = `the last offsets of group "${group.group}" were not stored: ${messageOf(error)}. Records since the last commit will be delivered again`;
       cluster.logger.error({ group: group.group, error: messageOf(error) }, what);
@@ -233,7 +235,7 @@ export class Handover {
     this.#topics.keep(new Set(this.#held.all.map(({ id }) => id)));
   }
 
-  #report(): void {
+  #reportHeld(): void {
     this.#options.member.report(this.#held.toTopics());
   }
 }
@@ -242,6 +244,6 @@ function partitionsOf(held: readonly HeldPartition[]): Partition[] {
   return held.flatMap(({ partition }) => partition ?? []);
 }
 
-async function idle(partitions: readonly Partition[], signal: AbortSignal): Promise<void> {
+async function waitUntilIdle(partitions: readonly Partition[], signal: AbortSignal): Promise<void> {
   await abortable(Promise.all(partitions.map((partition) => partition.processing.idle())), signal);
 }

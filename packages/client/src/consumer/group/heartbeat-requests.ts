@@ -3,25 +3,26 @@ import type { GroupSettings } from "./settings.ts";
 
 /** The member epochs with a special meaning (KIP-848). */
 export const JOINS = 0;
-const LEAVES = -1;
+const LEAVE_EPOCH = -1;
 /** Sent by a static member, which keeps its partitions until it rejoins or its session expires. */
-const LEAVES_TEMPORARILY = -2;
+const TEMPORARY_LEAVE_EPOCH = -2;
 
 interface HeartbeatRequest {
   readonly case: "consumerHeartbeat";
   readonly value: pb.ConsumerHeartbeatCall;
 }
 
-/** Makes the heartbeats of a member. A full heartbeat has all fields, the others only those that have changed since the last one. */
+/** Builds the heartbeat requests of a group member. A full heartbeat has all fields; any other has only the fields that changed since the last one. */
 export class HeartbeatRequests {
   readonly #settings: GroupSettings;
   #held: readonly pb.TopicPartitions[] = [];
+  /** Set by @ottla/streams: the stream tasks whose state this process has. The assignor "tasks" prefers this member for them. */
   #tasks: pb.Tasks | undefined = undefined;
   /** Whether `held` has changed since the last heartbeat. */
   #heldChanged = false;
   #tasksChanged = false;
   /** Whether the cluster runs a version without the assignor "tasks". */
-  #lacksTasks = false;
+  #isTaskAssignorUnsupported = false;
   /** Whether the member may join in place of a former process with the same instance id that still counts as a member. */
   takesOver = false;
   /** The transactional id with which this process writes. When the process dies, the cluster aborts its open transaction. */
@@ -49,12 +50,12 @@ export class HeartbeatRequests {
 
   /** Whether heartbeats name the assignor "tasks", which older clusters do not know. */
   get asksForTasks(): boolean {
-    return this.#tasks !== undefined && !this.#lacksTasks;
+    return this.#tasks !== undefined && !this.#isTaskAssignorUnsupported;
   }
 
   /** Called when the cluster does not know the assignor "tasks": heartbeats name the configured assignor from now on. */
   stopAskingForTasks(): void {
-    this.#lacksTasks = true;
+    this.#isTaskAssignorUnsupported = true;
   }
 
   /** Called when the membership has ended. */
@@ -63,7 +64,7 @@ export class HeartbeatRequests {
     this.#heldChanged = false;
   }
 
-  /** Makes the next heartbeat.
+  /** Builds the next heartbeat.
    * @param waitMs how long the broker may wait for a new assignment before it answers */
   next(memberId: string, memberEpoch: number, waitMs: number, isFull: boolean): HeartbeatRequest {
     const { names, pattern, rebalanceTimeoutMs } = this.#settings;
@@ -77,10 +78,10 @@ export class HeartbeatRequests {
     return this.#request(memberId, { memberEpoch, waitMs, ...(isFull ? allFields : changedFields) });
   }
 
-  /** Makes the heartbeat that leaves the group. */
+  /** Builds the heartbeat that leaves the group. A static member leaves only temporarily, unless its option `returns` is false. */
   leaving(memberId: string): HeartbeatRequest {
     const { instanceId, returns } = this.#settings;
-    return this.#request(memberId, { memberEpoch: instanceId === undefined || !returns ? LEAVES : LEAVES_TEMPORARILY });
+    return this.#request(memberId, { memberEpoch: instanceId === undefined || !returns ? LEAVE_EPOCH : TEMPORARY_LEAVE_EPOCH });
   }
 
   #request(memberId: string, fields: Partial<pb.ConsumerHeartbeatCall>): HeartbeatRequest {

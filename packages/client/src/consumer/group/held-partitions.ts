@@ -3,8 +3,11 @@ import type { Partition } from "../partition.ts";
 
 /** A partition that the group has assigned to this consumer. */
 export interface HeldPartition {
+  /** Topic id and partition number, as a map key. */
   readonly key: string;
+  /** The topic id as text. */
   readonly id: Uuid;
+  /** The same id as bytes, for requests. */
   readonly topicId: Uint8Array;
   /** The partition's number in its topic. */
   readonly number: number;
@@ -12,7 +15,7 @@ export interface HeldPartition {
   partition: Partition | null;
 }
 
-/** The partitions that a member of a group holds, and its target assignment. */
+/** The partitions that a member of a group currently owns, and its target assignment (KIP-848). */
 export class HeldPartitions {
   readonly #held = new Map<string, HeldPartition>();
   #target: ReadonlyMap<string, HeldPartition> = new Map();
@@ -47,6 +50,7 @@ export class HeldPartitions {
     for (const { key } of removed) this.#held.delete(key);
   }
 
+  /** The held partitions grouped by topic, as a heartbeat reports them. */
   toTopics(): pb.TopicPartitions[] {
     const topics = new Map<Uuid, pb.TopicPartitions>();
     for (const { id, topicId, number } of this.#held.values()) {

@@ -12,7 +12,7 @@ import type { GroupSettings } from "./settings.ts";
 const RETRY = { firstMs: 50, maxMs: 1_000 };
 /** The timeout for a heartbeat response, on top of the time for which the broker may wait for a new assignment. */
 const RESPONSE_TIMEOUT_MS = 3_000;
-/** A broker holds a heartbeat for at most this long while there is no new assignment, so that it need not wait longer when it shuts down. */
+/** Heartbeats are long polls: the broker waits up to this long for a new assignment. The limit keeps them from delaying the broker's shutdown for longer. */
 const MAX_WAIT_MS = 5_000;
 const MIN_INTERVAL_MS = 100;
 const LEAVE_TIMEOUT_MS = 5_000;
@@ -51,12 +51,13 @@ export class Member implements Committer {
   /** Ends the pause before the next heartbeat. */
   #wake: () => void = () => {};
   /** When the last heartbeat that was answered was sent. */
-  #confirmed = { monotonicMs: 0, wallMs: 0 };
+  #lastConfirmed = { monotonicMs: 0, wallMs: 0 };
   /** Whether {@link confirm} waits for the next answer. */
   #isConfirming = false;
   readonly #waitingForAnswer = new Set<() => void>();
   /** How many times in a row the cluster has refused the instance id, because a former process still holds it. */
-  #refusals = 0;
+  #instanceRefusals = 0;
+  /** How often the group has removed this member. */
   losses = 0;
   /** The last heartbeat error; cleared by the next successful heartbeat. */
   failure: unknown = null;
@@ -67,9 +68,9 @@ export class Member implements Committer {
     this.#id = this.#newId();
   }
 
-  /** Whether the member waits until the session of a former process with the same instance id has ended. */
+  /** Whether the member waits until the session of a former process with the same instance id has expired. */
   get waitsForInstance(): boolean {
-    return this.#refusals > 0;
+    return this.#instanceRefusals > 0;
   }
 
   /** Resolves at once if the cluster has confirmed the membership recently. After a pause of the process it waits for the next answer.
@@ -103,13 +104,13 @@ export class Member implements Committer {
     this.#requests.transactionalId = transactionalId;
   }
 
-  /** Makes the group assign partitions by tasks, and tells it for which tasks this process has the state. */
+  /** For @ottla/streams: makes the group assign partitions by stream task, and reports the tasks whose state this process has. */
   set tasks(tasks: pb.Tasks) {
     this.#requests.tasks = tasks;
     this.#wake();
   }
 
-  /** Tells the cluster which partitions the member holds. Those that it no longer names may go to others at once. */
+  /** Tells the cluster which partitions the member holds. Partitions that are no longer listed may be reassigned at once. */
   report(held: readonly pb.TopicPartitions[]): void {
     this.#requests.held = held;
     this.#wake();
@@ -124,7 +125,7 @@ export class Member implements Committer {
   identity(): pb.GroupMember {
     const { group, instanceId } = this.#options.settings;
     if (this.#epoch > 0) return { memberId: this.#id, instanceId, generation: this.#epoch };
-    const why = "this consumer is not a member at present, and its partitions go to others";
+    const why = "this consumer is not a member at present, and its partitions go to other members";
     throw new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit for group "${group}": ${why}`, this.failure);
   }
 
@@ -132,8 +133,8 @@ export class Member implements Committer {
     while (this.#epoch === epoch) await abortable(this.#nextAnswer(), signal);
   }
 
-  /** Ends the membership, so that other members get the partitions at once. A static member with `returns` keeps its partitions until it rejoins.
-   * @throws ProtocolError when no broker answers. Others then get the partitions when the session has ended */
+  /** Ends the membership, so that other members get the partitions at once. A static member keeps them reserved, unless its option `returns` is false.
+   * @throws ProtocolError when no broker answers. Other members then get the partitions when the session expires */
   async leave(): Promise<void> {
     if (this.#heartbeats === null) return;
     this.stop();
@@ -149,7 +150,7 @@ export class Member implements Committer {
     this.#heartbeats?.abort();
     this.#heartbeats = null;
     this.#requests.clearHeld();
-    this.#refusals = 0;
+    this.#instanceRefusals = 0;
     this.#setEpoch(JOINS);
     this.#wake();
   }
@@ -169,7 +170,7 @@ export class Member implements Committer {
       const waitMs = isUrgent ? 0 : Math.min(this.#intervalMs, MAX_WAIT_MS);
       try {
         const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
-        [isFull, failures, refusedSinceMs, this.#refusals] = [false, 0, null, 0];
+        [isFull, failures, refusedSinceMs, this.#instanceRefusals] = [false, 0, null, 0];
         if (this.#busy) await this.#pause(this.#intervalMs, signal);
         // If a broker answers earlier than asked and nothing has changed, the next heartbeat waits for the rest of the time.
         else if (waitMs > 0 && !hasChanged) await this.#pause(startedMs + waitMs - clock.monotonicMs(), signal);
@@ -179,18 +180,18 @@ export class Member implements Committer {
         // A broker that has not noticed the broken connection may still hold the last heartbeat, and answer it with an assignment that is then lost.
         repeatAtMs = clock.monotonicMs() + 2 * MAX_WAIT_MS;
         this.failure = error;
-        if (error instanceof ProtocolError && removedErrors.has(error.error) && this.#epoch !== JOINS) this.#removed(error);
+        if (error instanceof ProtocolError && removedErrors.has(error.error) && this.#epoch !== JOINS) this.#onRemoved(error);
         else if (error instanceof ProtocolError && error.error === "UNRELEASED_INSTANCE_ID") {
           // The former process may just be leaving, which is not worth a line in the log.
-          if (++this.#refusals === 2) this.#logRefusal();
+          if (++this.#instanceRefusals === 2) this.#logInstanceInUse();
           refusedSinceMs ??= startedMs;
-          if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#refuse(error);
+          if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#giveUp(error);
           await this.#pause(INSTANCE_RETRY_MS, signal);
         } else if (error instanceof ProtocolError && error.error === "UNSUPPORTED_ASSIGNOR" && this.#requests.asksForTasks) {
           this.#requests.stopAskingForTasks();
         } else if (error instanceof ProtocolError && error.retriable) {
           await this.#pause(backoffMs(this.#options.cluster.host.random, ++failures, RETRY), signal);
-        } else return this.#refuse(error);
+        } else return this.#giveUp(error);
       }
     }
   }
@@ -210,10 +211,10 @@ export class Member implements Committer {
     signal.throwIfAborted();
     this.failure = null;
     this.#requests.takesOver = false;
-    // With a disconnect timeout, the interval is at most half of it.
+    // The interval is at most half of `disconnectTimeoutMs`, after which the group removes a member whose connection broke (0: no such timeout).
     const maxIntervalMs = settings.disconnectTimeoutMs === 0 ? heartbeatIntervalMs : settings.disconnectTimeoutMs / 2;
     this.#intervalMs = Math.max(MIN_INTERVAL_MS, Math.min(heartbeatIntervalMs, maxIntervalMs));
-    this.#confirmed = sent;
+    this.#lastConfirmed = sent;
     this.#setEpoch(memberEpoch);
     if (assignment !== undefined) onAssignment(assignment.topics);
     return assignment !== undefined || memberEpoch !== previousEpoch;
@@ -233,10 +234,10 @@ export class Member implements Committer {
   /** The time since the cluster last confirmed the membership. While a machine sleeps, only its wall clock goes on. */
   get #sinceConfirmedMs(): number {
     const { clock } = this.#options.cluster.host;
-    return Math.max(clock.monotonicMs() - this.#confirmed.monotonicMs, clock.wallMs() - this.#confirmed.wallMs);
+    return Math.max(clock.monotonicMs() - this.#lastConfirmed.monotonicMs, clock.wallMs() - this.#lastConfirmed.wallMs);
   }
 
-  #removed(reason: ProtocolError): void {
+  #onRemoved(reason: ProtocolError): void {
     this.losses++;
     this.#setEpoch(JOINS);
     this.#requests.clearHeld();
@@ -249,7 +250,7 @@ export class Member implements Committer {
     return uuidToText(uuidFromBytes(this.#options.cluster.host.random.uuid()));
   }
 
-  #refuse(cause: unknown): void {
+  #giveUp(cause: unknown): void {
     const { settings, onRefused } = this.#options;
     this.stop();
     const error = cause instanceof ProtocolError ? cause.error : "UNKNOWN_SERVER_ERROR";
@@ -260,11 +261,11 @@ export class Member implements Committer {
     onRefused(new GroupError(error, group, `Cannot join group "${group}": ${why}${hint}`, cause));
   }
 
-  #logRefusal(): void {
+  #logInstanceInUse(): void {
     const { cluster, settings } = this.#options;
     const { group, instanceId } = settings;
     const why = `another process has instanceId "${instanceId}"`;
-    const advice = "if that was killed, until its session has ended; else give each process its own";
+    const advice = "if that process was killed, the wait ends when its session expires; otherwise give each process its own instanceId";
     cluster.logger.error({ group, instanceId }, `the consumer waits to join group "${group}", because ${why}: ${advice}`);
   }
 

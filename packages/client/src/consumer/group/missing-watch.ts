@@ -26,7 +26,7 @@ export class MissingWatch {
     this.stop();
     if (this.#stopSignals.some(({ aborted }) => aborted)) return;
     this.#running = new AbortController();
-    const listeners = this.#stopSignals.map((end) => onAbort(end, () => this.stop()));
+    const listeners = this.#stopSignals.map((signal) => onAbort(signal, () => this.stop()));
     void this.#watch(this.#running.signal).finally(() => {
       for (const remove of listeners) remove();
     });
@@ -45,7 +45,8 @@ export class MissingWatch {
     }
   }
 
-  /** @returns false if the broker may not know the newest topics yet */
+  /** Logs the missing topics.
+   * @returns false if nothing was logged because the broker may not know the newest topics yet */
   async #check(signal: AbortSignal): Promise<boolean> {
     const { logger } = this.#cluster;
     const { names, expression, group } = this.#group;

@@ -14,13 +14,13 @@ export interface ProgressWatchOptions {
   readonly onUnread: () => void;
 }
 
-/** Notices a member that holds partitions and processes nothing: because no loop or `run` reads from it, or a callback never ends. */
+/** Detects a group member that holds partitions but makes no progress: either no `for await` loop or `run` reads from it, or a callback never returns. */
 export class ProgressWatch {
   readonly #options: ProgressWatchOptions;
   /** For each partition with a record in progress: its processed offset, and since when that offset has not changed. */
-  readonly #seen = new Map<Partition, { readonly processed: number; readonly sinceMs: number; reported: boolean }>();
+  readonly #inProgress = new Map<Partition, { readonly processed: number; readonly sinceMs: number; reported: boolean }>();
   #timer: Timer | null = null;
-  #unreadSinceMs: number | null = null;
+  #noReaderSinceMs: number | null = null;
   /** Whether a loop or `run` is active. */
   isRead = false;
 
@@ -40,27 +40,27 @@ export class ProgressWatch {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#unreadSinceMs = null;
-    this.#seen.clear();
+    this.#noReaderSinceMs = null;
+    this.#inProgress.clear();
   }
 
   #check(nowMs: number): void {
     const { group, partitions, onUnread } = this.#options;
-    this.#unreadSinceMs = this.isRead ? null : (this.#unreadSinceMs ?? nowMs);
-    if (this.#unreadSinceMs !== null && nowMs - this.#unreadSinceMs >= group.rebalanceTimeoutMs) return onUnread();
-    for (const partition of this.#seen.keys()) if (!partition.processing.isActive) this.#seen.delete(partition);
+    this.#noReaderSinceMs = this.isRead ? null : (this.#noReaderSinceMs ?? nowMs);
+    if (this.#noReaderSinceMs !== null && nowMs - this.#noReaderSinceMs >= group.rebalanceTimeoutMs) return onUnread();
+    for (const partition of this.#inProgress.keys()) if (!partition.processing.isActive) this.#inProgress.delete(partition);
     for (const partition of partitions.all.filter(({ processing }) => processing.isActive)) this.#checkRecord(partition, nowMs);
   }
 
   #checkRecord(partition: Partition, nowMs: number): void {
     const { logger, group } = this.#options;
     const { processed, label } = partition;
-    const seen = this.#seen.get(partition);
-    if (seen?.processed !== processed) this.#seen.set(partition, { processed, sinceMs: nowMs, reported: false });
+    const seen = this.#inProgress.get(partition);
+    if (seen?.processed !== processed) this.#inProgress.set(partition, { processed, sinceMs: nowMs, reported: false });
     else if (!seen.reported && nowMs - seen.sinceMs >= group.rebalanceTimeoutMs) {
       seen.reported = true;
       const what = `the record of ${label} at offset ${processed} has been in progress for more than ${group.rebalanceTimeoutMs} ms`;
-      logger.error({ group: group.group, partition: label, offset: processed }, `${what}: does its callback ever end?`);
+      logger.error({ group: group.group, partition: label, offset: processed }, `${what}: its callback may be stuck`);
     }
   }
 }

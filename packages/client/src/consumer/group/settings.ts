@@ -6,7 +6,7 @@ import type { GroupConsumerOptions } from "../options.ts";
 /** The most topic names that the cluster accepts from one member. */
 const MAX_TOPICS = 10_000;
 
-/** Other members get the partitions of a killed process after this time. A process that has only lost its connection has connected to another broker by then. */
+/** Other members get the partitions of a killed process after this time. A live process that lost its connection has reconnected by then. */
 const DISCONNECT_TIMEOUT_MS = 5_000;
 
 type Callbacks = Pick<GroupConsumerOptions, "onAssigned" | "onRevoked" | "onLost">;
@@ -14,6 +14,7 @@ type Callbacks = Pick<GroupConsumerOptions, "onAssigned" | "onRevoked" | "onLost
 /** The options of a consumer that is a member of a group. */
 export interface GroupSettings {
   readonly group: string;
+  /** The subscribed topics; empty if the subscription is a regular expression. */
   readonly names: readonly string[];
   /** The codecs of the topics, by their names. */
   readonly codecs: ReadonlyMap<string, Topic<unknown, unknown>>;
@@ -22,17 +23,19 @@ export interface GroupSettings {
   /** The same expression for JavaScript; null without one. */
   readonly expression: RegExp | null;
   readonly instanceId: string | undefined;
+  /** Whether a static member expects to come back after `close`, so that its partitions stay reserved for it. */
   readonly returns: boolean;
   readonly rack: string;
   /** Empty: the cluster chooses. */
   readonly assignor: string;
   readonly rebalanceTimeoutMs: number;
-  /** 0: only the session timeout counts. */
+  /** How long the member's connection may be broken before the group removes it. 0: only the session timeout applies. */
   readonly disconnectTimeoutMs: number;
   readonly callbacks: Callbacks;
 }
 
-/** @throws OptionError */
+/** Validates the options of a group member and fills in the defaults.
+ * @throws OptionError */
 export function groupSettings(options: GroupConsumerOptions<string | Topic<unknown, unknown>>): GroupSettings {
   const { group, topics, instanceId, onAssigned, onRevoked, onLost } = options;
   if ("assign" in options)
@@ -40,19 +43,19 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
   if (group === undefined)
     throw new OptionError(
       "group",
-      'Cannot consume topics without a group, whose members share them: name one, such as group: "billing", or read everything with assign',
+      'Cannot consume topics without a group: name one, such as group: "billing", or use assign instead of topics to read all partitions without a group',
     );
   if (instanceId === "" || (instanceId !== undefined && typeof instanceId !== "string"))
     throw new OptionError("instanceId", `Cannot use instanceId: ${show(instanceId)}: it must be a name, or left out`);
   for (const [name, callback] of Object.entries({ onAssigned, onRevoked, onLost }))
     if (callback !== undefined && typeof callback !== "function")
       throw new OptionError(name, `Cannot use ${name}: ${show(callback)}: it must be a function`);
-  const list = topics instanceof RegExp ? [] : subscribed(topics);
+  const list = topics instanceof RegExp ? [] : checkedTopics(topics);
   return {
     group,
     names: list.map(topicName),
     codecs: new Map(list.flatMap((topic) => (typeof topic === "string" ? [] : [[topic.name, topic]]))),
-    pattern: topics instanceof RegExp ? wholeName(topics) : "",
+    pattern: topics instanceof RegExp ? toWholeNamePattern(topics) : "",
     expression: topics instanceof RegExp ? new RegExp(topics.source, topics.ignoreCase ? "i" : "") : null,
     instanceId,
     rack: options.rack ?? "",
@@ -67,11 +70,11 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
   };
 }
 
-function subscribed(topics: readonly (string | Topic<unknown, unknown>)[]): readonly (string | Topic<unknown, unknown>)[] {
+function checkedTopics(topics: readonly (string | Topic<unknown, unknown>)[]): readonly (string | Topic<unknown, unknown>)[] {
   if (!Array.isArray(topics) || topics.length === 0)
     throw new OptionError("topics", 'Cannot consume without topics: name them, such as topics: ["orders"], or give a regular expression');
   if (topics.length > MAX_TOPICS)
-    throw new OptionError("topics", `Cannot use topics: it names ${topics.length}, the limit is ${MAX_TOPICS}; give a regular expression`);
+    throw new OptionError("topics", `Cannot use topics: it lists ${topics.length} topics, the limit is ${MAX_TOPICS}; give a regular expression`);
   const names = new Set<string>();
   for (const topic of topics) {
     const name = checkedName(topicName(topic));
@@ -82,6 +85,6 @@ function subscribed(topics: readonly (string | Topic<unknown, unknown>)[]): read
 }
 
 /** Makes an expression that matches a whole name if the given one matches a part of it: the cluster matches whole names, unlike JavaScript. */
-function wholeName({ source, ignoreCase }: RegExp): string {
+function toWholeNamePattern({ source, ignoreCase }: RegExp): string {
   return `${ignoreCase ? "(?i)" : ""}.*(?:${source}).*`;
 }

@@ -16,8 +16,9 @@ export interface StartOptions extends AssignmentOptions {
   readonly findNew: (partitions: readonly Partition[]) => Promise<ReadonlySet<Partition>>;
 }
 
-/** Sets where partitions begin: at the committed offset of the group, else where `offsetReset` says. A partition whose leader is down delays only those with
- * the same leader. A partition whose committed offset is pending in an open transaction delays no other. Both kinds are retried until the signal aborts. */
+/** Sets the start offsets of newly assigned partitions: the committed offset of the group, else what `offsetReset` says. Retries until the signal aborts.
+ * Partitions are started in independent groups, one per leader, so that a leader that is down delays only its own partitions. A partition whose committed
+ * offset is pending in an open transaction ("unstable") is a group of its own. */
 export async function startPartitions(options: StartOptions, started: readonly Partition[]): Promise<void> {
   const { cluster } = options;
   const startGroups = new Map<number | Partition, Partition[]>();
@@ -26,10 +27,10 @@ export async function startPartitions(options: StartOptions, started: readonly P
     const key = partition.unstableSinceMs === null ? leader : partition;
     startGroups.set(key, [...(startGroups.get(key) ?? []), partition]);
   }
-  await Promise.all([...startGroups.values()].map((partitions) => startSome(options, partitions)));
+  await Promise.all([...startGroups.values()].map((partitions) => startWithRetries(options, partitions)));
 }
 
-async function startSome(options: StartOptions, some: readonly Partition[]): Promise<void> {
+async function startWithRetries(options: StartOptions, some: readonly Partition[]): Promise<void> {
   const { cluster, signal, partitions } = options;
   const generations = new Map(some.map((partition) => [partition, partition.generation]));
   while (!signal.aborted) {
@@ -43,7 +44,7 @@ async function startSome(options: StartOptions, some: readonly Partition[]): Pro
       const mayRecover = error instanceof ProtocolError && error.retriable && error.error !== "KAFKA_STORAGE_ERROR";
       if (!mayRecover) return pending.forEach((partition) => partitions.failed(partition, "UNKNOWN_SERVER_ERROR", error));
       const labels = pending.map(({ label }) => label).join(", ");
-      // `Commits.requireStable` has logged that a transaction is open, once a minute.
+      // `Commits.requireStable` already logs the wait for an open transaction.
       if (!isUnstable(error))
         cluster.logger.warn({ partitions: labels, error: messageOf(error) }, "cannot begin to read partitions; trying again");
       await delay(cluster.host.clock, RETRY_MS, signal).catch(() => {});
@@ -65,7 +66,7 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   const withoutCommit = pending.filter(({ committed }) => committed < 0);
   const added = settings.offsetReset === "latest" ? await options.findNew(withoutCommit) : new Set<Partition>();
   const targets = pending.flatMap((partition) => {
-    const target = partition.committed >= 0 ? partition.committed : startOf(options, partition, added.has(partition));
+    const target = partition.committed >= 0 ? partition.committed : resetTarget(options, partition, added.has(partition));
     return target === null ? [] : [{ partition, target }];
   });
   await partitions.locate(targets);
@@ -74,13 +75,13 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   await commits?.storeProcessed(withoutCommit, { signal }).catch((error: unknown) => {
     cluster.logger.warn(
       { group: settings.group, error: messageOf(error) },
-      "cannot commit where the group begins; the next automatic commit does",
+      "cannot commit the group's start offsets; the next automatic commit will store them",
     );
   });
 }
 
-/** @returns null if the partition has failed, because `offsetReset` is none */
-function startOf({ settings, partitions }: StartOptions, partition: Partition, isNew: boolean): SeekTarget | null {
+/** Returns where a partition without a committed offset starts. If `offsetReset` is none, marks the partition as failed and returns null. */
+function resetTarget({ settings, partitions }: StartOptions, partition: Partition, isNew: boolean): SeekTarget | null {
   if (settings.offsetReset !== "none") return settings.offsetReset === "earliest" || isNew ? "beginning" : "end";
   const { topic, partition: number, label } = partition;
   const why = `group "${settings.group}" has no committed offset and offsetReset is none`;

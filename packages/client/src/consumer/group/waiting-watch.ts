@@ -3,12 +3,12 @@ import { describeGroups } from "../../admin/groups/groups.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { GroupSettings } from "./settings.ts";
 
-/** How long a consumer waits for partitions before that is logged. A handover is usually faster, unless a record takes long or their process is gone. */
+/** How long a consumer waits for partitions before that is logged. A rebalance is usually faster, unless the previous owner is slow or has died. */
 const REPORT_AFTER_MS = 2_000;
 /** How many members the message names. */
 const MAX_NAMED_MEMBERS = 3;
 
-/** Logs which members have the partitions when a consumer has joined its group and gets none. Their processes may be gone. */
+/** When a consumer has joined its group but gets no partitions, logs which members own them. Those members may be dead processes. */
 export class WaitingWatch {
   readonly #cluster: Cluster;
   readonly #group: GroupSettings;
@@ -41,15 +41,15 @@ export class WaitingWatch {
     await delay(host.clock, REPORT_AFTER_MS, signal);
     if (!this.#isWaiting()) return;
     const [described] = await describeGroups(this.#cluster, [group], { signal });
-    const holders = (described?.members ?? []).filter(({ assigned }) => assigned.length > 0);
-    if (holders.length === 0 || !this.#isWaiting()) return;
-    const names = holders.slice(0, MAX_NAMED_MEMBERS).map(({ clientId, clientHost, instanceId, assigned }) => {
+    const owners = (described?.members ?? []).filter(({ assigned }) => assigned.length > 0);
+    if (owners.length === 0 || !this.#isWaiting()) return;
+    const names = owners.slice(0, MAX_NAMED_MEMBERS).map(({ clientId, clientHost, instanceId, assigned }) => {
       const who = instanceId === null ? clientId || "a client" : `${clientId || "a client"} (instanceId "${instanceId}")`;
-      return `${who} at ${clientHost} has ${assigned.length}`;
+      return `${who} at ${clientHost} has ${assigned.length} of them`;
     });
-    if (holders.length > MAX_NAMED_MEMBERS) names.push(`${holders.length - MAX_NAMED_MEMBERS} more have the others`);
+    if (owners.length > MAX_NAMED_MEMBERS) names.push(`${owners.length - MAX_NAMED_MEMBERS} more members have the rest`);
     const advice =
-      "if that process was killed, they are free within seconds; if its machine or network failed, or it has an instanceId, when its session has ended";
+      "if that process was killed, its partitions are reassigned within seconds; if its machine or network failed, or it has an instanceId, they are reassigned when its session expires";
     const text = `the consumer waits for partitions of group "${group}": ${names.join(", ")}; ${advice}`;
     // The default logger shows only errors, as process warnings, so the text is logged as an error there.
     if (logger === errorLogger) logger.error({}, text);

@@ -8,7 +8,8 @@ import type { Task } from "./task.ts";
 
 const MAX_BACKOFF_MS = 60_000;
 
-/** Runs the callback for a task, retries it after failures, and writes a record that fails every attempt to the dead-letter topic. */
+/** Runs the callback of `Consumer.run` for a task (one record or batch), retries it after failures, and writes a record that fails every attempt to the
+ * dead-letter topic. */
 export class Attempts {
   readonly #cluster: Cluster;
   readonly #settings: RunSettings;
@@ -21,8 +22,9 @@ export class Attempts {
     this.#deadLetters = deadLetters;
   }
 
-  /** @returns false if it gave up because the signal aborted, or the partition went to another consumer
-   * @throws the last error of the callback; RecordDecodeError; ConsumeError when the dead-letter topic does not take the record */
+  /** Runs the callback for the task, with retries.
+   * @returns false if it gave up because the signal aborted, or the partition went to another consumer
+   * @throws the last error of the callback; RecordDecodeError; ConsumeError when the dead-letter topic rejects the record */
   async process(task: Task, signal: AbortSignal): Promise<boolean> {
     let next: unknown;
     try {
@@ -44,6 +46,7 @@ export class Attempts {
     }
   }
 
+  /** Handles a task that has failed for good. Returns true if its record went to the dead-letter topic, false if it will be delivered again. */
   async #failed({ partition, generation, records }: Task, error: unknown, attempts: number): Promise<boolean> {
     // After a seek or a rebalance the record is delivered again, and the failure is handled then.
     if (generation !== partition.generation) return false;
@@ -52,7 +55,8 @@ export class Attempts {
     return true;
   }
 
-  /** @returns false if the record is not to be tried again */
+  /** Waits before the next attempt.
+   * @returns false if the record is not to be tried again */
   async #backOff({ partition }: Task, attempt: number, signal: AbortSignal): Promise<boolean> {
     const { clock, random } = this.#cluster.host;
     const { backoffMs } = this.#settings;

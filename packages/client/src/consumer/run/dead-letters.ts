@@ -38,7 +38,7 @@ export class DeadLetters {
         cause instanceof ProtocolError ? cause.error : "UNKNOWN_SERVER_ERROR",
         topic,
         partition,
-        `Cannot process the record of ${topic}-${partition} at offset ${offset}: ${error}. It cannot go into "${topic}", where it comes from: leave the dead-letter topic out of the topics that this consumer reads`,
+        `Cannot process the record of ${topic}-${partition} at offset ${offset}: ${error}. It cannot be moved to the dead-letter topic "${topic}", because it was read from there: leave the dead-letter topic out of the topics that this consumer reads`,
         cause,
       );
     const added = this.#headersFor(record, attempts, error);

@@ -14,7 +14,7 @@ import type { Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import type { ExactlyOnceSettings } from "./settings.ts";
 
-/** A transaction takes no further record after this time, so that others see its results soon, and slow callbacks do not exceed the timeout. */
+/** No further record is added to a transaction after this time, so that consumers see its results soon, and slow callbacks do not exceed the timeout. */
 const MAX_FILL_MS = 100;
 /** The run fails after this many transactions in a row that ran out of time, because the callback is then too slow for a single record or batch. */
 const MAX_TIMEOUTS = 3;
@@ -34,7 +34,7 @@ export interface ExactlyOnceRunOptions {
   readonly signals: readonly AbortSignal[];
 }
 
-/** Processes records in transactions, which contain what the callback sends and the offsets of the records. */
+/** Implements `Consumer.runExactlyOnce`. Each transaction contains the records that the callback sends and the offsets of the input records. */
 export class ExactlyOnceRun {
   readonly #options: ExactlyOnceRunOptions;
   readonly #ending = new AbortController();
@@ -45,7 +45,7 @@ export class ExactlyOnceRun {
   constructor(options: ExactlyOnceRunOptions) {
     this.#options = options;
     const { cluster, transactionalId, settings } = options;
-    // A callback that awaits what it sends should not wait for more records.
+    // No linger: a callback that awaits its sends would otherwise be delayed each time.
     this.#producer = new Producer(cluster, { transactionalId, transactionTimeoutMs: settings.transactionTimeoutMs, lingerMs: 0 }, () => {});
   }
 
@@ -66,7 +66,7 @@ export class ExactlyOnceRun {
         if (!signal.aborted) throw error;
       });
       // An empty transaction aborts the one that a former process with this id may have left open. Until then the committed offsets are not known.
-      await this.#untilDone(() => this.#producer.transaction(() => {}));
+      await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
       if (!signal.aborted) onFenced(transactionalId);
       while (!signal.aborted) {
         const batch = delivery.batch();
@@ -81,9 +81,10 @@ export class ExactlyOnceRun {
 
   async #process(batch: ConsumerBatch<unknown>): Promise<void> {
     const { delivery, commits } = this.#options;
+    // The generation of a partition changes with each seek, and when the consumer gives the partition up.
     const { partition, generation } = delivery.inProgress;
     try {
-      await commits.during(() => this.#producer.transaction((tx) => this.#fill(tx, batch, partition, generation)));
+      await commits.during(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));
       delivery.finish();
       this.#failures = 0;
       this.#timeouts = 0;
@@ -94,13 +95,13 @@ export class ExactlyOnceRun {
       if (error instanceof TransactionError && error.outcome === "unknown") {
         // The group may have committed a later offset than this consumer knows. Marking the processed one as committed keeps automatic commits from overwriting that.
         partition.noteCommitted(partition.processed, -1);
-        await this.#untilDone(() => this.#resume(partition, generation));
+        await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
       }
-      await this.#recover(error);
+      await this.#backOffOrThrow(error);
     }
   }
 
-  async #fill(tx: Transaction, batch: ConsumerBatch<unknown>, partition: Partition, generation: number): Promise<void> {
+  async #fillTransaction(tx: Transaction, batch: ConsumerBatch<unknown>, partition: Partition, generation: number): Promise<void> {
     const { cluster, settings, delivery, commits } = this.#options;
     const { clock } = cluster.host;
     if (settings.each === "batch") await settings.callback(batch, tx);
@@ -119,14 +120,14 @@ export class ExactlyOnceRun {
     await tx.commitOffsets({
       commitWithin: (producer) => {
         if (partition.generation === generation) return commits.storeWithin(producer, [{ partition, offset: partition.position }]);
-        const why = `Cannot commit ${partition.label}: the consumer does not read it any more, or was sent to another offset`;
+        const why = `Cannot commit ${partition.label}: the consumer does not read it any more, or a seek has moved it to another offset`;
         throw new ConsumeError("UNKNOWN_MEMBER_ID", partition.topic.name, partition.partition, why);
       },
     });
   }
 
   /** Continues at the committed offset of the group, because it is unknown whether the last transaction was committed. */
-  async #resume(partition: Partition, generation: number): Promise<void> {
+  async #resumeAtCommitted(partition: Partition, generation: number): Promise<void> {
     const { commits, source } = this.#options;
     const { signal } = this.#ending;
     // An empty transaction makes the producer settle the unconfirmed one first, so that the committed offset is final.
@@ -142,19 +143,19 @@ export class ExactlyOnceRun {
   }
 
   /** Retries `run` until it succeeds or this exactly-once run ends. */
-  async #untilDone(run: () => Promise<void>): Promise<void> {
+  async #retryUntilDone(run: () => Promise<void>): Promise<void> {
     while (!this.#ending.signal.aborted) {
       try {
         return await run();
       } catch (error) {
-        if (!this.#ending.signal.aborted) await this.#recover(error);
+        if (!this.#ending.signal.aborted) await this.#backOffOrThrow(error);
       }
     }
   }
 
   /** Waits before the next attempt.
    * @throws the error if no retry can help */
-  async #recover(failure: unknown): Promise<void> {
+  async #backOffOrThrow(failure: unknown): Promise<void> {
     const { cluster, transactionalId } = this.#options;
     const ranOutOfTime = failure instanceof TransactionError && failure.error === "TRANSACTION_ABORTABLE";
     if (isFinal(failure) && (!ranOutOfTime || ++this.#timeouts >= MAX_TIMEOUTS)) throw failure;

@@ -6,8 +6,8 @@ import type { PartitionSource } from "../partition-source.ts";
 import type { RunSettings } from "./settings.ts";
 import { tasksOf, type Task } from "./task.ts";
 
-/** With `order: "key"`, the lookahead per partition is ten records for each concurrent callback, and at least this many. It lets records overtake those with
- * other keys. */
+/** The lookahead is the limit of unfinished tasks per partition. With `order: "key"` it is ten per concurrent callback, and at least this many, so that
+ * records can overtake those with other keys. */
 const MIN_KEY_LOOKAHEAD = 100;
 
 /** Tasks that run one after the other: those of one partition, or of one key. */
@@ -20,6 +20,7 @@ interface Lane {
 export interface ParallelRunOptions {
   readonly source: PartitionSource;
   readonly settings: Pick<RunSettings, "each" | "order" | "concurrency">;
+  /** How many more records may be delivered (the option `count`). */
   readonly budget: RecordBudget;
   /** Any of these signals ends the run, once the tasks in progress are finished. */
   readonly signals: readonly AbortSignal[];
@@ -27,7 +28,8 @@ export interface ParallelRunOptions {
   readonly process: (task: Task, signal: AbortSignal) => Promise<boolean>;
 }
 
-/** Processes records in several lanes at the same time. A partition counts as processed up to its first unfinished record. */
+/** Implements `Consumer.run` with concurrency or retries. Each record or batch is a task, and tasks of different lanes run at the same time.
+ * A partition counts as processed up to its first unfinished record. */
 export class ParallelRun {
   readonly #options: ParallelRunOptions;
   readonly #ending = new AbortController();
@@ -36,7 +38,7 @@ export class ParallelRun {
   readonly #ready = new Set<Lane>();
   /** The tasks of each partition in the order of their offsets, from the first unfinished one on. */
   readonly #unfinished = new Map<Partition, Fifo<Task>>();
-  /** Partitions of which a task was given up: their later records are left to the next reader. */
+  /** Partitions with an abandoned task: their later records are left to the next loop or `run`. */
   readonly #givenUp = new Set<Partition>();
   #running = 0;
   #failure: { readonly error: unknown } | null = null;
@@ -58,7 +60,7 @@ export class ParallelRun {
     } catch (error) {
       this.#fail(error);
     }
-    await this.#until(() => this.#running === 0 && (this.#failure !== null || this.#lanes.size === 0));
+    await this.#waitUntil(() => this.#running === 0 && (this.#failure !== null || this.#lanes.size === 0));
     source.partitions.onChange = () => {};
     for (const stop of stopListening) stop();
     this.#giveBack();
@@ -69,7 +71,7 @@ export class ParallelRun {
     const { source, settings, budget } = this.#options;
     for (;;) {
       // Every task that could run has been started: while fewer callbacks run than allowed, more records are needed.
-      await this.#until(() => this.#running < settings.concurrency || this.#ending.signal.aborted);
+      await this.#waitUntil(() => this.#running < settings.concurrency || this.#ending.signal.aborted);
       if (this.#ending.signal.aborted || budget.left <= 0) return;
       const cursor = await source.next(this.#ending.signal);
       if (cursor === null) return;
@@ -98,6 +100,7 @@ export class ParallelRun {
     this.#startTasks();
   }
 
+  /** Returns the unfinished tasks of the partition. Tasks of an older generation, that is from before a seek, are dropped. */
   #unfinishedOf(partition: Partition, generation: number): Fifo<Task> {
     const existing = this.#unfinished.get(partition);
     if (existing?.first?.generation === generation) return existing;
@@ -128,8 +131,8 @@ export class ParallelRun {
   /** Whether a waiting task is dropped instead of started. */
   #isObsolete({ partition, generation, records }: Task): boolean {
     if (this.#failure !== null || generation !== partition.generation || this.#givenUp.has(partition)) return true;
-    // When the run ends or the partition is revoked, only records that later ones have overtaken are still processed: otherwise the later ones would be
-    // delivered again.
+    // When the run ends or the partition is revoked, a waiting record is still processed only if a later one has already been started. Otherwise the commit
+    // would stop before it, and the later one would be delivered again.
     const isEnding = this.#ending.signal.aborted || partition.suspended;
     return isEnding && (partition.paused || records[0].offset >= partition.position);
   }
@@ -199,7 +202,8 @@ export class ParallelRun {
     }
   }
 
-  /** @returns the first task that was not done */
+  /** Drops the tasks of a partition, and returns their unprocessed records to the budget.
+   * @returns the first task that was not done */
   #forget(partition: Partition, tasks: Fifo<Task>): Task | undefined {
     this.#unfinished.delete(partition);
     const open = [...tasks].filter(({ done }) => !done);
@@ -219,7 +223,7 @@ export class ParallelRun {
     this.#wake();
   }
 
-  async #until(condition: () => boolean): Promise<void> {
+  async #waitUntil(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 }

@@ -5,7 +5,7 @@ import type { Transaction } from "../../producer/api.ts";
 import type { ConsumerBatch, ExactlyOnceOptions, RunOptions } from "../api.ts";
 
 export interface RunSettings {
-  /** What the callback gets. */
+  /** Whether the callback gets one record or a batch. */
   readonly each: "record" | "batch";
   readonly callback: (next: unknown) => void | Promise<void>;
   readonly concurrency: number;
@@ -22,13 +22,14 @@ export interface ExactlyOnceSettings {
   readonly transactionTimeoutMs: number;
 }
 
-/** @throws OptionError */
+/** Validates the options of `Consumer.runExactlyOnce` and fills in the defaults.
+ * @throws OptionError */
 export function exactlyOnceSettings<R>(options: ExactlyOnceOptions<R>): ExactlyOnceSettings {
   const runOnlyOption = ["concurrency", "retry", "order", "deadLetterTopic"].find((name) => name in options);
   if (runOnlyOption !== undefined)
     throw new OptionError(
       runOnlyOption,
-      `Cannot use ${runOnlyOption} with runExactlyOnce: it has one transaction at a time, which fails as a whole; use it with run`,
+      `Cannot use ${runOnlyOption} with runExactlyOnce: transactions run one at a time, and each fails as a whole; only run has this option`,
     );
   onlyKnown("runExactlyOnce", options, ["signal", "transactionTimeoutMs", "eachRecord", "eachBatch"]);
   const transactionTimeoutMs = wholeNumber("transactionTimeoutMs", options.transactionTimeoutMs, 30_000, {
@@ -44,17 +45,18 @@ export function exactlyOnceSettings<R>(options: ExactlyOnceOptions<R>): ExactlyO
     return { each: "batch", callback: (next, tx) => eachBatch(next as ConsumerBatch<R>, tx), transactionTimeoutMs };
   throw new OptionError(
     "eachRecord",
-    "Cannot run without a function, or with two: give eachRecord, or eachBatch for many records at a time",
+    "Cannot run without a function, or with both functions: give either eachRecord, or eachBatch for many records at a time",
   );
 }
 
-/** @throws OptionError */
+/** Validates the options of `Consumer.run` and fills in the defaults.
+ * @throws OptionError */
 export function runSettings<R>(options: RunOptions<R>): RunSettings {
   const perRecordOptions = ["eachRecord", "order", "deadLetterTopic"];
   onlyKnown("run", options, ["signal", "concurrency", "retry", "eachBatch", ...perRecordOptions]);
   const { retry } = options;
   if (retry !== undefined && (typeof retry !== "object" || retry === null))
-    throw new OptionError("retry", `Cannot use retry: ${show(retry)}: give how often, such as retry: { attempts: 3 }`);
+    throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
   if ("eachRecord" in options && "eachBatch" in options)
     throw new OptionError("eachBatch", "Cannot run with eachRecord and eachBatch together: give one of them");
   if (retry !== undefined) onlyKnown("retry", retry, ["attempts", "backoffMs"]);
@@ -78,7 +80,7 @@ export function runSettings<R>(options: RunOptions<R>): RunSettings {
   if (typeof options.eachBatch !== "function") throw noCallback();
   const misplaced = perRecordOptions.find((name) => name in options);
   if (misplaced !== undefined)
-    throw new OptionError(misplaced, `Cannot use ${misplaced} with eachBatch: it is about single records; use eachRecord`);
+    throw new OptionError(misplaced, `Cannot use ${misplaced} with eachBatch: it applies only to single records; use eachRecord`);
   const { eachBatch } = options;
   return { ...common, each: "batch", callback: (next) => eachBatch(next as ConsumerBatch<R>), order: "partition", deadLetterTopic: null };
 }

@@ -10,15 +10,15 @@ export interface Task {
   readonly records: readonly [RawRecord, ...RawRecord[]];
   /** The partition is processed up to here once this task and all before it are done. */
   readonly nextOffset: number;
-  /** Tasks of one lane run one after the other. */
+  /** Identifies the partition, or the partition and key. Tasks with the same lane run one after the other. */
   readonly lane: string;
-  /** Returns what the callback gets.
+  /** Decodes and returns the callback's argument.
    * @throws RecordDecodeError */
   readonly deliver: () => unknown;
   done: boolean;
 }
 
-/** Makes tasks of at most `maxRecords` of the records that are left in the cursor. */
+/** Creates tasks for the cursor's undelivered records, at most `maxRecords` of them. */
 export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each" | "order">, maxRecords: number): Task[] {
   const { partition, generation } = cursor;
   const isLimited = maxRecords < cursor.records.length - cursor.index;
@@ -41,7 +41,7 @@ export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each
     highWatermark: cursor.highWatermark,
   });
   if (partition.codecs === null) return task(records, () => batch(records));
-  // A record that cannot be decoded fails a task of its own, so that those before it are processed.
+  // The batch is split at the first record that cannot be decoded, so that the records before it are still processed.
   const readable = readablePart(partition, records);
   const unreadable = records.slice(readable.length);
   return [
