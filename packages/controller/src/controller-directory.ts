@@ -3,7 +3,7 @@ import { type Host, readWhole, replaceFile } from "@ottla/host";
 import { DamagedControllerError } from "@ottla/quorum";
 import { uuidFromBytes, uuidFromText, uuidToText, type Uuid } from "@ottla/protocol";
 
-/** Reads the id of the controller's directory, or makes one at the first start. A voter that returns with another id has forgotten its votes, and counts as
+/** Reads the id of the controller's directory, or creates one at the first start. A voter that returns with another id has forgotten its votes, and counts as
  * another voter.
  * @throws Error naming the file when it is damaged */
 export async function directoryIdOf(host: Host, directory: string): Promise<Uuid> {
@@ -24,18 +24,18 @@ export async function directoryIdOf(host: Host, directory: string): Promise<Uuid
   return id;
 }
 
-/** The LevelDB stores in a controller's directory. Everything else in it is files and directories of the disk. */
+/** The LevelDB stores in a controller's directory. They are moved through `host.stores`, everything else through `host.disk`. */
 const STORES = ["checkpoint-a", "checkpoint-b", "checkpoint-received", "checkpoint-a.new", "checkpoint-b.new"];
 
 /** Moves the content of a controller's directory to a new directory beside it, whose name ends with the time, and leaves the old one empty.
  * @returns the path of the new directory */
 export async function setAside({ disk, stores, clock }: Host, directory: string): Promise<string> {
-  const aside = `${directory}.damaged-${clock.wallMs()}`;
-  await disk.makeDirectory(aside);
+  const movedTo = `${directory}.damaged-${clock.wallMs()}`;
+  await disk.makeDirectory(movedTo);
   for (const name of STORES) {
-    if (await stores.exists(join(directory, name))) await stores.rename(join(directory, name), join(aside, name));
+    if (await stores.exists(join(directory, name))) await stores.rename(join(directory, name), join(movedTo, name));
   }
-  for (const name of await disk.list(directory)) await disk.rename(join(directory, name), join(aside, name));
-  for (const path of [aside, directory, join(directory, "..")]) await disk.syncDirectory(path);
-  return aside;
+  for (const name of await disk.list(directory)) await disk.rename(join(directory, name), join(movedTo, name));
+  for (const path of [movedTo, directory, join(directory, "..")]) await disk.syncDirectory(path);
+  return movedTo;
 }

@@ -3,6 +3,7 @@ import type { MetadataVersions } from "@ottla/metadata";
 import type { NodeConfig, Uuid } from "@ottla/protocol";
 import type { Peer, QuorumStatus, Voters } from "@ottla/quorum";
 
+/** The options of `Controller.start`. */
 export interface ControllerOptions {
   readonly host: Host;
   readonly config: NodeConfig;
@@ -16,7 +17,7 @@ export interface ControllerOptions {
   /** The levels of `metadata.version` that this node supports. Tests set it to simulate another version of the software. */
   readonly metadataVersions?: MetadataVersions;
   readonly logger: Logger;
-  /** Called for errors after which the process must end: damage, a failed sync, a broken invariant. */
+  /** Called for errors after which the process must exit: corrupt data, a failed sync, a broken invariant. */
   onFatal(error: Error): void;
   /** The address at which other nodes reach this node's listener. */
   nodeAddress(): Address;
@@ -26,11 +27,11 @@ export interface ControllerOptions {
 }
 
 export interface ControllerStatus extends QuorumStatus {
-  /** Null until the founding of the cluster is committed here. */
+  /** Null until this controller has seen the entry that creates the cluster committed. */
   readonly clusterId: string | null;
 }
 
-/** What the simulator checks after every step. */
+/** The controller's Raft state, which the simulator checks after every step. */
 export interface ControllerInspection {
   readonly directoryId: Uuid;
   readonly role: QuorumStatus["role"];

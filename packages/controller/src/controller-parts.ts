@@ -11,7 +11,9 @@ import { VoterReplacement } from "./cluster/voter-replacement.ts";
 /** The parts of a running controller. They are closed and opened again when the controller has to restart from its directory. */
 export interface Parts {
   readonly directoryId: Uuid;
+  /** The Raft node with its replicated state. */
   readonly replica: Replica;
+  /** Serves the sessions of brokers. */
   readonly server: Server;
   readonly voterReplacement: VoterReplacement;
 }
@@ -25,10 +27,10 @@ export interface PartsListener extends Pick<ReplicaListener, "committed" | "outd
 }
 
 /** Opens the parts. They do nothing until the replica is started.
- * @param own.badCheckpoint the directory of a checkpoint that led to a wrong state, null to use both checkpoints */
+ * @param startup.badCheckpoint the directory of a checkpoint that led to a wrong state, null to use both checkpoints */
 export async function openParts(
   options: ControllerOptions,
-  own: { readonly clusterId: string | null; readonly badCheckpoint: string | null },
+  startup: { readonly clusterId: string | null; readonly badCheckpoint: string | null },
   listener: PartsListener,
 ): Promise<Parts> {
   const { host, config, nodeId, directory, logger } = options;
@@ -47,7 +49,7 @@ export async function openParts(
       directory,
       logger,
       directoryId,
-      ...own,
+      ...startup,
       metadataVersions: versions,
       onFatal: (error) => options.onFatal(error),
       nodeAddress: () => options.nodeAddress(),
@@ -88,7 +90,7 @@ export function hasOtherControllers({ config, nodeId }: ControllerOptions): bool
 
 /** Checks that the controller's state and the data directory belong to the same cluster, and that an empty controller of an existing cluster has
  * others to copy the state from.
- * @returns what is wrong, or null */
+ * @returns the error, or null if both checks pass */
 export function clusterMismatch(options: ControllerOptions, { clusterId, isEmpty }: Replica): Error | null {
   const { clusterId: expected, directory } = options;
   const expectedId = typeof expected === "string" ? expected : null;
@@ -99,7 +101,7 @@ export function clusterMismatch(options: ControllerOptions, { clusterId, isEmpty
   if (clusterId === null) return null;
   if (expectedId !== null && expectedId !== clusterId)
     return new Error(
-      `Cannot run the controller in ${directory}: it belongs to cluster ${clusterId}, the data directory to cluster ${expectedId}; restore the right one from a copy`,
+      `Cannot run the controller in ${directory}: it belongs to cluster ${clusterId}, but the data directory belongs to cluster ${expectedId}; restore the matching directory from a copy`,
     );
   return null;
 }

@@ -12,7 +12,8 @@ import type { DigestMismatch } from "./state/digest.ts";
 
 /** One controller: Raft, the replicated state, and the sessions of brokers. */
 export class Controller implements AsyncDisposable {
-  /** Resolves with the cluster's id once its founding is committed and applied here; rejects when the controller closes before. */
+  /** Resolves with the cluster's id once the founding entry, which creates the cluster, is committed and applied here; rejects if the controller
+   * closes first. */
   readonly founded: Promise<string>;
   /** Called synchronously for every committed entry with records, when it is replayed. */
   onCommitted: ((index: number, term: number, records: readonly pb.MetadataRecord[]) => void) | null = null;
@@ -37,10 +38,10 @@ export class Controller implements AsyncDisposable {
     this.founded.catch(() => {});
   }
 
-  /** Opens log and checkpoints and joins the quorum. An empty controller founds a cluster, alone or with the other listed voters, or waits for the
+  /** Opens log and checkpoints and joins the quorum. An empty controller creates a cluster, alone or with the other listed voters, or waits for the
    * state of an existing one. If log, vote or checkpoints are damaged and other controllers exist, the directory is moved aside and the controller
    * starts with an empty one.
-   * @throws Error naming the directory when what it holds is damaged, of another cluster or of a newer version */
+   * @throws Error naming the directory when its content is damaged, belongs to another cluster or was written by a newer version */
   static async start(options: ControllerOptions): Promise<Controller> {
     const { logger, nodeId, directory, version } = options;
     const controller = new Controller(options);
@@ -48,7 +49,7 @@ export class Controller implements AsyncDisposable {
       await controller.#open(null);
     } catch (error) {
       if (!(error instanceof DamagedControllerError) || !hasOtherControllers(options)) throw error;
-      await controller.#setAside(error);
+      await controller.#moveAside(error);
       await controller.#open(null);
     }
     logger.info({ directory, version }, `Controller ${nodeId} has started`);
@@ -97,8 +98,9 @@ export class Controller implements AsyncDisposable {
     if (replica.appliedIndex < index) return `controller ${nodeId} (it has applied entry ${replica.appliedIndex} of ${index})`;
     const { voters, replacing } = replica.state.votersRecord;
     const voter = voters.find((each) => each.nodeId === nodeId);
-    const hasLostVote = voter === undefined ? replacing.includes(nodeId) : uuidFromBytes(voter.directoryId) !== directoryId;
-    return hasLostVote ? `controller ${nodeId} (it has lost its vote together with its directory, and is about to get it back)` : null;
+    // A voter that lost its directory is first removed under its old directory id, and then added again under the new one.
+    const isBeingReplaced = voter === undefined ? replacing.includes(nodeId) : uuidFromBytes(voter.directoryId) !== directoryId;
+    return isBeingReplaced ? `controller ${nodeId} (it lost its directory and is about to be added to the voters again)` : null;
   }
 
   /** Accepts a session for one of the services `session`, `metadata` and `raft`.
@@ -113,6 +115,7 @@ export class Controller implements AsyncDisposable {
     return session.service === services.raft ? replica.quorum.accept(session) : server.accept(session);
   }
 
+  /** The current values of the controller's metrics. */
   samples(): Metric[] {
     if (!this.#parts) return [];
     const { replica, server } = this.#parts;
@@ -158,9 +161,9 @@ export class Controller implements AsyncDisposable {
       {
         committed: (index, term, records) => this.onCommitted?.(index, term, records),
         caughtUp: (replica) => this.#checkCluster(replica),
-        digestMismatch: (error, restoredFrom) => this.#restoreWithout(restoredFrom, error),
-        outdated: (suspension) => this.#replaceOutdated(suspension),
-        snapshotReceived: (index) => this.#install(index),
+        digestMismatch: (error, restoredFrom) => this.#rebuildWithoutCheckpoint(restoredFrom, error),
+        outdated: (suspension) => this.#restartEmpty(suspension),
+        snapshotReceived: (index) => this.#installSnapshot(index),
       },
     );
     this.#parts = parts;
@@ -168,7 +171,7 @@ export class Controller implements AsyncDisposable {
     parts.replica.start();
   }
 
-  /** Ends the process if this controller belongs to another cluster than its data directory, and notes the cluster's id once it is known. */
+  /** Reports a fatal error if this controller belongs to another cluster than its data directory, and records the cluster's id once it is known. */
   #checkCluster(replica: Replica): void {
     const error = clusterMismatch(this.#options, replica);
     if (error !== null) return this.#options.onFatal(error);
@@ -179,7 +182,7 @@ export class Controller implements AsyncDisposable {
   }
 
   /** Rebuilds the state from the other checkpoint and the log. The mismatch is fatal if the state came from the log alone or was already rebuilt once. */
-  #restoreWithout(restoredFrom: string | null, error: DigestMismatch): void {
+  #rebuildWithoutCheckpoint(restoredFrom: string | null, error: DigestMismatch): void {
     const { logger, onFatal } = this.#options;
     if (this.#rebuiltAt !== null || restoredFrom === null) return onFatal(error);
     this.#rebuiltAt = error.index;
@@ -191,27 +194,27 @@ export class Controller implements AsyncDisposable {
   }
 
   /** Replaces the older checkpoint by the snapshot that the leader sent, and restarts this controller from it. */
-  #install(index: number): void {
+  #installSnapshot(index: number): void {
     const { host, directory, logger } = this.#options;
     logger.info({ index }, `Controller ${this.#options.nodeId} restarts from the leader's snapshot, which ends at entry ${index}`);
     this.#rebuilding = this.#rebuild(null, () => installReceived(host, directory, logger));
   }
 
   /** Restarts with an empty directory, because the leader has found that this controller lacks entries which it had acknowledged. */
-  #replaceOutdated({ acknowledged, holds }: Suspension): void {
+  #restartEmpty({ acknowledged, holds }: Suspension): void {
     const { directory } = this.#options;
     const error = new DamagedControllerError(
       `The controller's directory ${directory} is an old copy: this controller had acknowledged entry ${acknowledged}, but its log ends at ${holds}`,
     );
-    this.#rebuilding = this.#rebuild(null, () => this.#setAside(error));
+    this.#rebuilding = this.#rebuild(null, () => this.#moveAside(error));
   }
 
-  async #setAside(error: DamagedControllerError): Promise<void> {
+  async #moveAside(error: DamagedControllerError): Promise<void> {
     const { host, directory, logger, nodeId } = this.#options;
     const aside = await setAside(host, directory);
     logger.error(
       { error, nodeId, aside },
-      `The directory of controller ${nodeId} is damaged or outdated and was moved to ${aside}. The controller gets its state from the others, and votes again once it has it`,
+      `The directory of controller ${nodeId} is damaged or outdated and was moved to ${aside}. The controller gets its state from the other controllers, and becomes a voter again once it has caught up`,
     );
   }
 

@@ -13,7 +13,7 @@ export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints
   let members = 0;
   for (const group of state.groups.all()) members += group.members.size;
   return [
-    gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 at the controller that leads", proposer.leading ? 1 : 0),
+    gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 on the leading controller, else 0", proposer.leading ? 1 : 0),
     gauge(
       "kafka_controller_kafkacontroller_activebrokercount",
       "Brokers that are registered and not fenced",
@@ -27,7 +27,7 @@ export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints
     {
       type: "counter",
       name: "ottla_controller_fencings_total",
-      help: "Brokers that this controller has fenced because they were silent or gone",
+      help: "Brokers that this controller has fenced because they stopped sending heartbeats or disconnected",
       values: [{ labels: {}, value: fencings }],
     },
     gauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics in the cluster", state.topics.count),
@@ -41,7 +41,7 @@ export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints
     {
       type: "gauge",
       name: "ottla_controller_last_possible_loss_timestamp_seconds",
-      help: "When a partition last got a leader that may lack acknowledged records, since the Unix epoch, in seconds",
+      help: "Unix time, in seconds, when a partition last got a leader that may lack acknowledged records",
       values: lastUncleanElection === undefined ? [] : [{ labels: {}, value: lastUncleanElection.timeMs / 1000 }],
     },
     gauge("ottla_controller_groups", "Groups with committed offsets", state.offsets.groupCount),

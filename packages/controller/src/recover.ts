@@ -13,7 +13,7 @@ import { State } from "./state/state.ts";
 export interface RecoveryOptions {
   readonly host: Host;
   readonly nodeId: number;
-  /** `<data.dir>/controller` of a node that does not run. */
+  /** `<data.dir>/controller` of a stopped node. */
   readonly directory: string;
   /** The address at which other nodes reach the node's listener. */
   readonly address: Address;
@@ -46,15 +46,15 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
   const clusterId = state.cluster?.clusterId;
   if (clusterId === undefined)
     throw new Error(
-      `Cannot recover the controller in ${directory}: none of its checkpoints verifies, and its log does not give the founding of a cluster`,
+      `Cannot recover the controller in ${directory}: it has no valid checkpoint, and its log has no readable entry that creates the cluster`,
     );
   const formerVoters = state.voters.map((voter) => voter.nodeId);
   const others = formerVoters.filter((voter) => voter !== nodeId);
   const unreadableText = lastIndex > last.index ? `entries ${last.index + 1} to ${lastIndex} of its log cannot be read` : null;
-  const otherVotersText = others.length > 0 ? `controllers ${others.join(", ")} vote too and may know more` : null;
+  const otherVotersText = others.length > 0 ? `controllers ${others.join(", ")} are voters too and may have more entries` : null;
   if (!acceptLoss && (unreadableText !== null || otherVotersText !== null))
     throw new Error(
-      `Cannot recover the controller in ${directory} without loss: ${[unreadableText, otherVotersText].filter((why) => why !== null).join("; ")}. Give --accept-loss to go on with what is known up to entry ${last.index}`,
+      `Cannot recover the controller in ${directory} without loss: ${[unreadableText, otherVotersText].filter((why) => why !== null).join("; ")}. Pass --accept-loss to continue with the state up to entry ${last.index}`,
     );
   const aside = await setAside(host, directory);
   const directoryId = await directoryIdOf(host, directory);
@@ -80,11 +80,14 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
 
 interface Salvaged {
   readonly state: State;
+  /** The last entry included in `state`. */
   readonly last: LogPosition;
+  /** The last entry of the log, readable or not. */
   readonly lastIndex: number;
   readonly votedTerm: number;
 }
 
+/** Restores the newest usable checkpoint and replays the readable log entries after it. */
 async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Salvaged> {
   const checkpoints = new Checkpoints(host, directory, Number.MAX_SAFE_INTEGER, logger);
   const restored = await checkpoints.restore(null);

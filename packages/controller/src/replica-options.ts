@@ -4,6 +4,7 @@ import type { NodeConfig, pb, Uuid } from "@ottla/protocol";
 import type { Peer, Suspension } from "@ottla/quorum";
 import type { DigestMismatch } from "./state/digest.ts";
 
+/** The options of `Replica.open`. A replica is one controller's Raft node together with its copy of the replicated state. */
 export interface ReplicaOptions {
   readonly host: Host;
   readonly config: NodeConfig;

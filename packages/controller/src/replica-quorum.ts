@@ -5,7 +5,7 @@ import type { ReplicaOptions } from "./replica-options.ts";
 import type { State } from "./state/state.ts";
 import { foundingEntry } from "./cluster/founding.ts";
 
-/** The options of the quorum that follow from the settings and the restored state. The replica adds its own callbacks. */
+/** Builds the options of the controller's Raft node (`Quorum`) from the configuration and the restored state. `Replica.open` adds the callbacks. */
 export function quorumSettings(
   options: ReplicaOptions,
   state: State,
@@ -24,6 +24,7 @@ export function quorumSettings(
     addressesIn: (data) => pb.Entry.decode(data).records.flatMap(({ record }) => addressesOf(votersNamedBy(record))),
     nodeAddress: () => options.nodeAddress(),
     metadataVersions,
+    // Builds the first log entry of a new cluster.
     founding: (voters, level) => foundingEntry(host, config, options.nodeAddress(), voters, level),
     electionTimeoutMs: config.controllerElectionTimeoutMs,
     heartbeatIntervalMs: config.controllerHeartbeatIntervalMs,

@@ -24,6 +24,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #checkpoints: Checkpoints;
   readonly #received: ReceivedCheckpoint;
+  /** The entries that this node, as leader, has applied to the state but that are not committed yet. */
   readonly #inFlight: InFlight;
   #appliedIndex: number;
   #appliedTerm: number;
@@ -55,7 +56,7 @@ export class Replica {
     this.proposer = new Proposer(host.clock, host.random, this.state, this.#inFlight, this.quorum, (error) => this.#fail(error));
   }
 
-  /** @throws Error naming the directories when neither checkpoint verifies and the log no longer begins at the first entry */
+  /** @throws Error naming the directories when neither checkpoint is valid and the log no longer begins at the first entry */
   static async open(options: ReplicaOptions, listener: ReplicaListener): Promise<Replica> {
     const { host, config, directory, logger } = options;
     const checkpoints = new Checkpoints(host, directory, config.controllerLogCheckpointRecords, logger);
@@ -97,7 +98,7 @@ export class Replica {
     return this.#appliedIndex;
   }
 
-  /** Null until the founding is committed here. */
+  /** Null until the entry that creates the cluster is committed and applied here. */
   get clusterId(): string | null {
     return this.#clusterId;
   }
@@ -111,7 +112,7 @@ export class Replica {
     return this.#checkpoints.damaged.length;
   }
 
-  /** All committed facts, each after those it refers to. */
+  /** All committed facts (the key-value entries of the state), each after those it refers to. */
   committedFacts(): [FactKey, Fact][] {
     return this.#inFlight.committedFacts();
   }
@@ -183,7 +184,7 @@ export class Replica {
     if (this.#checkpoints.due) void this.#checkpoint();
   }
 
-  /** Replays a committed entry. One that this node decided as the leader has been replayed already, when it was written. */
+  /** Replays a committed entry. If this node wrote the entry as leader, it was already replayed at that time. */
   #apply(entry: CommittedEntry): { records: readonly pb.MetadataRecord[]; changes: readonly Change[] } {
     const appended = this.#inFlight.commit(entry.index);
     if (appended) {
@@ -220,18 +221,18 @@ export class Replica {
 
   async #checkpoint(): Promise<void> {
     try {
-      const coveredBelow = await this.#checkpoints.write({
+      const checkpointedIndex = await this.#checkpoints.write({
         appliedIndex: this.#appliedIndex,
         appliedTerm: this.#appliedTerm,
         digest: this.#inFlight.committedDigest(),
         allFacts: () => this.#inFlight.committedFacts(),
         factsOf: (keys) => this.#inFlight.committedValues(keys),
       });
-      // Both checkpoints include the entries up to `coveredBelow`, so the log needs only the later ones.
-      if (coveredBelow > 0 && !this.#stopped) await this.quorum.trim(coveredBelow + 1);
+      // Both checkpoints include the entries up to `checkpointedIndex`, so the log needs only the later ones.
+      if (checkpointedIndex > 0 && !this.#stopped) await this.quorum.trim(checkpointedIndex + 1);
     } catch (error) {
       this.#fail(
-        new Error("Cannot write a checkpoint of the controller; the process ends, and the next start verifies what is there", {
+        new Error("Cannot write a checkpoint of the controller; the process exits, and the next start verifies the checkpoints on disk", {
           cause: error,
         }),
       );

@@ -1,8 +1,9 @@
-/** A broker lags when it has not applied what was committed this long ago. */
+/** A broker lags when it has not applied an entry that was committed this long ago. */
 const MAX_LAG_MS = 1000;
 
 /** Finds brokers whose metadata lags too far behind for them to lead partitions: they would give clients stale answers. */
 export class MetadataLag {
+  /** By node id: the last index of the metadata log that the broker has reported as applied. */
   readonly #applied = new Map<number, number>();
   /** The committed index at each recent tick, oldest first. */
   readonly #history: { readonly atMs: number; readonly index: number }[] = [];

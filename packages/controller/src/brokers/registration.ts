@@ -8,26 +8,26 @@ import { writeEvent } from "../cluster/events.ts";
 import { METADATA_VERSION } from "../cluster/metadata-version.ts";
 
 /** How many partitions one decision of {@link beforeRegistration} handles; that takes a few milliseconds. */
-const PARTITIONS_PER_TURN = 100;
+const PARTITIONS_PER_DECISION = 100;
 
 /** The status of a broker's registered incarnation (process) when a new one tries to register with the same node id. "gone": it has no open session.
  * "connected": its session is open. "sending": it still sends messages on that session. */
 export type FormerStatus = "gone" | "connected" | "sending";
 
 /** Registers a new incarnation of a broker; its broker epoch is the index of this entry. An incarnation that registers again keeps its epoch. The former
- * incarnation loses its leaderships (P1), and replicas that may lack acknowledged records stop being eligible (P9).
+ * incarnation loses its leaderships, and replicas that may lack acknowledged records can no longer be elected (P1 and P9 in docs/invariants.md).
  * @param formerStatus whether the incarnation registered now still runs
  * @throws ProtocolError DUPLICATE_BROKER_REGISTRATION, UNSUPPORTED_VERSION, INVALID_REGISTRATION */
 export function register(context: Context, command: pb.RegisterCommand, formerStatus: FormerStatus): pb.RegisterReply {
   const { draft, nodeId } = context;
-  const refusal = refusalOf(draft.state, context, nodeId, command);
+  const refusal = validationError(draft.state, context, nodeId, command);
   if (refusal) throw refusal;
   const former = draft.state.brokers.get(nodeId);
   if (former && sameBytes(former.incarnation, command.incarnation)) return { brokerEpoch: former.brokerEpoch };
   if (former && formerStatus === "sending")
     throw new ProtocolError(
       "INVALID_REGISTRATION",
-      `Cannot register broker ${nodeId}: another process with node.id=${nodeId} runs and sends messages to the controller; give this node another node.id, or stop the other`,
+      `Cannot register broker ${nodeId}: another process with node.id=${nodeId} runs and sends messages to the controller; give this node another node.id, or stop the other process`,
     );
   if (former && formerStatus === "connected")
     throw new ProtocolError(
@@ -67,7 +67,7 @@ export function register(context: Context, command: pb.RegisterCommand, formerSt
 
 /** Splits a registration that affects very many replicas into smaller decisions that run before it, each in its own log entry: one long decision would delay
  * the heartbeats of other brokers. This is safe only for a fenced broker, which is no leader and in no ISR, so it does not matter when its replicas stop
- * being eligible. Returns no decisions if the registration would be refused.
+ * being eligible as leaders. Returns no decisions if the registration would be refused.
  * @param formerStatus returns the present status, which may change between the decisions */
 export function beforeRegistration(
   state: State,
@@ -78,13 +78,13 @@ export function beforeRegistration(
 ): ((draft: Draft) => void)[] {
   const former = state.brokers.get(nodeId);
   if (!former?.fenced || sameBytes(former.incarnation, command.incarnation) || formerStatus() !== "gone") return [];
-  if (refusalOf(state, environment, nodeId, command)) return [];
+  if (validationError(state, environment, nodeId, command)) return [];
   const unclean = uncleanReplicas(command, former);
   const affected = [...state.partitions.on(nodeId)].filter((partition) => unclean(partition) !== null);
   const parts: ((draft: Draft) => void)[] = [];
   // The last partitions are left to the registration itself.
-  for (let at = PARTITIONS_PER_TURN; at < affected.length; at += PARTITIONS_PER_TURN) {
-    const part = affected.slice(at - PARTITIONS_PER_TURN, at);
+  for (let at = PARTITIONS_PER_DECISION; at < affected.length; at += PARTITIONS_PER_DECISION) {
+    const part = affected.slice(at - PARTITIONS_PER_DECISION, at);
     parts.push((draft) => {
       if (draft.state.brokers.get(nodeId) !== former || formerStatus() !== "gone") return;
       const present = part.flatMap(({ topicId, partition }) => draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition] ?? []);
@@ -100,13 +100,14 @@ export function beforeRegistration(
   return parts;
 }
 
-/** Returns a function that gives the last epoch and end offset of a replica that may lack acknowledged records, or null for a complete replica. The current
- * flush policy is not consulted, because it may have changed since: a broker reports a log as unsynced only if it had recorded, before acknowledging
- * anything, that the policy was not `commit`. */
+/** Returns a function that gives the last epoch and end offset of a replica that may lack acknowledged records, or null for a complete replica. It relies on
+ * the broker's report and not on the topic's current flush policy, which may have changed since the records were written. The broker reports a log as
+ * unsynced only if it had recorded, before acknowledging anything, that the policy was not `commit` (sync before acknowledging). */
 function uncleanReplicas(command: pb.RegisterCommand, former: pb.BrokerRecord): (partition: pb.PartitionRecord) => pb.ReplicaReport | null {
   const { nodeId } = former;
   const { damaged, directoryId } = command;
   const topicOf = cachingUuidConverter();
+  // The replicas in `damaged`, by topic and partition.
   const named = new Map<Uuid, Map<number, pb.DamagedReplica>>();
   for (const each of damaged) {
     const topicId = topicOf(each.topicId);
@@ -157,7 +158,7 @@ function describeStart(command: pb.RegisterCommand, former: pb.BrokerRecord | un
 }
 
 /** Validates a registration, except for whether its node id is already in use. Returns the error, or null if the command is valid. */
-function refusalOf(
+function validationError(
   { features }: State,
   { metadataVersions }: Environment,
   nodeId: number,
@@ -175,7 +176,7 @@ function refusalOf(
   if (level < command.metadataVersionMin || level > command.metadataVersionMax)
     return new ProtocolError(
       "UNSUPPORTED_VERSION",
-      `Cannot register broker ${nodeId}: the cluster runs ${METADATA_VERSION} ${level}, the broker (version ${command.version}) supports ${command.metadataVersionMin} to ${command.metadataVersionMax}; run a version whose range holds ${level}`,
+      `Cannot register broker ${nodeId}: the cluster runs ${METADATA_VERSION} ${level}, the broker (version ${command.version}) supports ${command.metadataVersionMin} to ${command.metadataVersionMax}; run a version that supports level ${level}`,
     );
   return null;
 }

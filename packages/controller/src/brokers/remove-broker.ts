@@ -16,9 +16,9 @@ export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall
       `Cannot remove broker ${nodeId}: it holds ${replicaCount} ${replicaCount === 1 ? "replica" : "replicas"}; drain it first, and remove it once it holds none`,
     );
   if (!broker.fenced)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot remove broker ${nodeId}: it runs, and would register again; stop its process first`);
-  // The cluster remembers a deleted topic until every broker has deleted its logs of it. This broker is not waited for any more.
-  for (const deleted of [...deletedTopics.values()]) forgetReplicas(draft, deleted, (home) => home.nodeId === nodeId);
+    throw new ProtocolError("INVALID_REQUEST", `Cannot remove broker ${nodeId}: it is still running and would register again; stop its process first`);
+  // The cluster remembers a deleted topic until every broker has deleted its logs of it. Stop waiting for this broker to do so.
+  for (const deleted of [...deletedTopics.values()]) forgetReplicas(draft, deleted, (replica) => replica.nodeId === nodeId);
   // The broker's cached replies are no longer needed: they only serve to answer commands that it resends.
   if (replies.count(nodeId) > 0) draft.write({ case: "removeReply", value: { nodeId, belowSequence: Number.MAX_SAFE_INTEGER } });
   draft.write({ case: "removeBroker", value: { nodeId } });
@@ -29,6 +29,6 @@ export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall
 export function unknownBroker(nodeId: number | string, action: string): ProtocolError {
   return new ProtocolError(
     "BROKER_ID_NOT_REGISTERED",
-    `Cannot ${action} broker ${nodeId}: there is none with this id; "ottla broker list" names those there are`,
+    `Cannot ${action} broker ${nodeId}: no broker has this id; "ottla broker list" shows the registered brokers`,
   );
 }

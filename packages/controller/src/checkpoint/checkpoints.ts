@@ -11,7 +11,7 @@ const MAX_UPDATE_KEYS = 25_000;
 const SLOW_MS = 500;
 
 /** One of the two checkpoints, which are updated in turn. */
-interface Slot {
+interface Checkpoint {
   readonly directory: CheckpointDirectory;
   /** The checkpoint holds the state after this entry. Null until this process has verified or written it. */
   appliedIndex: number | null;
@@ -33,6 +33,7 @@ export interface CommittedSource {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
   readonly digest: Uint8Array;
+  /** A fact is one key-value entry of the state, such as a topic or a broker. */
   readonly allFacts: () => Committed["facts"];
   readonly factsOf: (keys: Iterable<FactKey>) => Committed["facts"];
 }
@@ -42,9 +43,10 @@ export interface CommittedSource {
 export class Checkpoints {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #slots: readonly [Slot, Slot];
+  readonly #checkpoints: readonly [Checkpoint, Checkpoint];
+  /** A checkpoint is due after this many changes. */
   readonly #everyChanges: number;
-  #changesSince = 0;
+  #changesSinceWrite = 0;
   #writing: Promise<void> | null = null;
   /** Checkpoints that could not be used at the start, and why. */
   readonly damaged: { readonly directory: string; readonly reason: string }[] = [];
@@ -53,56 +55,57 @@ export class Checkpoints {
     this.#clock = host.clock;
     this.#logger = logger;
     this.#everyChanges = everyChanges;
-    const slot = (name: string): Slot => ({
+    const checkpointIn = (name: string): Checkpoint => ({
       directory: new CheckpointDirectory(host, join(directory, name)),
       appliedIndex: null,
       changed: new Set(),
     });
-    this.#slots = [slot("checkpoint-a"), slot("checkpoint-b")];
+    this.#checkpoints = [checkpointIn("checkpoint-a"), checkpointIn("checkpoint-b")];
   }
 
   get paths(): readonly string[] {
-    return this.#slots.map(({ directory }) => directory.path);
+    return this.#checkpoints.map(({ directory }) => directory.path);
   }
 
   /** Loads the newest checkpoint that verifies. The other one is not read: it is rewritten before it is used.
    * @param badCheckpoint the directory of a checkpoint to skip, because it led to a wrong state
    * @throws Error for a checkpoint of another format, or one that another process has open */
   async restore(badCheckpoint: string | null): Promise<RestoredCheckpoint | null> {
-    const present: { slot: Slot; appliedIndex: number }[] = [];
-    for (const slot of this.#slots) {
-      if (!(await slot.directory.exists())) continue;
-      if (slot.directory.path === badCheckpoint)
+    const present: { checkpoint: Checkpoint; appliedIndex: number }[] = [];
+    for (const checkpoint of this.#checkpoints) {
+      if (!(await checkpoint.directory.exists())) continue;
+      if (checkpoint.directory.path === badCheckpoint)
         this.#reject(badCheckpoint, "the state restored from it does not match the controller's log");
-      else await this.#readOrReject(slot, async () => present.push({ slot, appliedIndex: (await slot.directory.header()).appliedIndex }));
+      else await this.#readOrReject(checkpoint, async () => present.push({ checkpoint, appliedIndex: (await checkpoint.directory.header()).appliedIndex }));
     }
     present.sort((one, other) => other.appliedIndex - one.appliedIndex);
-    for (const { slot } of present) {
-      const loaded = await this.#readOrReject(slot, () => slot.directory.load());
+    for (const { checkpoint } of present) {
+      const loaded = await this.#readOrReject(checkpoint, () => checkpoint.directory.load());
       if (!loaded) continue;
-      slot.appliedIndex = loaded.appliedIndex;
+      checkpoint.appliedIndex = loaded.appliedIndex;
       const { appliedIndex, appliedTerm, installed, state } = loaded;
-      return { directory: slot.directory.path, appliedIndex, appliedTerm, installed, state };
+      return { directory: checkpoint.directory.path, appliedIndex, appliedTerm, installed, state };
     }
     return null;
   }
 
-  /** Notes what committed entries changed, for the next update of each checkpoint. */
+  /** Records the keys that committed entries changed, for the next update of each checkpoint. */
   committed(changes: readonly Change[]): void {
     for (const { key } of changes) {
-      for (const slot of this.#slots) if (slot.appliedIndex !== null) slot.changed.add(key);
+      for (const checkpoint of this.#checkpoints) if (checkpoint.appliedIndex !== null) checkpoint.changed.add(key);
     }
-    this.#changesSince += changes.length;
+    this.#changesSinceWrite += changes.length;
   }
 
+  /** Whether it is time to call {@link write}. */
   get due(): boolean {
-    return this.#changesSince >= this.#everyChanges && !this.#writing;
+    return this.#changesSinceWrite >= this.#everyChanges && !this.#writing;
   }
 
   /** Brings the older checkpoint up to date.
    * @returns the index that both checkpoints have reached; log entries up to it are no longer needed */
   async write(source: CommittedSource): Promise<number> {
-    const [a, b] = this.#slots;
+    const [a, b] = this.#checkpoints;
     const older = (a.appliedIndex ?? -1) <= (b.appliedIndex ?? -1) ? a : b;
     const { appliedIndex, appliedTerm, digest } = source;
     // true: only the changed keys are written. false: the whole checkpoint is rewritten.
@@ -116,7 +119,7 @@ export class Checkpoints {
     };
     older.changed = new Set();
     older.appliedIndex = appliedIndex;
-    this.#changesSince = 0;
+    this.#changesSinceWrite = 0;
     const startedMs = this.#clock.monotonicMs();
     this.#writing = update ? older.directory.update(committed) : older.directory.rewrite(committed);
     try {
@@ -140,12 +143,12 @@ export class Checkpoints {
   /** Replaces the older checkpoint by a complete and verified state from the leader. No other write may be in progress. */
   async install(received: CheckpointDirectory): Promise<void> {
     const [a, b] = await Promise.all(
-      this.#slots.map(async ({ directory }) => {
+      this.#checkpoints.map(async ({ directory }) => {
         const header = await directory.header().catch(() => null);
         return { directory, appliedIndex: header?.appliedIndex ?? -1 };
       }),
     );
-    if (a === undefined || b === undefined) throw new Error("there are two checkpoints");
+    if (a === undefined || b === undefined) throw new Error("expected two checkpoints");
     const older = a.appliedIndex <= b.appliedIndex ? a : b;
     await older.directory.replaceBy(received);
     await this.close();
@@ -153,10 +156,11 @@ export class Checkpoints {
 
   async close(): Promise<void> {
     await this.#writing?.catch(() => {});
-    for (const { directory } of this.#slots) await directory.close();
+    for (const { directory } of this.#checkpoints) await directory.close();
   }
 
-  async #readOrReject<T>({ directory: { path } }: Slot, read: () => Promise<T>): Promise<T | null> {
+  /** Returns the result of `read`, or null if the checkpoint is damaged. */
+  async #readOrReject<T>({ directory: { path } }: Checkpoint, read: () => Promise<T>): Promise<T | null> {
     try {
       return await read();
     } catch (error) {

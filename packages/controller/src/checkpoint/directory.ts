@@ -11,9 +11,10 @@ const KEYS_PER_TURN = 1000;
 /** Size of one batch while a new checkpoint is written. The checkpoint becomes valid with the last batch. */
 const KEYS_PER_BATCH = 5000;
 
-const text = new TextEncoder();
+const encoder = new TextEncoder();
 
-/** The committed state at one index. Facts are immutable, so it does not change while it is being written. */
+/** The committed state at one index, as facts: its key-value entries, with null for a deleted key. Facts are immutable, so the state does not change while
+ * it is being written. */
 export interface Committed extends Header {
   readonly facts: readonly (readonly [FactKey, Fact | null])[];
 }
@@ -51,7 +52,7 @@ export class CheckpointDirectory {
   async update(committed: Committed): Promise<void> {
     const store = await this.#open();
     const operations = await this.#operations(committed.facts);
-    operations.push(header(committed));
+    operations.push(putHeader(committed));
     await store.batch(operations);
   }
 
@@ -80,7 +81,7 @@ export class CheckpointDirectory {
   /** Writes the header, which makes the checkpoint valid. */
   async complete(committed: Header): Promise<void> {
     const store = await this.#open();
-    await store.batch([header(committed)]);
+    await store.batch([putHeader(committed)]);
     await this.close();
   }
 
@@ -122,7 +123,7 @@ export class CheckpointDirectory {
   async #operations(facts: Committed["facts"]): Promise<StoreOperation[]> {
     const operations: StoreOperation[] = [];
     for (const [key, fact] of facts) {
-      const keyBytes = text.encode(key);
+      const keyBytes = encoder.encode(key);
       if (fact) operations.push({ type: "put", key: keyBytes, value: sealValue(keyBytes, encodeFact(fact)) });
       else operations.push({ type: "delete", key: keyBytes });
       if (operations.length % KEYS_PER_TURN === 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
@@ -131,7 +132,7 @@ export class CheckpointDirectory {
   }
 }
 
-function header(committed: Header): StoreOperation {
+function putHeader(committed: Header): StoreOperation {
   return { type: "put", key: HEADER_KEY, value: sealValue(HEADER_KEY, encodeHeader(committed)) };
 }
 

@@ -8,12 +8,13 @@ const HEADER_BYTES = 1 + 8 + DIGEST_BYTES + 8 + 1;
 /** Sorts after the key of every fact. */
 export const HEADER_KEY = new TextEncoder().encode("checkpoint");
 
-/** Describes the facts in a checkpoint. It is written in the same batch as the last of them. */
+/** The header of a checkpoint of the controller's state. It is written in the last batch, after the facts (the key-value entries of the state). */
 export interface Header {
   /** The facts are the state after this entry of the controller's log. */
   readonly appliedIndex: number;
   /** The term of the entry at `appliedIndex`. */
   readonly appliedTerm: number;
+  /** A hash of all facts, with which the loaded state is verified. */
   readonly digest: Uint8Array;
   /** Whether the checkpoint came from the leader. The log may then end before it and restarts after it. */
   readonly installed: boolean;

@@ -11,7 +11,8 @@ export interface Loaded extends Header {
   readonly state: State;
 }
 
-/** @throws Error that says what is missing or damaged
+/** Reads only the header of a checkpoint.
+ * @throws Error that says what is missing or damaged
  * @throws OtherFormatError */
 export async function readHeader(store: Store): Promise<Header> {
   const sealed = await store.get(HEADER_KEY);
@@ -19,8 +20,8 @@ export async function readHeader(store: Store): Promise<Header> {
   return decodeHeader(openValue(HEADER_KEY, sealed));
 }
 
-/** Reads the whole state and verifies each value and the digest of all.
- * @throws Error that says what does not verify
+/** Reads the controller's state from a checkpoint, fact by fact (a fact is one key-value entry). Verifies each value and the digest of the whole state.
+ * @throws Error that says which check failed
  * @throws OtherFormatError */
 export async function load(store: Store): Promise<Loaded> {
   const header = await readHeader(store);

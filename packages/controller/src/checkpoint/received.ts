@@ -6,7 +6,7 @@ import { decodeFact, factKey } from "../state/facts.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { CheckpointDirectory } from "./directory.ts";
 
-/** Builds the snapshot that the leader sends, in a third directory beside the two checkpoints. */
+/** Stores the snapshot that the Raft leader sends, in a third directory beside the two checkpoints. */
 export class ReceivedCheckpoint implements SnapshotSink {
   readonly directory: CheckpointDirectory;
   #incoming: { readonly last: LogPosition; readonly digest: Uint8Array } | null = null;
@@ -21,6 +21,7 @@ export class ReceivedCheckpoint implements SnapshotSink {
     this.#incoming = { last, digest };
   }
 
+  /** @param facts encoded key-value entries of the state */
   async add(facts: readonly Uint8Array[]): Promise<void> {
     await this.directory.add(
       facts.map((bytes) => {
@@ -33,7 +34,7 @@ export class ReceivedCheckpoint implements SnapshotSink {
   /** Completes the snapshot and verifies it by loading it, as at startup. */
   async finish(): Promise<void> {
     const incoming = this.#incoming;
-    if (incoming === null) throw new Error("the snapshot ended before it began");
+    if (incoming === null) throw new Error("the end of a snapshot arrived before its start");
     this.#incoming = null;
     const { last, digest } = incoming;
     await this.directory.complete({ appliedIndex: last.index, appliedTerm: last.term, digest, installed: true });

@@ -56,10 +56,10 @@ export interface PartitionEvent {
   readonly text: () => string;
 }
 
-/** Writes one event for each partition, or calls `ofMany` when there are too many.
- * @param ofMany writes one event about all partitions together */
-export function writePartitionEvents(draft: Draft, kind: EventKind, events: readonly PartitionEvent[], ofMany: () => void): void {
-  if (events.length > MAX_PER_PARTITION_EVENTS) return ofMany();
+/** Writes one event for each partition, or calls `writeSummary` when there are too many.
+ * @param writeSummary writes one event about all partitions together */
+export function writePartitionEvents(draft: Draft, kind: EventKind, events: readonly PartitionEvent[], writeSummary: () => void): void {
+  if (events.length > MAX_PER_PARTITION_EVENTS) return writeSummary();
   for (const { nodeId, partition, text } of events)
     writeEvent(draft, kind, nodeId === undefined ? { partition } : { nodeId, partition }, text());
 }

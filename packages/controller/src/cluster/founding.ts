@@ -7,15 +7,16 @@ import { METADATA_VERSION } from "./metadata-version.ts";
 import { writeEvent } from "./events.ts";
 
 /** Encodes the first entry of a cluster's log: the cluster id, the voters with their addresses, metadata.version and the default settings.
- * @param own this node's address. A sole voter records it instead of its address in controller.quorum.voters, which may be localhost and so
+ * @param ownAddress this node's address. A sole voter records it instead of its address in controller.quorum.voters, which may be localhost and so
  * unreachable for nodes that join later */
-export function foundingEntry(host: Host, config: NodeConfig, own: Address, voters: Voters, level: number): Uint8Array {
+export function foundingEntry(host: Host, config: NodeConfig, ownAddress: Address, voters: Voters, level: number): Uint8Array {
   const listed = config.controllerQuorumVoters;
+  // A draft collects the records of one log entry, here the entry at index 1.
   const draft = new Draft(new State(), host.random, 1, host.clock.wallMs(), 0);
   found(
     draft,
     voters.map(({ nodeId, directoryId }) => {
-      const address = voters.length === 1 ? own : listed.find((peer) => peer.nodeId === nodeId)?.address;
+      const address = voters.length === 1 ? ownAddress : listed.find((peer) => peer.nodeId === nodeId)?.address;
       return { nodeId, directoryId: uuidToBytes(directoryId as Uuid), host: address?.host ?? "", port: address?.port ?? 0 };
     }),
     config,
@@ -24,11 +25,11 @@ export function foundingEntry(host: Host, config: NodeConfig, own: Address, vote
   return draft.encode();
 }
 
-/** Writes the records that found (bootstrap) a cluster. Does nothing if the state already has a cluster.
+/** Writes the records that bootstrap ("found") a new cluster. Does nothing if the state already has a cluster.
  * @param level the highest metadata.version that all voters support */
 export function found(draft: Draft, voters: readonly pb.Voter[], config: NodeConfig, level: number): void {
   if (draft.state.cluster) return;
-  draft.write({ case: "cluster", value: { clusterId: clusterId(draft), voters: [...voters] } });
+  draft.write({ case: "cluster", value: { clusterId: newClusterId(draft), voters: [...voters] } });
   draft.write({ case: "feature", value: { name: METADATA_VERSION, level } });
   for (const [name, value] of initialClusterSettings(config))
     draft.write({ case: "config", value: { resourceType: pb.ResourceType.RESOURCE_BROKER, resource: "", name, value } });
@@ -37,7 +38,7 @@ export function found(draft: Draft, voters: readonly pb.Voter[], config: NodeCon
 }
 
 /** Makes a cluster id as Kafka does: a random UUID in base64url that does not begin with a dash, which would look like an option on a command line. */
-function clusterId(draft: Draft): string {
+function newClusterId(draft: Draft): string {
   for (;;) {
     const text = Buffer.from(draft.random.uuid()).toString("base64url");
     if (!text.startsWith("-")) return text;

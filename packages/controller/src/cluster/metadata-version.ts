@@ -5,20 +5,20 @@ import type { State } from "../state/state.ts";
 /** The feature whose level determines which record types may be written to the controllers' log. */
 export const METADATA_VERSION = "metadata.version";
 
-/** The level at which the cluster runs. */
+/** The level of metadata.version at which the cluster runs. */
 export function levelOf({ features }: State): number {
   return features.get(METADATA_VERSION) ?? 1;
 }
 
 /** Refuses a request whose records some nodes of the cluster may not know yet.
- * @param what the start of the error message, such as "Groups take members"
+ * @param what the start of the error message, such as "Group membership is supported"
  * @throws ProtocolError UNSUPPORTED_VERSION, or `error`, while the cluster runs a lower level */
 export function requireLevel(state: State, level: number, what: string, error: ErrorName = "UNSUPPORTED_VERSION"): void {
   const currentLevel = levelOf(state);
   if (currentLevel >= level) return;
   throw new ProtocolError(
     error,
-    `${what} from ${METADATA_VERSION} ${level} on, the cluster runs ${currentLevel}; once every node has this version, run ottla feature upgrade`,
+    `${what} from ${METADATA_VERSION} ${level} on, but the cluster runs level ${currentLevel}; once every node runs this version of Ottla, run ottla feature upgrade`,
   );
 }
 
@@ -38,6 +38,6 @@ export function checkState({ features }: State, supported: MetadataVersions): vo
 function checkLevel(level: number, { min, max }: MetadataVersions): void {
   if (level < min || level > max)
     throw new Error(
-      `The cluster runs ${METADATA_VERSION} ${level}, this version of Ottla supports ${min} to ${max}; start a version whose range holds ${level}`,
+      `The cluster runs ${METADATA_VERSION} ${level}, this version of Ottla supports ${min} to ${max}; start a version that supports level ${level}`,
     );
 }

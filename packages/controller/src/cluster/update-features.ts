@@ -7,22 +7,22 @@ import { writeEvent } from "./events.ts";
  * @throws ProtocolError INVALID_REQUEST, FEATURE_UPDATE_FAILED */
 export function updateFeatures(context: Context, { name, level, validateOnly }: pb.UpdateFeaturesCall): pb.UpdateFeaturesAnswer {
   const { draft } = context;
-  if (name !== METADATA_VERSION) throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; there is ${METADATA_VERSION}`);
+  if (name !== METADATA_VERSION) throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; the only feature is ${METADATA_VERSION}`);
   const { features } = draft.state;
   const currentLevel = features.get(METADATA_VERSION) ?? context.metadataVersions.min;
   const refuse = (why: string): never => {
     throw new ProtocolError("FEATURE_UPDATE_FAILED", `Cannot change ${METADATA_VERSION} from ${currentLevel} to ${level}: ${why}`);
   };
-  if (level < currentLevel) refuse("a level is never lowered, because what was written under it must stay readable");
+  if (level < currentLevel) refuse("a level is never lowered, because the records written at that level must stay readable");
   const ranges = supportedLevels(context);
-  const unsupporting = ranges.find(({ min, max }) => level < min || level > max);
+  const incompatible = ranges.find(({ min, max }) => level < min || level > max);
   const unknownVoter = level === currentLevel ? undefined : voterWithUnknownLevels(context);
   if (unknownVoter !== undefined)
-    refuse(`what controller ${unknownVoter} supports is not known: it is not connected; start it, or remove it if it is gone`);
-  if (unsupporting && ranges.every(({ max }) => max < level))
-    refuse(`no node supports it; ${unsupporting.who} supports ${unsupporting.min} to ${unsupporting.max}`);
-  if (unsupporting)
-    refuse(`${unsupporting.who} supports ${unsupporting.min} to ${unsupporting.max}; upgrade it first, or remove it if it is gone`);
+    refuse(`the levels that controller ${unknownVoter} supports are unknown because it is not connected; start it, or remove it if it is gone`);
+  if (incompatible && ranges.every(({ max }) => max < level))
+    refuse(`no node supports it; ${incompatible.who} supports ${incompatible.min} to ${incompatible.max}`);
+  if (incompatible)
+    refuse(`${incompatible.who} supports ${incompatible.min} to ${incompatible.max}; upgrade it first, or remove it if it is gone`);
   if (!validateOnly && level !== currentLevel) {
     draft.write({ case: "feature", value: { name, level } });
     writeEvent(draft, "feature", {}, `${METADATA_VERSION} was raised from ${currentLevel} to ${level}`);

@@ -17,6 +17,7 @@ export function changeVoters({ draft, quorum }: Context, call: pb.ChangeVotersCa
   };
 }
 
+/** Writes the new set of voters, and a cluster event that gives the reason `why`. */
 export function writeVoters(draft: Draft, { nodeId }: Pick<QuorumView, "nodeId">, record: pb.VotersRecord, why: string): void {
   const before = draft.state.voters.map((voter) => voter.nodeId);
   draft.write({ case: "voters", value: record });

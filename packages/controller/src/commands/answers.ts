@@ -11,7 +11,8 @@ export interface Reads {
   confirmed: boolean;
 }
 
-/** Holds answers back until the entries they depend on are committed. Reads also wait until a majority has confirmed that this node still leads. */
+/** Holds back the leading controller's answers to commands until the entries they depend on are committed. Reads also wait until a majority has
+ * confirmed that this node still leads. */
 export class Answers {
   #writes: PendingWrite[] = [];
   #reads: Reads[] = [];
@@ -21,12 +22,14 @@ export class Answers {
     this.#writes.push({ index, deliver });
   }
 
+  /** Delivers the answers once the entry at `index` is committed and the caller has set `confirmed` in the returned object. */
   read(index: number, deliver: readonly (() => void)[]): Reads {
     const reads: Reads = { index, deliver, confirmed: false };
     this.#reads.push(reads);
     return reads;
   }
 
+  /** Sends the answers that no longer have to wait. */
   deliver(committedIndex: number): void {
     let done = 0;
     for (const { index, deliver } of this.#writes) {
@@ -40,6 +43,7 @@ export class Answers {
     }
   }
 
+  /** Discards all answers, after leadership is lost. */
   drop(): void {
     this.#writes = [];
     this.#reads = [];

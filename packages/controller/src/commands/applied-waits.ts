@@ -8,6 +8,7 @@ interface Wait {
 
 /** Delays the answer to a command until the given brokers have applied its log entry, or until a deadline. */
 export class AppliedWaits {
+  /** By node id: the last index that the broker has applied. */
   readonly #applied = new Map<number, number>();
   #waits: Wait[] = [];
 

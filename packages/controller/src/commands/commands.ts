@@ -48,7 +48,8 @@ interface Deferred {
 
 const noop = (): void => {};
 
-/** Queues the commands of brokers for a decision and sends the answers. */
+/** Handles the commands (requests) that brokers send to the leading controller. Each is queued and then decided: its handler reads the state and writes
+ * records for the log. The answer is sent once these are committed. */
 export class Commands {
   readonly #options: CommandsOptions;
   readonly #waiting = new WaitingCommands();
@@ -60,8 +61,8 @@ export class Commands {
     this.#options = options;
   }
 
-  /** Queues a command. Before it removes a voter, the leader finds out which other voters are alive. Before a registration that affects very many partitions, a
-   * part of its work is queued in decisions of its own. */
+  /** Queues a command. If it removes a voter, the leader first finds out which other voters are alive. If it is a registration that affects very many
+   * partitions, part of its work is queued first, as separate decisions. */
   take(session: BrokerSession, request: pb.SessionRequest, command: pb.Command, bytes: number): void {
     const { state, environment, proposer, brokerWatch, confirmAlive } = this.#options;
     const task = this.#task(session, request, command, bytes);
@@ -74,26 +75,26 @@ export class Commands {
       command.command.case === "register" && proposer.leading
         ? beforeRegistration(state, environment, session.nodeId, command.command.value, () => brokerWatch.formerStatusOf(session))
         : [];
-    this.#inTurns(parts, submit);
+    this.#decideOnePerTurn(parts, submit);
   }
 
   /** Queues each decision in a separate turn of the event loop, so that other messages are handled in between, and then calls `then`. */
-  #inTurns(decisions: readonly ((draft: Draft) => void)[], then: () => void, at = 0): void {
+  #decideOnePerTurn(decisions: readonly ((draft: Draft) => void)[], then: () => void, at = 0): void {
     const decision = decisions[at];
     if (decision === undefined) return then();
     const { proposer, host } = this.#options;
     proposer.decide(decision);
-    host.clock.soon(() => this.#inTurns(decisions, then, at + 1));
+    host.clock.soon(() => this.#decideOnePerTurn(decisions, then, at + 1));
   }
 
   #submit(session: BrokerSession, command: pb.Command, task: Task): void {
     if (this.#options.proposer.submit(task)) return;
     session.reply(
-      refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller has as many commands waiting as it may; try again", 0),
+      refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", 0),
     );
   }
 
-  /** Retries the commands that wait for `awaited`, which has changed. */
+  /** Retries the commands that wait for the key `awaited`, such as a group or the set of live brokers, which has changed. */
   changed(awaited: string): void {
     this.#waiting.changed(awaited);
     this.#retryDeferred();
@@ -109,12 +110,13 @@ export class Commands {
     for (const { task } of deferred) if (!this.#options.proposer.submit(task)) task.expire();
   }
 
-  /** Retries the deferred commands once the wait of one has expired. The answer to an expired command says what it was waiting for. */
+  /** Retries the deferred commands as soon as one of them has waited long enough. The answer to an expired command says what it was waiting for. */
   tick(nowMs: number): void {
     this.#waiting.expire(nowMs);
     if (this.#deferred.some(({ untilMs }) => untilMs <= nowMs)) this.#retryDeferred();
   }
 
+  /** Forgets all waiting commands, after leadership is lost. */
   drop(): void {
     this.#waiting.clear();
     this.#deferred = [];
@@ -155,7 +157,7 @@ export class Commands {
       const reply = decideCommand(this.#context(draft, session, command, deferred.untilMs), origin, command);
       return () => this.#answer(session, reply);
     } catch (error) {
-      if (isOrdinaryBug(error)) return this.#failed(session, command, error);
+      if (isOrdinaryBug(error)) return this.#refuseAfterBug(session, command, error);
       if (!(error instanceof NotYet)) throw error;
       // A broker that sets `mayWait`, to either value, understands the answer `waiting`. The command of an older broker is retried here.
       if (command.mayWait !== undefined) return this.#waiting.add(error.awaited, session, command.sequence, host.clock.monotonicMs());
@@ -189,11 +191,11 @@ export class Commands {
   /** Refuses a command that caused an unexpected error. If the error crashed this controller instead, the broker would resend the command to each next leader
    * and crash them all.
    * @returns the callback that sends the answer */
-  #failed(session: BrokerSession, { sequence, command, requester }: pb.Command, error: Error): () => void {
+  #refuseAfterBug(session: BrokerSession, { sequence, command, requester }: pb.Command, error: Error): () => void {
     const { logger } = this.#options;
     const fields = { err: error, broker: session.nodeId, command: command.case, client: requester?.clientId };
     logger.error(fields, `Cannot decide a command of broker ${session.nodeId}, because of an unexpected error; nothing was changed`);
-    const text = "The command failed unexpectedly, and nothing was changed; the log of the controllers' leader says more";
+    const text = "The command failed unexpectedly, and nothing was changed; see the log of the leading controller for details";
     return () => session.reply(refusal(sequence, "UNKNOWN_SERVER_ERROR", text, 0));
   }
 
@@ -234,6 +236,7 @@ function isOrdinaryBug(error: unknown): error is Error {
   return error instanceof TypeError || error instanceof RangeError || error instanceof SyntaxError || error instanceof URIError;
 }
 
+/** The node id of the voter that the command removes or replaces; null for any other command. */
 function leavingVoter({ command }: pb.Command): number | null {
   return command.case === "changeVoters" && command.value.change !== pb.ChangeVotersCall_Change.ADD ? command.value.nodeId : null;
 }

@@ -6,7 +6,7 @@ import type { Draft } from "../state/draft.ts";
 import type { EndingTransactions } from "../transactions/ending-transactions.ts";
 import type { QuorumView } from "./quorum-view.ts";
 
-/** What decisions depend on besides the state. */
+/** The inputs of the controller's decisions other than the replicated state. */
 export interface Environment {
   readonly config: NodeConfig;
   /** The levels of metadata.version that this node supports. */
@@ -17,6 +17,7 @@ export interface Environment {
 
 /** The inputs for deciding one command. */
 export interface Context extends Environment {
+  /** The log entry being built. The handler reads `draft.state` and writes its records to the draft. */
   readonly draft: Draft;
   /** The broker that sent the command. */
   readonly nodeId: number;
@@ -30,7 +31,7 @@ export interface Context extends Environment {
   readonly memberWatch: MemberWatch;
   /** The members of share groups. Kept only in the leader's memory. */
   readonly shareMembers: ShareMembers;
-  /** Which partitions have confirmed their transaction markers. Kept only in the leader's memory. */
+  /** The partitions that have confirmed writing their transaction markers. Kept only in the leader's memory. */
   readonly endingTransactions: EndingTransactions;
   /** The group member that commits or fetches offsets, if the client names one. */
   readonly member: pb.GroupMember | undefined;
@@ -42,8 +43,8 @@ export interface Context extends Environment {
 
 /** Thrown when a command cannot be decided yet. The command is retried once `awaited` has changed. */
 export class NotYet extends Error {
-  override readonly name = "NotYet";
-  /** Names what the command waits for, such as {@link LIVE_BROKERS} or a group. */
+  override readonly name = "RetryLaterError";
+  /** The wait key, which names the thing that must change, such as {@link LIVE_BROKERS} or a group. */
   readonly awaited: string;
 
   constructor(awaited: string) {
@@ -52,5 +53,5 @@ export class NotYet extends Error {
   }
 }
 
-/** What a command waits for when it needs another broker to become live. */
+/** The wait key of a command that needs another broker to become live. */
 export const LIVE_BROKERS = "live brokers";

@@ -3,12 +3,12 @@ import { decide } from "./decisions.ts";
 import type { Context } from "./context.ts";
 import { register, type FormerStatus } from "../brokers/registration.ts";
 
-/** What is known about the broker that sent a command, from the request that carried the command and from the broker's session. */
+/** Information about the broker that sent a command, from the request that carried the command and from the broker's session. */
 export interface Origin {
   readonly brokerEpoch: number;
   /** The broker has the answers to all its commands with lower sequence numbers. */
   readonly lowestUnanswered: number;
-  /** Whether the incarnation of the broker that is registered now still runs, if another one wants to register. */
+  /** Used for registrations: whether the broker's previously registered process still runs. */
   readonly formerStatus: FormerStatus;
 }
 
@@ -19,12 +19,13 @@ const DROP_REPLIES_FROM = 64;
 /** The most bytes in the records of one command, because an entry of the log must fit one message. */
 const MAX_COMMAND_BYTES = 4 * 1024 * 1024;
 
-/** Decides one command of a broker. If the command wrote records, its reply is cached in the state, so that a resent command gets the same reply instead of
- * running twice. A refused command is decided again each time.
+/** Decides one command of a broker: runs its handler, which writes records to `draft`, the log entry being built. If the command wrote records, its reply
+ * is cached in the state, so that a resent command gets the same reply instead of running twice.
+ * A refused command is decided again each time.
  * @throws NotYet when it cannot be decided yet; nothing is written then */
 export function decideCommand(context: Context, origin: Origin, command: pb.Command): pb.CommandReply {
   const { draft, nodeId } = context;
-  const mark = draft.mark();
+  const savepoint = draft.mark();
   try {
     if (command.command.case === "register") {
       const value = register(context, command.command.value, origin.formerStatus);
@@ -35,21 +36,23 @@ export function decideCommand(context: Context, origin: Origin, command: pb.Comm
     if (cached) return pb.CommandReply.decode(cached.reply);
     checkSequence(context, origin, command);
     const decided = reply(context, command, decide(context, command.command));
-    if (draft.records.length > mark.records) cacheReply(context, origin, decided);
-    // A shutdown is exempt: it cannot be split, and fencing the broker instead would change as much.
-    if (command.command.case !== "shutdown" && draft.bytes - mark.bytes > MAX_COMMAND_BYTES)
+    if (draft.records.length > savepoint.records) cacheReply(context, origin, decided);
+    // A shutdown is exempt: it cannot be split, and fencing the broker instead would write just as many records.
+    if (command.command.case !== "shutdown" && draft.bytes - savepoint.bytes > MAX_COMMAND_BYTES)
       throw new ProtocolError(
         "POLICY_VIOLATION",
-        `The command changes ${draft.bytes - mark.bytes} bytes of the controller's state, at most ${MAX_COMMAND_BYTES} may change at once; split the request`,
+        `The command changes ${draft.bytes - savepoint.bytes} bytes of the controller's state, at most ${MAX_COMMAND_BYTES} may change at once; split the request`,
       );
     return decided;
   } catch (error) {
-    draft.rollBack(mark);
+    draft.rollBack(savepoint);
     if (!(error instanceof ProtocolError)) throw error;
     return refusal(command.sequence, error.error, error.message, draft.clusterIndex);
   }
 }
 
+/** Builds the error reply to a command.
+ * @param index the last metadata entry that the refusal may depend on, 0 for none */
 export function refusal(sequence: number, error: ErrorName, message: string, index: number): pb.CommandReply {
   return {
     sequence,
@@ -68,7 +71,7 @@ function checkOrigin({ draft, nodeId }: Context, { brokerEpoch }: Origin): void 
   if (broker.brokerEpoch !== brokerEpoch)
     throw new ProtocolError(
       "STALE_BROKER_EPOCH",
-      `The command of broker ${nodeId} has broker epoch ${brokerEpoch}, it is registered with epoch ${broker.brokerEpoch}; register again`,
+      `The command of broker ${nodeId} has broker epoch ${brokerEpoch}, but the broker is registered with epoch ${broker.brokerEpoch}; register again`,
     );
 }
 
@@ -76,7 +79,7 @@ function checkSequence({ draft, nodeId }: Context, { lowestUnanswered }: Origin,
   if (sequence < lowestUnanswered)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Command ${sequence} of broker ${nodeId} comes after it said that all below ${lowestUnanswered} were answered`,
+      `Command ${sequence} of broker ${nodeId} is stale: the broker has already acknowledged the replies to all commands below ${lowestUnanswered}`,
     );
   const { replies } = draft.state;
   if (replies.count(nodeId) < MAX_KEPT_REPLIES) return;
@@ -84,7 +87,7 @@ function checkSequence({ draft, nodeId }: Context, { lowestUnanswered }: Origin,
   if (unacknowledged >= MAX_KEPT_REPLIES)
     throw new ProtocolError(
       "THROTTLING_QUOTA_EXCEEDED",
-      `Broker ${nodeId} has ${unacknowledged} commands whose replies it has not confirmed, at most ${MAX_KEPT_REPLIES} may be; try again`,
+      `Broker ${nodeId} has ${unacknowledged} commands whose replies it has not acknowledged, the limit is ${MAX_KEPT_REPLIES}; try again`,
     );
 }
 

@@ -106,7 +106,8 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   alterQuotas,
 };
 
-/** @throws ProtocolError that refuses the command */
+/** Checks the requester's permission and runs the command's handler.
+ * @throws ProtocolError that refuses the command */
 export function decide(context: Context, command: AnyCommand): AnyReply {
   if (command.case === undefined || command.case === "register")
     throw new ProtocolError(

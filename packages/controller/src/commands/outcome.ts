@@ -1,5 +1,6 @@
 import { ProtocolError } from "@ottla/protocol";
 
+/** The error fields of an item that succeeded. A command with several items, such as topics or partitions, reports an outcome for each. */
 export const success = { errorCode: 0, errorMessage: "" } as const;
 
 /** Turns the refusal of one item into the error fields of that item in the answer.
@@ -9,7 +10,7 @@ export function failure(error: unknown): { errorCode: number; errorMessage: stri
   return { errorCode: error.code, errorMessage: error.message };
 }
 
-/** Decides one item of a command. A refusal becomes the item's error and leaves the other items alone. */
+/** Runs the handler of one item of a command. A ProtocolError becomes that item's error and does not affect the other items. */
 export function outcomeOf(decide: () => void): { errorCode: number; errorMessage: string } {
   try {
     decide();

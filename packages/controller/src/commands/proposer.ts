@@ -10,7 +10,7 @@ import { ownTask, TaskQueue, type Task } from "./task.ts";
 
 type ProposerQuorum = Pick<Quorum, "propose" | "transferring" | "readIndex">;
 
-/** An entry takes no further task once it has this size. A single task may exceed it. */
+/** No further task is added to an entry once it has this size. A single task may exceed it. */
 const ENTRY_BYTES = 512 * 1024;
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024;
 const MAX_IN_FLIGHT_ENTRIES = 1024;
@@ -20,12 +20,14 @@ interface DecidedTask {
   readonly deliver: () => void;
 }
 
-/** Decides queued tasks in order and proposes the resulting records to Raft. Tasks that wait at the same time share a log entry. Each decision sees the
- * uncommitted entries before it, and is answered only when these and its own are committed. */
+/** Decides queued tasks in order on the leading controller, and proposes the resulting records to Raft. To decide is to read the state and write records to
+ * a draft of the next log entry. Tasks that wait at the same time share an entry. Each decision sees the uncommitted entries before it, and is answered
+ * only when these and its own are committed. */
 export class Proposer {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #state: State;
+  /** The entries that are appended and already applied to the state, but not yet committed. */
   readonly #inFlight: InFlight;
   readonly #quorum: ProposerQuorum;
   readonly #fail: (error: Error) => void;
@@ -61,9 +63,9 @@ export class Proposer {
   /** Queues a task.
    * @returns false when the queue is full */
   submit(task: Task): boolean {
-    const taken = this.#queue.offer(task);
-    if (taken) this.#schedule();
-    return taken;
+    const accepted = this.#queue.offer(task);
+    if (accepted) this.#schedule();
+    return accepted;
   }
 
   /** Queues a decision that the controller makes by itself. The queue always has room for it.

@@ -1,16 +1,17 @@
 import type { ProtocolError } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 
-/** A command or another decision that waits for its turn. */
+/** An item in the leading controller's queue: a broker's command, or work that the controller initiates itself. */
 export interface Task {
   readonly bytes: number;
   /** The task expires if it is not decided by this monotonic time. */
   readonly deadlineMs: number;
   /** Whether its records must be the first of their entry. */
   readonly startsEntry: boolean;
-  /** Decides and writes records.
+  /** Reads the state and writes the resulting records to `draft`, the log entry being built.
    * @returns the callback that sends the answer; it runs once the records, and everything that the decision has seen, are committed */
   decide(draft: Draft): () => void;
+  /** Called instead of `decide` when the deadline has passed. */
   expire(): void;
   /** Called when the records could not be appended; they are undone. */
   refuse(error: ProtocolError): void;

@@ -24,6 +24,7 @@ export class TimeLimits {
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #limits: (state: State) => Iterable<TimeLimit>;
   readonly #changes: (state: State) => number;
+  /** By key: when the limit's timer was last started. */
   #sinceMs = new Map<string, number>();
   /** Keys of expired limits whose decision is queued. Commands that are ahead of it in the queue may still restart the limit. */
   readonly #expiring = new Set<string>();
@@ -31,7 +32,7 @@ export class TimeLimits {
   #pausedMs = 0;
   #lastTickMs: number;
   /** No limit expires before this time, unless the state has changed since `#seenChanges`. */
-  #firstEndMs = 0;
+  #nextExpiryMs = 0;
   #seenChanges = -1;
 
   /** @param o.changes a number that rises with each change of the state that may begin, shorten or end a limit */
@@ -64,7 +65,7 @@ export class TimeLimits {
 
   /** The time until the earliest limit may expire. */
   get untilFirstEndMs(): number {
-    return Math.max(0, this.#firstEndMs - this.#nowMs());
+    return Math.max(0, this.#nextExpiryMs - this.#nowMs());
   }
 
   tick(): void {
@@ -73,7 +74,7 @@ export class TimeLimits {
     this.#lastTickMs = this.#clock.monotonicMs();
     const nowMs = this.#nowMs();
     const changes = this.#changes(this.#state);
-    if (changes === this.#seenChanges && nowMs < this.#firstEndMs) return;
+    if (changes === this.#seenChanges && nowMs < this.#nextExpiryMs) return;
     const running = new Map<string, number>();
     let firstEndMs = Infinity;
     for (const limit of this.#limits(this.#state)) {
@@ -86,7 +87,7 @@ export class TimeLimits {
       firstEndMs = Math.min(firstEndMs, Math.max(endMs, nowMs));
     }
     this.#sinceMs = running;
-    this.#firstEndMs = firstEndMs;
+    this.#nextExpiryMs = firstEndMs;
     this.#seenChanges = changes;
   }
 

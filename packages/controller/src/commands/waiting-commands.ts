@@ -3,8 +3,8 @@ import type { BrokerSession } from "../server/broker-session.ts";
 /** A broker resends a waiting command with a new sequence number after two seconds without notification. So a command older than this is obsolete. */
 const FORGOTTEN_AFTER_MS = 10_000;
 
-/** A command that is answered with `waiting`. */
-class Waiting {
+/** A broker's command that the controller cannot decide yet, and therefore answers with `waiting`. */
+class WaitingCommand {
   readonly session: BrokerSession;
   readonly sinceMs: number;
   readonly #sequence: number;
@@ -31,7 +31,8 @@ class Waiting {
     if (this.#ready) this.session.ready(this.#sequence);
   }
 
-  changed(): void {
+  /** Tells the broker to resend the command, though never before the answer `waiting` has been sent. */
+  markReady(): void {
     this.#ready = true;
     if (this.#answered) this.session.ready(this.#sequence);
   }
@@ -40,30 +41,31 @@ class Waiting {
 /** Tracks the commands that were answered with `waiting`, keyed by what they wait for, and tells their brokers to resend them once that has changed. Brokers
  * also resend on their own after a lost session or a leader change, so this state may be dropped then. */
 export class WaitingCommands {
-  readonly #byAwaited = new Map<string, Waiting[]>();
+  readonly #byAwaited = new Map<string, WaitingCommand[]>();
   #nextExpiryMs = 0;
 
   /** @returns the callback that sends the answer `waiting`; call it once leadership is confirmed */
   add(awaited: string, session: BrokerSession, sequence: number, nowMs: number): () => void {
-    const waiting = new Waiting(session, sequence, nowMs);
+    const waiting = new WaitingCommand(session, sequence, nowMs);
     const others = this.#byAwaited.get(awaited);
     if (others) others.push(waiting);
     else this.#byAwaited.set(awaited, [waiting]);
     return () => waiting.answer();
   }
 
+  /** Tells the brokers to resend the commands that wait for the key `awaited`. */
   changed(awaited: string): void {
     const waiting = this.#byAwaited.get(awaited);
     if (!waiting) return;
     this.#byAwaited.delete(awaited);
-    for (const each of waiting) each.changed();
+    for (const each of waiting) each.markReady();
   }
 
   closed(session: BrokerSession): void {
     this.#keep((each) => each.session !== session);
   }
 
-  /** Forgets commands that their brokers have sent again since. */
+  /** Forgets commands that are so old that their brokers must have resent them. */
   expire(nowMs: number): void {
     if (nowMs < this.#nextExpiryMs) return;
     this.#nextExpiryMs = nowMs + FORGOTTEN_AFTER_MS;
@@ -76,7 +78,7 @@ export class WaitingCommands {
     return count;
   }
 
-  #keep(condition: (waiting: Waiting) => boolean): void {
+  #keep(condition: (waiting: WaitingCommand) => boolean): void {
     for (const [awaited, waiting] of this.#byAwaited) {
       const others = waiting.filter(condition);
       if (others.length > 0) this.#byAwaited.set(awaited, others);

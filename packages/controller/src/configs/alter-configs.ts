@@ -21,8 +21,8 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
     if (resourceKeys.filter((each) => each === resourceKeys[at]).length > 1)
       throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${resource.name}": the request names it twice`);
     const target = findTarget(context, resource);
-    const changes = decide(target, resource);
-    target.checkTogether?.(changed(target.configs, changes));
+    const changes = resolveChanges(target, resource);
+    target.checkTogether?.(withChanges(target.configs, changes));
     if (!call.validateOnly) write(context, target, changes);
   };
   return {
@@ -34,11 +34,11 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
   };
 }
 
-function decide(target: ConfigTarget, { name, changes: asked, replace }: pb.AlterResource): Change[] {
-  const changes = asked.map((change) => decideOne(target, change));
+function resolveChanges(target: ConfigTarget, { name, changes: requested, replace }: pb.AlterResource): Change[] {
+  const changes = requested.map((change) => resolveChange(target, change));
   const changedNames = new Set(changes.map((change) => change.name));
   if (changedNames.size !== changes.length)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${name}": the request names one of them twice`);
+    throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${name}": the request names a setting twice`);
   // With `replace`, as in Kafka's non-incremental AlterConfigs, the settings that the request does not name are deleted.
   const omitted = replace ? [...target.configs.keys()].filter((each) => !changedNames.has(each)) : [];
   return [...changes, ...omitted.map((each) => ({ name: each, value: target.fallback(each) }))];
@@ -51,7 +51,7 @@ function write({ draft, ...environment }: Context, target: ConfigTarget, changes
   if (effective.length > 0) target.applied?.();
 }
 
-function changed(configs: ReadonlyMap<string, string>, changes: readonly Change[]): ReadonlyMap<string, string> {
+function withChanges(configs: ReadonlyMap<string, string>, changes: readonly Change[]): ReadonlyMap<string, string> {
   const after = new Map(configs);
   for (const { name, value } of changes)
     if (value === undefined) after.delete(name);
@@ -59,11 +59,11 @@ function changed(configs: ReadonlyMap<string, string>, changes: readonly Change[
   return after;
 }
 
-function decideOne(target: ConfigTarget, { name: asked, operation, value: given }: pb.AlterConfig): Change {
-  const name = target.storedName(asked);
+function resolveChange(target: ConfigTarget, { name: requestedName, operation, value: given }: pb.AlterConfig): Change {
+  const name = target.storedName(requestedName);
   // Deleting an unknown setting succeeds, as in Kafka: tools delete settings without checking that they exist.
   if (operation === pb.AlterOperation.ALTER_DELETE) return { name, value: target.fallback(name) };
-  if (given === undefined) throw new ProtocolError("INVALID_REQUEST", `Cannot change ${asked} without a value`);
+  if (given === undefined) throw new ProtocolError("INVALID_REQUEST", `Cannot change ${requestedName} without a value`);
   const value = operation === pb.AlterOperation.ALTER_SET ? given : changedList(target, name, operation, given);
   target.check(name, value);
   return { name, value };
@@ -72,9 +72,9 @@ function decideOne(target: ConfigTarget, { name: asked, operation, value: given 
 function changedList(target: ConfigTarget, name: string, operation: pb.AlterOperation, items: string): string {
   const setting = settingOf(target, name);
   if (setting.valueType !== LIST)
-    throw new ProtocolError("INVALID_CONFIG", `Cannot add to or take from ${name}: it is not a list; set it instead`);
-  const present = list(setting.value ?? "");
-  const givenItems = list(items);
+    throw new ProtocolError("INVALID_CONFIG", `Cannot append to or subtract from ${name}: it is not a list; set it instead`);
+  const present = splitList(setting.value ?? "");
+  const givenItems = splitList(items);
   if (operation === pb.AlterOperation.ALTER_APPEND) return [...present, ...givenItems.filter((item) => !present.includes(item))].join(",");
   if (operation === pb.AlterOperation.ALTER_SUBTRACT) return present.filter((item) => !givenItems.includes(item)).join(",");
   throw new ProtocolError("INVALID_REQUEST", `Cannot change ${name} by operation ${operation}: 0 sets, 1 deletes, 2 appends, 3 subtracts`);
@@ -84,11 +84,11 @@ function settingOf(target: ConfigTarget, name: string): pb.DescribedConfig {
   const setting = target.describe().find((each) => each.name === name);
   // This check throws for an unknown name and suggests the closest known one.
   if (setting === undefined) target.check(name, "");
-  if (setting === undefined) throw new ProtocolError("INVALID_CONFIG", `There is no setting "${name}" here`);
+  if (setting === undefined) throw new ProtocolError("INVALID_CONFIG", `This resource has no setting "${name}"`);
   return setting;
 }
 
-function list(text: string): string[] {
+function splitList(text: string): string[] {
   return text
     .split(",")
     .map((item) => item.trim())

@@ -15,12 +15,12 @@ import type { Context } from "../commands/context.ts";
 import { findTopic } from "../topics/find.ts";
 import { groupTarget } from "./group-target.ts";
 
-/** The settings that every cluster records for all brokers when it is founded. */
+/** The settings that every cluster records for all brokers when it is created. */
 const foundingDefaults = initialClusterSettings();
 
-/** The resource whose settings change: a topic, a group, a broker, or all brokers together with the defaults of their topics. */
+/** The resource whose settings change: a topic, a group, a broker, or the cluster-wide defaults for brokers and topics. */
 export interface ConfigTarget {
-  /** The record that sets a setting; without a value it removes it. */
+  /** Builds the record that stores a setting, or that removes it if `value` is undefined. */
   record(name: string, value: string | undefined): pb.ConfigRecord;
   /** The settings that have been changed from their defaults. */
   readonly configs: ReadonlyMap<string, string>;
@@ -41,7 +41,8 @@ export interface ConfigTarget {
   applied?(): void;
 }
 
-/** @throws ProtocolError UNKNOWN_TOPIC_OR_PARTITION, BROKER_ID_NOT_REGISTERED, INVALID_REQUEST */
+/** Finds the resource that an AlterConfigs request names.
+ * @throws ProtocolError UNKNOWN_TOPIC_OR_PARTITION, BROKER_ID_NOT_REGISTERED, INVALID_REQUEST */
 export function findTarget(context: Context, { type, name }: pb.AlterResource): ConfigTarget {
   if (type === pb.ResourceType.RESOURCE_TOPIC) return topic(context, name);
   if (type === pb.ResourceType.RESOURCE_BROKER) return name === "" ? allBrokers(context) : oneBroker(context, name);

@@ -4,13 +4,13 @@ import type { Context } from "../commands/context.ts";
 import { checkGroupId } from "../groups/group-id.ts";
 import type { ConfigTarget } from "./config-target.ts";
 
-/** How many groups may have settings. Limited because every node holds them in memory, and groups need not exist to have some. */
+/** How many groups may have settings. Limited because every node holds them in memory, and settings can be stored for groups that do not exist. */
 const MAX_GROUPS = 10_000;
 
-/** The config target for a group. A group may have settings before its first member joins. */
+/** Gives AlterConfigs access to the settings of a group. A group may have settings before its first member joins. */
 export function groupTarget({ draft, config }: Context, group: string): ConfigTarget {
   if (group === "")
-    throw new ProtocolError("INVALID_REQUEST", "Groups have no settings in common: name the group whose settings to change");
+    throw new ProtocolError("INVALID_REQUEST", "There are no cluster-wide group settings: name the group whose settings to change");
   checkGroupId(group);
   const { groupConfigs, groups } = draft.state;
   const configs = groupConfigs.of(group);
@@ -26,7 +26,7 @@ export function groupTarget({ draft, config }: Context, group: string): ConfigTa
       if (configs.size === 0 && after.size > 0 && groupConfigs.size >= MAX_GROUPS)
         throw new ProtocolError(
           "POLICY_VIOLATION",
-          `Cannot set anything for group "${group}": ${MAX_GROUPS} groups have settings, which is the limit; delete those of groups that are no longer used`,
+          `Cannot set anything for group "${group}": ${MAX_GROUPS} groups have settings, which is the limit; delete the settings of groups that are no longer used`,
         );
       const { consumerSessionTimeoutMs: session, consumerHeartbeatIntervalMs: interval } = groupConfig(config, after);
       if (session <= interval)

@@ -4,9 +4,9 @@ import { assignmentKey } from "./consumer/heartbeat.ts";
 import { groupChangeKey } from "./members.ts";
 import { transactionEndKey } from "../transactions/find.ts";
 
-/** Returns the wait keys (see `NotYet.awaited`) that these committed records affect: group changes, member assignments and transaction ends. Brokers are then
- * told to resend the commands that wait for these keys. Called once per log entry, not per record, because when a group forms, every member is waiting and
- * has a record. */
+/** A command that cannot be decided yet waits under a key, which names a group, a member's assignment or a transaction. Returns the keys that these
+ * committed records affect, so that brokers can be told to resend the commands waiting under them. Called once per log entry, not per record, because when
+ * a group forms, every member is waiting and has a record. */
 export function endedWaits(state: State, records: readonly pb.MetadataRecord[]): Set<string> {
   const awaited = new Set<string>();
   const changedGroups = new Set<string>();
@@ -17,6 +17,7 @@ export function endedWaits(state: State, records: readonly pb.MetadataRecord[]):
     awaited.add(assignmentKey(record.value));
     changedGroups.add(record.value.group);
   }
+  // A partition that one member has released may be the one that another member is waiting for.
   for (const id of changedGroups) {
     const group = state.groups.get(id);
     if (group?.record.type !== pb.GroupType.CONSUMER) continue;

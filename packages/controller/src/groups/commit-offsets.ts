@@ -21,7 +21,7 @@ export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.
   return { offsets };
 }
 
-/** As {@link commitOffsets}, for brokers that send the offsets of a topic in lists. */
+/** As {@link commitOffsets}, but for the compact form of the command, which has parallel arrays per topic. The reply lists only the refused offsets. */
 export function commitTopicOffsets(context: Context, call: pb.CommitTopicOffsetsCommand): pb.CommitTopicOffsetsReply {
   const count = call.topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
   const commit = new Commit(context, call, count);
@@ -51,15 +51,16 @@ class Commit {
   #topic: Topic | null = null;
   #topicId: Uint8Array | null = null;
 
-  /** @throws ProtocolError when the group may commit nothing now */
+  /** @throws ProtocolError when the whole commit is refused */
   constructor(context: Context, call: Call, count: number) {
     const { draft, config, allowEmptyGroup, member } = context;
     const { group, transaction: producer, retentionMs } = call;
     checkGroupId(group, allowEmptyGroup);
     refuseShareGroup(draft.state, group);
+    // A transactional commit adds the group to the producer's transaction.
     if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false });
     // Older clients do not name the member when they commit in a transaction.
-    if (!producer || member) requireCommitter(context, group, producer !== undefined);
+    if (!producer || member) requireMayCommit(context, group, producer !== undefined);
     this.#context = context;
     this.#call = call;
     // 0 means that offsets.retention.minutes applies. Below this metadata.version an offset cannot have a retention time of its own.
@@ -116,7 +117,7 @@ class Commit {
     if (offsets.count + this.#newCount >= config.offsetsMaxCount)
       throw new ProtocolError(
         "POLICY_VIOLATION",
-        `Cannot commit another offset for group "${group}": the cluster keeps ${config.offsetsMaxCount} (offsets.max.count); delete groups that are no longer used`,
+        `Cannot commit another offset for group "${group}": the cluster stores at most ${config.offsetsMaxCount} offsets (offsets.max.count); delete groups that are no longer used`,
       );
     this.#newCount++;
   }
@@ -125,7 +126,7 @@ class Commit {
 /** Checks that the caller may commit. While the group has members, only they may commit; otherwise any client may.
  * @param inTransaction allows the commit during a rebalance, as in Kafka: the member's partitions are not handed over before the transaction has ended
  * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS */
-function requireCommitter(context: Context, id: string, inTransaction: boolean): void {
+function requireMayCommit(context: Context, id: string, inTransaction: boolean): void {
   const { draft, member } = context;
   const group = draft.state.groups.get(id);
   if (member) {
@@ -138,7 +139,7 @@ function requireCommitter(context: Context, id: string, inTransaction: boolean):
   } else if (group && group.members.size > 0)
     throw new ProtocolError(
       "UNKNOWN_MEMBER_ID",
-      `Cannot commit offsets of group "${id}" from outside: it has ${group.members.size} members; stop them first, or use another group`,
+      `Cannot commit offsets of group "${id}" as a non-member: it has ${group.members.size} members; stop them first, or use another group`,
     );
 }
 
@@ -150,10 +151,10 @@ function checkEpoch({ draft, member }: Context, group: string, { topicId, partit
   const memberRecord = draft.state.groups.get(group)?.members.get(member.memberId);
   if (!memberRecord?.consumer || member.generation === memberRecord.generation) return;
   const { assigned, revoking } = memberRecord.consumer;
-  const holds = [...assigned, ...revoking].some(
+  const ownsPartition = [...assigned, ...revoking].some(
     (each) => uuidFromBytes(each.topicId) === uuidFromBytes(topicId) && each.partitions.includes(partition),
   );
-  if (holds && member.generation === memberRecord.consumer.previousEpoch) return;
+  if (ownsPartition && member.generation === memberRecord.consumer.previousEpoch) return;
   throw new ProtocolError(
     "STALE_MEMBER_EPOCH",
     `Member "${member.memberId}" of group "${group}" is in epoch ${memberRecord.generation}, not ${member.generation}, and does not hold the partition`,

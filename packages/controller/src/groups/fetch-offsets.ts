@@ -37,7 +37,7 @@ function checkMemberEpoch(group: Group | undefined, { memberId, generation }: pb
     throw new ProtocolError(
       // Only members of the classic protocol have `protocols`.
       member.protocols.length === 0 ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION",
-      `Member "${memberId}" of group "${id}" is in epoch ${member.generation}, not ${generation}: ask again with that of the last heartbeat`,
+      `Member "${memberId}" of group "${id}" is in epoch ${member.generation}, not ${generation}: retry with the epoch from the last heartbeat`,
     );
 }
 

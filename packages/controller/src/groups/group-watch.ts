@@ -9,7 +9,8 @@ import { groupTimeLimits, sessionKey } from "./time-limits.ts";
 import type { MemberWatch } from "./members.ts";
 import { completeJoin } from "./rebalance.ts";
 
-/** The first generation of a new group begins this long after the last member has joined, or group.initial.rebalance.delay.ms after the first if that is earlier. */
+/** The first generation of a new group begins once no member has joined for this long, but at the latest group.initial.rebalance.delay.ms after the first
+ * member joined. */
 const QUIET_MS = 100;
 
 /** The controllers tick at least this often. A timeout that expires before the next tick gets a timer of its own. */
@@ -29,6 +30,7 @@ export class GroupWatch implements MemberWatch {
   readonly #newGroups = new Map<string, NewGroup>();
   /** Fires when the next timeout may expire. */
   #nextTimeout: Timer | null = null;
+  /** The change counters of topics and ACLs, as of the last tick. */
   #topicChanges = -1;
   #aclsVersion = -1;
 
@@ -80,13 +82,13 @@ export class GroupWatch implements MemberWatch {
     before?.timer.cancel();
     const sinceMs = before?.generation === generation ? before.sinceMs : nowMs;
     const waitMs = Math.min(QUIET_MS, sinceMs + this.#config.groupInitialRebalanceDelayMs - nowMs);
-    const timer = this.#clock.after(Math.max(0, waitMs), () => this.#proposer.decide((draft) => this.#begin(draft, group, newGroup)));
+    const timer = this.#clock.after(Math.max(0, waitMs), () => this.#proposer.decide((draft) => this.#beginFirstGeneration(draft, group, newGroup)));
     const newGroup = { generation, sinceMs, timer };
     this.#newGroups.set(group, newGroup);
   }
 
   /** Begins the first generation, unless the members have left, or another member has joined since the timer fired and so started a new timer. */
-  #begin(draft: Draft, id: string, newGroup: NewGroup): void {
+  #beginFirstGeneration(draft: Draft, id: string, newGroup: NewGroup): void {
     if (this.#newGroups.get(id) !== newGroup) return;
     this.#newGroups.delete(id);
     const group = draft.state.groups.get(id);
@@ -96,7 +98,7 @@ export class GroupWatch implements MemberWatch {
   tick(): void {
     this.#enforceTimeouts();
     this.#expirePendingMemberIds();
-    this.#followTopics();
+    this.#reassignIfTopicsChanged();
   }
 
   #enforceTimeouts(): void {
@@ -115,9 +117,9 @@ export class GroupWatch implements MemberWatch {
     }
   }
 
-  /** Recomputes the assignments of consumer groups if topics have changed since the last tick, or if ACLs have, which limit the topics that a pattern
-   * matches. */
-  #followTopics(): void {
+  /** Recomputes the assignments of consumer groups if topics or ACLs have changed since the last tick. ACLs matter because they limit the topics that a
+   * pattern matches. */
+  #reassignIfTopicsChanged(): void {
     const { topics, acls } = this.#state;
     const haveTopicsChanged = topics.changes !== this.#topicChanges;
     if (!haveTopicsChanged && acls.version === this.#aclsVersion) return;

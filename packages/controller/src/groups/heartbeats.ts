@@ -3,19 +3,19 @@ import type { Context } from "../commands/context.ts";
 import { reconcile } from "./consumer/reconcile.ts";
 import { heartbeatGroup } from "./sync-group.ts";
 
-/** Handles a batch of heartbeats in which the members report no change.
+/** Handles a broker's batch of heartbeats from group members that report no change.
  * @returns the positions of the members that need an individual answer, such as a new assignment or an error; each must send its own heartbeat */
 export function heartbeats(context: Context, { members }: pb.HeartbeatsCommand): pb.HeartbeatsReply {
   const toAsk: number[] = [];
   for (const [at, member] of members.entries()) {
-    const isQuiet = member.isConsumer ? isQuietConsumer(context, member) : isQuietMember(context, member);
-    if (!isQuiet) toAsk.push(at);
+    const isAccepted = member.isConsumer ? acceptConsumerHeartbeat(context, member) : acceptClassicHeartbeat(context, member);
+    if (!isAccepted) toAsk.push(at);
   }
   return { toAsk, heartbeatIntervalMs: context.config.groupConsumerHeartbeatIntervalMs };
 }
 
-/** Whether the consumer needs no individual answer, because its epoch and assignment stay as they are. If so, its session timeout is restarted. */
-function isQuietConsumer({ draft, memberWatch }: Context, { group: id, memberId, generation }: pb.MemberHeartbeat): boolean {
+/** Restarts the session timeout of a consumer (KIP-848) whose epoch and assignment stay as they are. Returns false if it needs an individual answer. */
+function acceptConsumerHeartbeat({ draft, memberWatch }: Context, { group: id, memberId, generation }: pb.MemberHeartbeat): boolean {
   const group = draft.state.groups.get(id);
   const member = group?.members.get(memberId);
   if (!group || !member?.consumer || member.consumer.away || member.generation !== generation) return false;
@@ -26,7 +26,8 @@ function isQuietConsumer({ draft, memberWatch }: Context, { group: id, memberId,
   return true;
 }
 
-function isQuietMember(context: Context, { group, memberId, instanceId, generation }: pb.MemberHeartbeat): boolean {
+/** Handles the heartbeat of a classic-protocol member. Returns false if it fails, so that the member gets the error individually. */
+function acceptClassicHeartbeat(context: Context, { group, memberId, instanceId, generation }: pb.MemberHeartbeat): boolean {
   try {
     heartbeatGroup(context, { group, member: { memberId, instanceId, generation } });
     return true;

@@ -36,7 +36,7 @@ export function writeGroupEvent(
     memberId: member?.memberId ?? "",
     instanceId: member?.instanceId,
     clientId: member?.clientId ?? "",
-    // Kafka's tools expect a slash before the address of a member; people do not.
+    // Kafka's tools expect a slash before a member's address. The history is for people, so the slash is removed.
     clientHost: (member?.clientHost ?? "").replace(/^\//, ""),
     members: 0,
     moved: 0,
@@ -72,14 +72,15 @@ export function writeRebalanced(draft: Draft, groupId: string, moved?: number): 
   });
 }
 
-/** 45 000 ms as "45 s". */
+/** Formats a duration: 45 000 ms becomes "45 s". */
 export function inSeconds(ms: number): string {
   return `${ms / 1000} s`;
 }
 
-/** @throws ProtocolError GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION */
+/** Returns the events in a group's history.
+ * @throws ProtocolError GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION */
 export function groupHistory({ draft: { state } }: Context, { group: id }: pb.GroupHistoryCall): pb.GroupHistoryAnswer {
-  requireLevel(state, LEVEL_OF_CONSUMER_GROUPS, "Groups have a history");
+  requireLevel(state, LEVEL_OF_CONSUMER_GROUPS, "Group history is supported");
   const group = state.groups.get(id);
   if (!group && !state.offsets.ofGroup(id)) throw unknownGroup(id);
   return { events: [...(group?.history.after(0) ?? [])] };

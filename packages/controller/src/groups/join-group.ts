@@ -26,7 +26,7 @@ export function joinGroup(context: Context, call: pb.JoinGroupCommand): pb.JoinG
   if (call.memberId === "") return joinWithoutId(context, call);
   const member = group?.members.get(call.memberId);
   if (group && member) return joinAgain(context, call, group, member);
-  // An id that is no member must be one that was just given out (KIP-394). For any other id, requireMember throws.
+  // An id that belongs to no member must be one that was just issued (KIP-394). For any other id, requireMember throws.
   if (!context.memberWatch.isExpected(call.group, call.memberId)) requireMember(context, call.group, call);
   // The reason is dropped: on this second JoinGroup, Kafka's clients only say that they were given a member id, which tells an operator nothing.
   return addMember(context, { ...call, reason: "" }, call.memberId);
@@ -54,7 +54,7 @@ export function awaitGroup(context: Context, { group: id, memberId, instanceId }
 
 function check({ draft, config, allowEmptyGroup }: Context, call: pb.JoinGroupCommand): void {
   checkGroupId(call.group, allowEmptyGroup);
-  requireLevel(draft.state, LEVEL_OF_GROUPS, "Groups take members");
+  requireLevel(draft.state, LEVEL_OF_GROUPS, "Group membership is supported");
   refuseShareGroup(draft.state, call.group);
   const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = config;
   if (call.sessionTimeoutMs < min || call.sessionTimeoutMs > max)
@@ -69,7 +69,7 @@ function checkProtocols(group: Group | undefined, { group: id, memberId, protoco
   if (protocolType === "" || protocols.length === 0) refuse("the member names no protocol");
   if (!group || group.members.size === 0) return;
   if (group.record.protocolType !== protocolType)
-    refuse(`its members are of type ${group.record.protocolType}, this one of type ${protocolType}`);
+    refuse(`its members have protocol type ${group.record.protocolType}, but the joining member has ${protocolType}`);
   checkCommonProtocol({ group: id, memberId, protocols }, [...group.members.values()]);
 }
 
@@ -82,7 +82,7 @@ function checkCommonProtocol(
   if (common && !protocols.some(({ name }) => common.has(name)))
     refuseProtocol(
       group,
-      `its members share ${[...common].join(", ")}, this one knows ${protocols.map(({ name }) => name).join(", ")}; use the same partition.assignment.strategy`,
+      `its members all support ${[...common].join(", ")}, but the joining member supports ${protocols.map(({ name }) => name).join(", ")}; use the same partition.assignment.strategy`,
     );
 }
 
@@ -112,8 +112,9 @@ function newMemberId({ draft }: Context, { clientId }: pb.JoinGroupCommand): str
 /** Handles a client that joins for the first time and has no member id yet. */
 function joinWithoutId(context: Context, call: pb.JoinGroupCommand): pb.JoinGroupReply {
   const memberId = newMemberId(context, call);
-  // The client must join again with the id. If it is gone by then, it leaves no member behind that the others would wait for (KIP-394).
+  // Static members, and older clients that do not understand MEMBER_ID_REQUIRED, are added at once.
   if (!call.knowsRequiredId || call.instanceId !== undefined) return addMember(context, call, memberId);
+  // The client must join again with the id. If it is gone by then, it leaves no member behind that the others would wait for (KIP-394).
   context.memberWatch.expect(call.group, memberId, call.sessionTimeoutMs);
   return { memberId, idRequired: true, generation: 0, skipAssignment: false };
 }
@@ -143,7 +144,8 @@ function addMember(context: Context, call: pb.JoinGroupCommand, memberId: string
   return writeMember(context, call, memberId);
 }
 
-/** Handles a static member that is back under another member id. If it knows the group's protocol, it takes over the assignment without a rebalance (KIP-345). */
+/** Handles a static member that rejoins without its member id. If it supports the group's protocol, it takes over its old assignment
+ * without a rebalance (KIP-345). */
 function replaceStaticMember(context: Context, call: pb.JoinGroupCommand, group: Group, former: pb.GroupMemberRecord): pb.JoinGroupReply {
   const { draft, memberWatch } = context;
   const memberId = `${call.instanceId}-${uuidText(draft.random.uuid())}`;
@@ -190,7 +192,7 @@ function writeMember(
 ): pb.JoinGroupReply {
   const { draft, memberWatch } = context;
   const group = draft.state.groups.get(call.group);
-  if (!group) throw new Error(`group "${call.group}" is joined before it is there`);
+  if (!group) throw new Error(`group "${call.group}" cannot be joined: it does not exist`);
   const generation = group.record.generation + 1;
   const member = { ...memberRecord(call, memberId, generation), assignment: held };
   const isNew = !group.members.has(memberId);
@@ -198,7 +200,7 @@ function writeMember(
   prepare(draft, group);
   draft.write({ case: "groupMember", value: member });
   memberWatch.heard(member);
-  // A group without a protocol is new: a timer begins its first generation, so that further members can join before.
+  // A group without a protocol is new: a timer begins its first generation, so that further members can join first.
   if (group.record.protocol === "") memberWatch.joined(group.record);
   completeIfAllJoined(draft, group);
   return { memberId, idRequired: false, generation, skipAssignment: false };

@@ -3,14 +3,14 @@ import type { Context } from "../commands/context.ts";
 import { staticMember } from "./members.ts";
 import { removeMember } from "./remove-member.ts";
 
-/** Removes members that leave, or static ones that an administrator removes by their instance ids. */
+/** Handles LeaveGroup: removes members that leave, or static members that an administrator removes by their instance ids. */
 export function leaveGroup({ draft }: Context, { group: id, members, reason }: pb.LeaveGroupCommand): pb.LeaveGroupReply {
   return {
     errorCodes: members.map(({ memberId, instanceId }) => {
       const group = draft.state.groups.get(id);
-      const holder = group && instanceId !== undefined ? staticMember(group, instanceId) : undefined;
-      if (holder && memberId !== "" && holder.memberId !== memberId) return errors.FENCED_INSTANCE_ID.code;
-      return removeMember(draft, id, holder?.memberId ?? memberId, pb.GroupEvent_Kind.LEFT, reason)
+      const instance = group && instanceId !== undefined ? staticMember(group, instanceId) : undefined;
+      if (instance && memberId !== "" && instance.memberId !== memberId) return errors.FENCED_INSTANCE_ID.code;
+      return removeMember(draft, id, instance?.memberId ?? memberId, pb.GroupEvent_Kind.LEFT, reason)
         ? errors.NONE.code
         : errors.UNKNOWN_MEMBER_ID.code;
     }),

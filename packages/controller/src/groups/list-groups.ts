@@ -19,13 +19,14 @@ export function listGroups({ draft, allowEmptyGroup, shareMembers }: Context): p
     }
     listed.push({ group, partitions, lastCommitMs, ...summaryOf(groups.get(group)) });
   }
+  // Then the groups without committed offsets.
   for (const group of groups.all()) {
     const { group: id } = group.record;
     if (offsets.ofGroup(id) || (id === "" && !allowEmptyGroup)) continue;
     const isShareGroup = group.record.type === pb.GroupType.SHARE;
-    const ofGroup = isShareGroup ? shareSummaryOf(shareMembers.countOf(id)) : summaryOf(group);
+    const summary = isShareGroup ? shareSummaryOf(shareMembers.countOf(id)) : summaryOf(group);
     const partitions = isShareGroup ? [...(shareProgress.ofGroup(id) ?? [])].length : 0;
-    listed.push({ group: id, partitions, lastCommitMs: -1, ...ofGroup });
+    listed.push({ group: id, partitions, lastCommitMs: -1, ...summary });
   }
   return { groups: listed };
 }

@@ -13,7 +13,7 @@ export interface MemberWatch {
   /** Remembers a member id that was given to a client, which must rejoin with it within `withinMs` (KIP-394). */
   expect(group: string, memberId: string, withinMs: number): void;
   isExpected(group: string, memberId: string): boolean;
-  /** Notes that a member has joined a new group. */
+  /** Called when a member has joined a new group. Starts or extends the short wait for further members before the first generation. */
   joined(group: pb.GroupRecord): void;
 }
 
@@ -29,8 +29,8 @@ export function requireMember(
   const group = draft.state.groups.get(groupId);
   const member = group?.members.get(memberId);
   if (group && instanceId !== undefined) {
-    const holder = staticMember(group, instanceId);
-    if (holder && holder.memberId !== memberId) throw fencedInstance(groupId, instanceId);
+    const instance = staticMember(group, instanceId);
+    if (instance && instance.memberId !== memberId) throw fencedInstance(groupId, instanceId);
   }
   if (!group || !member) throw unknownMember(groupId, memberId);
   // In a group whose partitions the controllers assign (KIP-848), each member has its own epoch. Only members of the classic protocol have `protocols`.
@@ -38,7 +38,7 @@ export function requireMember(
   if (generation !== undefined && generation !== expected)
     throw new ProtocolError(
       member.consumer && member.protocols.length === 0 ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION",
-      `Group "${groupId}" is in generation ${expected}, member "${memberId}" in ${generation}; join again`,
+      `Group "${groupId}" is in generation ${expected}, but member "${memberId}" is in generation ${generation}; join again`,
     );
   memberWatch.heard(member);
   return { group, member };
@@ -57,7 +57,7 @@ export function refuseShareGroup({ groups }: State, id: string): void {
 export function unknownMember(group: string, memberId: string): ProtocolError {
   return new ProtocolError(
     "UNKNOWN_MEMBER_ID",
-    `Group "${group}" has no member "${memberId}": it left, or was silent for longer than its session timeout; join again`,
+    `Group "${group}" has no member "${memberId}": it left, or sent no heartbeat within its session timeout; join again`,
   );
 }
 
@@ -84,10 +84,10 @@ export function groupChangeKey(group: string): string {
 }
 
 export function rebalancing(group: string): ProtocolError {
-  return new ProtocolError("REBALANCE_IN_PROGRESS", `The members of group "${group}" join again, this one should too`);
+  return new ProtocolError("REBALANCE_IN_PROGRESS", `Group "${group}" is rebalancing; join again`);
 }
 
-/** Checks that a group whose partitions the controllers assign may take another member, of either protocol.
+/** Checks that a group whose partitions the controllers assign has room for another member, of either protocol.
  * @throws ProtocolError GROUP_MAX_SIZE_REACHED */
 export function requireRoom({ record, members }: Group, { groupConsumerMaxSize }: NodeConfig): void {
   if (members.size >= groupConsumerMaxSize)

@@ -43,14 +43,14 @@ export function rebalanceWithout(draft: Draft, group: Group): void {
   completeIfAllJoined(draft, group);
 }
 
-/** The protocols that every member knows; null for a group without members, which accepts any. */
+/** The protocols that every member supports; null for a group without members, which accepts any. */
 export function commonProtocols(members: Iterable<pb.GroupMemberRecord>): Set<string> | null {
   const [first, ...others] = Array.from(members, ({ protocols }) => new Set(protocols.map(({ name }) => name)));
   if (first === undefined) return null;
   return new Set([...first].filter((name) => others.every((known) => known.has(name))));
 }
 
-/** Chooses the protocol that most members prefer, among those that all know; among equals the first one. */
+/** Chooses the protocol that most members prefer, among those that all support; on a tie, the first one. */
 function chosenProtocol(members: readonly pb.GroupMemberRecord[]): string {
   const common = commonProtocols(members) ?? new Set<string>();
   const votes = new Map<string, number>();

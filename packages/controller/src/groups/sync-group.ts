@@ -18,7 +18,7 @@ export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncG
   if ((call.protocolType ?? protocolType) !== protocolType || (call.protocol ?? protocol) !== protocol)
     throw new ProtocolError(
       "INCONSISTENT_GROUP_PROTOCOL",
-      `Group "${call.group}" uses protocol ${protocol} of type ${protocolType}, member "${member.memberId}" ${call.protocol} of type ${call.protocolType}`,
+      `Group "${call.group}" uses protocol ${protocol} of type ${protocolType}, but member "${member.memberId}" uses ${call.protocol} of type ${call.protocolType}`,
     );
   if (phase === PREPARING) throw rebalancing(call.group);
   if (phase === COMPLETING) {
@@ -33,7 +33,8 @@ export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncG
   return { protocolType, protocol, assignment: group.members.get(member.memberId)?.assignment ?? new Uint8Array(0) };
 }
 
-/** @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS: join again */
+/** Handles Heartbeat of the classic protocol.
+ * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION; REBALANCE_IN_PROGRESS if the member must rejoin */
 export function heartbeatGroup(context: Context, call: pb.HeartbeatGroupCommand): pb.HeartbeatGroupReply {
   const { group, member } = requireCurrent(context, call);
   if (member.consumer) checkPartitions(group, member);
@@ -45,13 +46,13 @@ export function heartbeatGroup(context: Context, call: pb.HeartbeatGroupCommand)
 function countMoved({ members }: Group, assignments: ReadonlyMap<string, Uint8Array>): number {
   let moved = 0;
   for (const { memberId, assignment } of members.values()) {
-    const before = new Set(namesOf(assignment));
-    for (const name of namesOf(assignments.get(memberId))) if (!before.has(name)) moved++;
+    const before = new Set(partitionNames(assignment));
+    for (const name of partitionNames(assignments.get(memberId))) if (!before.has(name)) moved++;
   }
   return moved;
 }
 
-function namesOf(assignment: Uint8Array | undefined): string[] {
+function partitionNames(assignment: Uint8Array | undefined): string[] {
   const { assignedPartitions } = (assignment && kafka.decodeAssignment(assignment)) ?? { assignedPartitions: [] };
   return assignedPartitions.flatMap(({ name, partitions }) => partitions.map((partition) => `${name}-${partition}`));
 }

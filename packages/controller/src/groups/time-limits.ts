@@ -33,14 +33,15 @@ export function sessionKey({ group, memberId }: Pick<pb.GroupMemberRecord, "grou
 
 function* memberLimits(member: pb.GroupMemberRecord): Iterable<TimeLimit> {
   const { group, memberId, sessionTimeoutMs, rebalanceTimeoutMs } = member;
-  const end = (draft: Draft, kind: pb.GroupEvent_Kind, why: string): false => {
+  // Returns false, which tells the caller of `decide` that no work is left.
+  const evict = (draft: Draft, kind: pb.GroupEvent_Kind, why: string): false => {
     removeMember(draft, group, memberId, kind, why);
     return false;
   };
   yield {
     key: sessionKey(member),
     ms: sessionTimeoutMs,
-    decide: (draft) => end(draft, TIMED_OUT, `silent for ${inSeconds(sessionTimeoutMs)}`),
+    decide: (draft) => evict(draft, TIMED_OUT, `silent for ${inSeconds(sessionTimeoutMs)}`),
   };
   const key = revokingKey(member);
   if (key === null) return;
@@ -50,7 +51,7 @@ function* memberLimits(member: pb.GroupMemberRecord): Iterable<TimeLimit> {
     decide(draft) {
       const present = draft.state.groups.get(group)?.members.get(memberId);
       if (!present || revokingKey(present) !== key) return false;
-      return end(draft, TOO_SLOW, `did not give up its partitions within ${inSeconds(rebalanceTimeoutMs)}`);
+      return evict(draft, TOO_SLOW, `did not give up its partitions within ${inSeconds(rebalanceTimeoutMs)}`);
     },
   };
 }

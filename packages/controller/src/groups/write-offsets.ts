@@ -51,7 +51,7 @@ export function keepGroup(draft: Draft, group: string): void {
 export type OffsetPlace = Pick<pb.OffsetRecord, "group" | "topicId" | "partition">;
 
 export function removeOffsets(draft: Draft, offsets: readonly OffsetPlace[]): void {
-  // The filter also removes the offsets that have a record of their own. The others are stored in blocks.
+  // As a side effect, this filter deletes the offsets that have a record of their own. The remaining ones are stored in blocks.
   const inBlocks = offsets.filter((offset) => !removeOwnRecord(draft, offset));
   for (const blockOffsets of byBlock(inBlocks)) {
     const removed = blockOffsets.map(({ partition }) => partition);
@@ -61,9 +61,9 @@ export function removeOffsets(draft: Draft, offsets: readonly OffsetPlace[]): vo
 
 /** Removes an offset that has a record of its own.
  * @returns whether there was one */
-function removeOwnRecord(draft: Draft, place: OffsetPlace): boolean {
-  const hasOwnRecord = draft.state.offsets.hasSingle(place);
-  const { group, topicId, partition } = place;
+function removeOwnRecord(draft: Draft, key: OffsetPlace): boolean {
+  const hasOwnRecord = draft.state.offsets.hasSingle(key);
+  const { group, topicId, partition } = key;
   if (hasOwnRecord) draft.write({ case: "removeOffset", value: { group, topicId, partition } });
   return hasOwnRecord;
 }
@@ -80,7 +80,7 @@ function byBlock<Offset extends OffsetPlace>(offsets: readonly Offset[]): Iterab
   const blocks = new Map<string, Offset[]>();
   let last: Offset[] = [];
   for (const offset of offsets) {
-    // Most offsets belong to the same block as the previous one, which saves making the id.
+    // Most offsets belong to the same block as the previous one, which saves building the block's id.
     const [before] = last;
     const isInLast =
       before?.topicId === offset.topicId && before.group === offset.group && blockOf(before.partition) === blockOf(offset.partition);

@@ -8,8 +8,8 @@ import { failure, success } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { changePartition, type PartitionChange } from "./partition-change.ts";
 
-/** Handles a leader's request to change the in-sync replicas of its partitions, by compare and set (P10): the sender must be the recorded leader and
- * must know the present record, and the brokers must still be the incarnations that the leader saw (P8). */
+/** Handles a leader's request to change the in-sync replicas of its partitions, by compare-and-set: the sender must be the recorded leader and must
+ * send the current epochs, and the brokers must not have restarted since the leader saw them (P10 and P8 in docs/invariants.md). */
 export function alterPartitions(context: Context, command: pb.AlterPartitionsCommand): pb.AlterPartitionsReply {
   const { draft } = context;
   const changes: PartitionChange[] = [];
@@ -79,7 +79,7 @@ function checkedIsr({ draft, nodeId }: Context, before: pb.PartitionRecord, requ
       `Broker ${nonReplica} cannot be in sync with ${name}: its replicas are ${list(before.replicas)}`,
     );
   if (new Set(isr).size !== isr.length)
-    throw new ProtocolError("INVALID_REQUEST", `The in-sync replicas ${list(isr)} of ${name} name one twice`);
+    throw new ProtocolError("INVALID_REQUEST", `The in-sync replicas ${list(isr)} of ${name} contain a broker twice`);
   const damagedInIsr = request.damaged.find((member) => isr.includes(member));
   if (damagedInIsr !== undefined)
     throw new ProtocolError("INVALID_REQUEST", `Broker ${damagedInIsr} cannot be in sync with ${name} and damaged at once`);
@@ -100,8 +100,8 @@ function checkMember(state: State, name: string, { nodeId, brokerEpoch }: pb.InS
     throw new ProtocolError("INELIGIBLE_REPLICA", `Broker ${nodeId} cannot be in sync with ${name}: ${why}`);
   };
   if (!broker) return refuse("it is not registered");
-  if (broker.brokerEpoch !== brokerEpoch) refuse(`its epoch is ${broker.brokerEpoch}, the leader saw it with ${brokerEpoch}`);
-  if (!isActive(broker)) refuse(broker.shuttingDown ? "it shuts down" : "it is fenced");
+  if (broker.brokerEpoch !== brokerEpoch) refuse(`its epoch is ${broker.brokerEpoch}, but the leader sent epoch ${brokerEpoch}`);
+  if (!isActive(broker)) refuse(broker.shuttingDown ? "it is shutting down" : "it is fenced");
 }
 
 function eventText(name: string, { before, after }: PartitionChange, reason: string): string {
@@ -113,11 +113,12 @@ function eventText(name: string, { before, after }: PartitionChange, reason: str
     movesText === ""
       ? `The in-sync replicas of ${name} are still ${list(after.isr)}`
       : `${(joined.length || left.length) === 1 ? "Broker" : "Brokers"} ${movesText} the in-sync replicas of ${name}, now ${list(after.isr)}`;
+  // `elr`: the eligible leader replicas (KIP-966), which are out of sync but have all committed records.
   const eligible = after.elr.length > 0 ? `; ${list(after.elr)} may lead if those are lost` : "";
   const moved = before.replicas.length === after.replicas.length ? "" : `; it has moved to ${list(after.replicas)}`;
   return `${inSync}${eligible}${moved}${reason === "" ? "" : `: ${reason}`}`;
 }
 
 function leaderText({ leader, leaderEpoch }: pb.PartitionRecord): string {
-  return leader === -1 ? "it has no leader" : `broker ${leader} does, since epoch ${leaderEpoch}`;
+  return leader === -1 ? "it has no leader" : `broker ${leader} leads it since epoch ${leaderEpoch}`;
 }

@@ -24,9 +24,9 @@ export function alterReplicationFactor(
   if (factor > usableBrokers && topic.partitions.some((partition) => baseOf(partition).length < factor))
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
-      `Cannot give topic "${topic.name}" ${factor} replicas: ${usableBrokers} of ${brokers.size} registered brokers can take new ones; start more brokers or ask for at most ${Math.max(1, usableBrokers)}`,
+      `Cannot give topic "${topic.name}" ${factor} replicas: ${usableBrokers} of ${brokers.size} registered brokers can accept new replicas; start more brokers or ask for at most ${Math.max(1, usableBrokers)}`,
     );
-  const mark = draft.mark();
+  const savepoint = draft.mark();
   const changes: PartitionChange[] = [];
   const partitions = [...topic.partitions].map((before) => ({
     topicId,
@@ -37,25 +37,26 @@ export function alterReplicationFactor(
       if (change) changes.push(change);
     }),
   }));
-  if (validateOnly) draft.rollBack(mark);
+  if (validateOnly) draft.rollBack(savepoint);
   else writeMoveEvents(draft, changes, `an operator asked for a replication factor of ${factor}`);
   return { partitions };
 }
 
+/** The partition's replicas after adding or removing enough of them to reach `factor`. */
 function targetFor(draft: Draft, partition: pb.PartitionRecord, factor: number): number[] {
   const target = baseOf(partition);
   while (target.length < factor) {
     const next = placeOneMore(draft.state, target);
     if (next === undefined)
-      throw new ProtocolError("INVALID_REPLICATION_FACTOR", `Every live broker has a replica already, ${target.length} of ${factor}`);
+      throw new ProtocolError("INVALID_REPLICATION_FACTOR", `Only ${target.length} of ${factor} replicas can be placed: every live broker already has one`);
     target.push(next);
   }
   while (target.length > factor) target.splice(target.indexOf(leastNeeded(draft.state, partition, target)), 1);
   return target;
 }
 
-/** Chooses the replica to remove: first one that is not in sync, then one on a broker that is being drained, then any but the preferred leader; among
- * equals one that shares its rack, then the one on the broker with the most replicas. */
+/** Chooses the replica to remove: first one that is not in sync, then one on a broker that is being drained, then any but the preferred leader; on a
+ * tie, one that shares its rack with another replica, then the one on the broker with the most replicas. */
 function leastNeeded(state: State, { isr }: pb.PartitionRecord, target: readonly number[]): number {
   const rackOf = (nodeId: number): string => state.brokers.get(nodeId)?.rack ?? "";
   // The weights are compared element by element, and the replica with the lowest is removed.

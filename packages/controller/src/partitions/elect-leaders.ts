@@ -21,6 +21,7 @@ export function electLeaders(context: Context, { partitions, unclean }: pb.Elect
     if (unclean) return electAny(context, before);
     changes.push(electPreferred(context, before));
   };
+  // `imbalanced`: the partitions that are not led by their preferred leader.
   const candidates = unclean ? state.partitions.leaderless : state.partitions.imbalanced;
   const outcomes =
     partitions.length > 0
@@ -29,13 +30,13 @@ export function electLeaders(context: Context, { partitions, unclean }: pb.Elect
           partition,
           ...outcomeOf(() => elect(findPartition(state, topicId, partition))),
         }))
-      : shorten([...candidates].map((each) => ({ topicId: each.topicId, partition: each.partition, ...outcomeOf(() => elect(each)) })));
+      : limitOutcomes([...candidates].map((each) => ({ topicId: each.topicId, partition: each.partition, ...outcomeOf(() => elect(each)) })));
   writeLeaderEvents(draft, changes, "an operator asked for the preferred leader");
   return { partitions: outcomes };
 }
 
 /** Leaves out partitions that needed no election, and all errors after the first `MAX_FAILURES`. */
-function shorten(outcomes: readonly pb.PartitionOutcome[]): pb.PartitionOutcome[] {
+function limitOutcomes(outcomes: readonly pb.PartitionOutcome[]): pb.PartitionOutcome[] {
   let failures = 0;
   return outcomes.filter(({ errorCode }) => errorCode === 0 || (errorCode !== notNeeded && ++failures <= MAX_FAILURES));
 }
@@ -48,12 +49,12 @@ function electPreferred(context: Context, before: pb.PartitionRecord): Partition
   if (!before.isr.includes(preferred))
     throw new ProtocolError(
       "PREFERRED_LEADER_NOT_AVAILABLE",
-      `Broker ${preferred}, the preferred leader of ${name}, is not in sync: those are [${before.isr.join(", ")}]; wait until it has caught up`,
+      `Broker ${preferred}, the preferred leader of ${name}, is not in sync: the in-sync replicas are [${before.isr.join(", ")}]; wait until it has caught up`,
     );
   if (context.lastResort.has(preferred))
     throw new ProtocolError(
       "PREFERRED_LEADER_NOT_AVAILABLE",
-      `Broker ${preferred}, the preferred leader of ${name}, is behind the cluster or has too little free space (log.min.free.bytes); it leads again by itself once that is over`,
+      `Broker ${preferred}, the preferred leader of ${name}, has outdated metadata or too little free space (log.min.free.bytes); it becomes leader again automatically once it has recovered`,
     );
   const change = changePartition(draft, context, before, { leader: preferred });
   if (!change)

@@ -7,9 +7,10 @@ import { writeLeaderEvents } from "./leader-events.ts";
 import { electLongestLog } from "./unclean-election.ts";
 
 /** Removes a broker from the in-sync replicas of its partitions, and elects new leaders for those that it led. If no replica can lead, the partition stays
- * leaderless until one of the replicas that were in sync or eligible returns.
+ * leaderless until one of the replicas that were in sync or eligible returns. Eligible replicas (`elr`, KIP-966) are out of sync but have
+ * all committed records.
  * @param unclean returns the log end of a replica that may lack acknowledged records, null for a complete replica; an unclean replica stops being
- * eligible (P9) */
+ * eligible (P9 in docs/invariants.md) */
 export function removeFromIsr(
   draft: Draft,
   environment: Environment,
@@ -64,8 +65,8 @@ export function electPreferredLeaders(draft: Draft, environment: Environment, is
   return changes.length;
 }
 
-/** Moves leadership from a broker to other in-sync replicas, except to brokers that are in `lastResort` themselves.
- * @param why completes the event "Broker 2 leads t-0 …: " */
+/** Moves leadership from a broker to other in-sync replicas, except to brokers whose metadata lags or whose disk is nearly full.
+ * @param why the reason given in the cluster event */
 export function moveLeadersAway(draft: Draft, environment: Environment, nodeId: number, why: string): PartitionChange[] {
   const changes: PartitionChange[] = [];
   for (const partition of [...draft.state.partitions.on(nodeId)]) {
@@ -89,6 +90,7 @@ export function updateEligibleReplicas(draft: Draft, environment: Environment, p
   for (const partition of [...partitions]) if (partition.elr.length > 0) changePartition(draft, environment, partition, {});
 }
 
+/** The replica that can take over from the current leader, if there is one. */
 function successorOf({ replicas, removing, isr, leader }: pb.PartitionRecord, { lastResort }: Environment): number | undefined {
   return replicas.find((each) => each !== leader && isr.includes(each) && !removing.includes(each) && !lastResort.has(each));
 }

@@ -9,9 +9,10 @@ interface RequestedChange {
   readonly replicas?: readonly number[];
   readonly adding?: readonly number[];
   readonly removing?: readonly number[];
+  /** Bytes per second that the leader sends to each replica in `adding`, 0 for no limit. */
   readonly addingRate?: number;
   readonly isr?: readonly number[];
-  /** Replicas that may lack acknowledged records and so must not be eligible (P9). */
+  /** Replicas that may lack acknowledged records and so must not be eligible as leaders (P9 in docs/invariants.md). */
   readonly unclean?: readonly number[];
   /** The replica that is to lead, if it is in sync. */
   readonly leader?: number;
@@ -31,7 +32,8 @@ export interface PartitionChange {
 }
 
 /** Changes a partition as requested and derives the rest: the in-sync and eligible replicas (P11), a leader from the in-sync or else from the eligible
- * ones, and the end of a reassignment that is complete. Writes at most one record.
+ * ones, and the end of a reassignment that is complete. Eligible replicas (`elr`, KIP-966) are out of sync but have all committed records.
+ * Writes at most one record.
  * @returns null when nothing changes */
 export function changePartition(
   draft: Draft,
@@ -42,13 +44,14 @@ export function changePartition(
   const { state } = draft;
   const derived = completeReassignment(state, environment, derive(state, environment, before, wanted));
   const sameLeader = derived.leader === before.leader && derived.leaderBrokerEpoch === before.leaderBrokerEpoch;
-  if (sameLeader && same(before, derived)) return null;
+  if (sameLeader && sameReplicaState(before, derived)) return null;
   // A removed replica deletes its log, perhaps late. A new leader epoch makes the leader forget what it knew of that log, in case the replica is
   // added again.
   const someRemoved = derived.leader !== -1 && !before.replicas.every((nodeId) => derived.replicas.includes(nodeId));
+  const keepsLeaderEpoch = sameLeader && !someRemoved && wanted.forced === undefined;
   const after = {
     ...derived,
-    leaderEpoch: before.leaderEpoch + (sameLeader && !someRemoved && wanted.forced === undefined ? 0 : 1),
+    leaderEpoch: before.leaderEpoch + (keepsLeaderEpoch ? 0 : 1),
     partitionEpoch: before.partitionEpoch + 1,
   };
   check(state, after);
@@ -103,27 +106,27 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
 }
 
 /** Chooses the leader from the live in-sync replicas, or from the eligible ones when none is in sync: the requested one, else the present leader, else
- * the first that is not in `lastResort`. */
+ * the first that has neither lagging metadata nor a nearly full disk, else any. */
 function chooseLeader(
   state: State,
   { lastResort }: Environment,
   { replicas, isr, elr, leader, leaderBrokerEpoch }: pb.PartitionRecord,
-  asked: number | undefined,
+  requested: number | undefined,
 ): pb.BrokerRecord | undefined {
   const candidates = replicas.flatMap((nodeId) => {
     const broker = state.brokers.get(nodeId);
     return broker && isActive(broker) && (isr.length > 0 ? isr : elr).includes(nodeId) ? [broker] : [];
   });
   return (
-    candidates.find(({ nodeId }) => nodeId === asked) ??
+    candidates.find(({ nodeId }) => nodeId === requested) ??
     candidates.find(({ nodeId, brokerEpoch }) => nodeId === leader && brokerEpoch === leaderBrokerEpoch) ??
     candidates.find(({ nodeId }) => !lastResort.has(nodeId)) ??
     candidates[0]
   );
 }
 
-/** Completes a reassignment once all added replicas are in sync, by removing the old ones. It waits longer when too few replicas would stay in sync
- * (P18), or when a removed one is eligible and may hold records that only one other replica has. */
+/** Completes a reassignment once all added replicas are in sync, by removing the old ones. It waits longer when too few replicas would stay in sync,
+ * or when a removed one is eligible and may hold records that only one other replica has. */
 function completeReassignment(state: State, environment: Environment, partition: pb.PartitionRecord): pb.PartitionRecord {
   const { adding, removing, replicas, isr, elr, leader } = partition;
   if (adding.length === 0 && removing.length === 0) return partition;
@@ -138,7 +141,7 @@ function completeReassignment(state: State, environment: Environment, partition:
   return derive(state, environment, partition, { replicas: kept.replicas, adding: [], removing: [], addingRate: 0, isr: inSync });
 }
 
-function same(a: pb.PartitionRecord, b: pb.PartitionRecord): boolean {
+function sameReplicaState(a: pb.PartitionRecord, b: pb.PartitionRecord): boolean {
   return (
     a.addingRate === b.addingRate &&
     sameList(a.replicas, b.replicas) &&
@@ -164,7 +167,7 @@ function sameMembers(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((each) => b.includes(each));
 }
 
-/** Asserts P11, that only live brokers are in sync, and that the leader is one of them. */
+/** Asserts that no replica is both in sync and eligible (P11), that only live brokers are in sync, and that the leader is one of them. */
 function check(state: State, record: pb.PartitionRecord): void {
   const { replicas, isr, elr, leader } = record;
   const live = isr.every((nodeId) => state.brokers.isActive(nodeId));

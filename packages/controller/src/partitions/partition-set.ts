@@ -1,6 +1,6 @@
 import { type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 
-/** Partitions of several topics. */
+/** A set of partitions, which may belong to several topics. */
 export class PartitionSet implements Iterable<[topic: Uuid, partition: number]> {
   readonly #byTopic = new Map<Uuid, Set<number>>();
   #size = 0;

@@ -29,6 +29,7 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
 
 /** Starts to reassign a partition to the target brokers, replacing any reassignment in progress. It completes at once if nothing has to be copied.
  * @param target the final replicas; those that already hold the whole log are kept
+ * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
 export function move(
   draft: Draft,
@@ -37,9 +38,9 @@ export function move(
   target: readonly number[],
   rate: number,
 ): PartitionChange | null {
-  const base = baseOf(before);
-  const adding = target.filter((nodeId) => !base.includes(nodeId));
-  const removing = base.filter((nodeId) => !target.includes(nodeId));
+  const original = baseOf(before);
+  const adding = target.filter((nodeId) => !original.includes(nodeId));
+  const removing = original.filter((nodeId) => !target.includes(nodeId));
   const replicas = [...target, ...removing];
   checkRemoved(draft, environment, before, replicas);
   return changePartition(draft, environment, before, { replicas, adding, removing, addingRate: adding.length > 0 ? rate : 0 });
@@ -109,13 +110,13 @@ function checkedTarget({ draft }: Context, before: pb.PartitionRecord, target: r
     const broker = state.brokers.get(nodeId);
     if (!broker) return refuse(`broker ${nodeId} is not registered`);
     if (broker.draining && !baseOf(before).includes(nodeId))
-      refuse(`broker ${nodeId} is being drained; cancel that first or choose another`);
+      refuse(`broker ${nodeId} is being drained; cancel the drain first or choose another broker`);
   }
   return target;
 }
 
-/** Refuses a reassignment that removes in-sync replicas which the partition needs (P18), or replicas that may hold records which too few others have. This
- * includes replicas that an earlier reassignment had added.
+/** Refuses a reassignment that removes in-sync replicas which the partition needs, or eligible leader replicas (`elr`, KIP-966), which may hold
+ * records that too few others have. This includes replicas that an earlier reassignment had added.
  * @throws ProtocolError NOT_ENOUGH_REPLICAS */
 function checkRemoved(draft: Draft, environment: Environment, before: pb.PartitionRecord, replicas: readonly number[]): void {
   const { isr, elr, lastEligible } = before;
@@ -123,7 +124,7 @@ function checkRemoved(draft: Draft, environment: Environment, before: pb.Partiti
   if (removedEligible.length > 0)
     throw new ProtocolError(
       "NOT_ENOUGH_REPLICAS",
-      `Cannot take ${list(removedEligible)} off ${nameOf(draft, before)}: too few replicas are in sync, and what was acknowledged may be nowhere else; start ${list(removedEligible)} again and wait until more are in sync`,
+      `Cannot remove replicas ${list(removedEligible)} from ${nameOf(draft, before)}: too few replicas are in sync, and acknowledged records may exist nowhere else; start ${list(removedEligible)} again and wait until more are in sync`,
     );
   const remainingIsr = isr.filter((nodeId) => replicas.includes(nodeId));
   if (remainingIsr.length === isr.length) return;
@@ -132,7 +133,7 @@ function checkRemoved(draft: Draft, environment: Environment, before: pb.Partiti
   if (remainingIsr.length < min || remainingIsr.length === 0)
     throw new ProtocolError(
       "NOT_ENOUGH_REPLICAS",
-      `Cannot take ${list(isr.filter((nodeId) => !replicas.includes(nodeId)))} off ${name}: ${remainingIsr.length} of its in-sync replicas ${list(isr)} would stay, and min.insync.replicas is ${min}; wait until more are in sync`,
+      `Cannot remove replicas ${list(isr.filter((nodeId) => !replicas.includes(nodeId)))} from ${name}: ${remainingIsr.length} of its in-sync replicas ${list(isr)} would stay, and min.insync.replicas is ${min}; wait until more are in sync`,
     );
 }
 
@@ -141,7 +142,7 @@ export function obstacle(draft: Draft, partition: pb.PartitionRecord): ProtocolE
   if (hasLeader(draft.state, partition)) return null;
   return new ProtocolError(
     "LEADER_NOT_AVAILABLE",
-    `${nameOf(draft, partition)} has no leader that could copy it: it waits for one of brokers ${list(partition.lastEligible)}`,
+    `${nameOf(draft, partition)} has no leader to copy from: it waits for one of brokers ${list(partition.lastEligible)}`,
   );
 }
 

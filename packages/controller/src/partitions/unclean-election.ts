@@ -5,8 +5,9 @@ import type { Environment } from "../commands/context.ts";
 import { nameOf, writeEvent } from "../cluster/events.ts";
 import { changePartition, minInSyncOf, type PartitionChange } from "./partition-change.ts";
 
-/** For a leaderless partition whose last eligible replicas may all lack acknowledged records: how many of them have reported where their logs end (P21).
- * "enough" means at least min.insync.replicas of them. */
+/** A leaderless partition waits for its candidates (`lastEligible`): the replicas that were last known to have all committed records. A candidate that
+ * returns and may have lost records reports where its log ends. Returns how many candidates have reported; "enough" means at least min.insync.replicas
+ * (P21 in docs/invariants.md). */
 function recoveryStage(state: State, environment: Environment, partition: pb.PartitionRecord): "too few" | "enough" | "all" {
   const { reports, lastEligible, leader } = partition;
   const reportCount = reports.filter(({ nodeId }) => lastEligible.includes(nodeId)).length;
@@ -15,23 +16,23 @@ function recoveryStage(state: State, environment: Environment, partition: pb.Par
   return reportCount >= Math.min(minInSyncOf(state, environment, partition), lastEligible.length) ? "enough" : "too few";
 }
 
-/** Elects the replica with the longest log when all candidates may lack acknowledged records, and records that some may be lost. The longest log is
- * the one with the latest epoch and then the highest end offset; a damaged log counts up to its first damage. Replicas that became unclean earlier
- * take part too, because a longer log contains everything that was committed in the others. Candidates that are not elected truncate to the new
+/** Elects the replica with the longest log when all candidates may lack acknowledged records, and writes an event about the possible loss. The
+ * longest log is the one with the latest epoch and then the highest end offset; a damaged log counts up to its first damage. Replicas that lost records
+ * earlier take part too, because a longer log contains everything that was committed in the others. Candidates that are not elected truncate to the new
  * leader's log.
- * @param waitedOut elect now, even if reports are missing or the broker with the longest log is not live
+ * @param isWaitOver elect now, even if reports are missing or the broker with the longest log is not live
  * @returns null when no replica can be elected yet */
 export function electLongestLog(
   draft: Draft,
   environment: Environment,
   partition: pb.PartitionRecord,
-  waitedOut: boolean,
+  isWaitOver: boolean,
 ): PartitionChange | null {
   const { state } = draft;
   const stage = recoveryStage(state, environment, partition);
-  if (stage === "too few" || (stage === "enough" && !waitedOut)) return null;
+  if (stage === "too few" || (stage === "enough" && !isWaitOver)) return null;
   const isLive = ({ nodeId }: pb.ReplicaReport): boolean => state.brokers.isActive(nodeId);
-  const [longest] = partition.reports.filter((report) => !waitedOut || isLive(report)).sort(longestLogFirst);
+  const [longest] = partition.reports.filter((report) => !isWaitOver || isLive(report)).sort(longestLogFirst);
   if (!longest || !isLive(longest)) return null;
   const change = changePartition(draft, environment, partition, { forced: longest.nodeId });
   if (change)
@@ -58,7 +59,7 @@ export function electAfterWait(draft: Draft, environment: Environment, partition
   return electUnclean(draft, environment, partition, `no broker that was in sync came back in time, and ${UNCLEAN_ELECTION} is true`);
 }
 
-/** Elects any live replica: the one with the longest reported log, else one that is complete, else one that is still being added.
+/** Elects any live replica: the one with the longest reported log, else an established replica, else one that is still being added.
  * @param why the reason given in the cluster event
  * @returns null when none of the replicas is live */
 export function electUnclean(draft: Draft, environment: Environment, partition: pb.PartitionRecord, why: string): PartitionChange | null {

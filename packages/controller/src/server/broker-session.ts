@@ -9,9 +9,10 @@ const MESSAGE_BYTES = 512 * 1024;
 /** A larger reply is replaced by an error. Together with MESSAGE_BYTES this stays below the limit for one frame of a session. */
 const MAX_REPLY_BYTES = 6 * 1024 * 1024;
 
-/** What every message to a broker reports about this controller. */
+/** The status of this controller, which is included in every message to a broker. */
 interface ControllerReport {
   readonly committedIndex: number;
+  /** Whether this controller knows no Raft leader. */
   readonly leaderless: boolean;
 }
 
@@ -24,6 +25,7 @@ export class BrokerSession {
   readonly #session: Session;
   readonly #clock: Clock;
   readonly #controllerReport: () => ControllerReport;
+  /** Sequence numbers of waiting commands that the broker is to resend. */
   #ready: number[] = [];
   #endedProducers: number[] = [];
   #replies: { readonly reply: pb.CommandReply; readonly bytes: number }[] = [];
@@ -47,8 +49,8 @@ export class BrokerSession {
     return this.#open;
   }
 
-  /** Passes requests to `take` until the session ends. A request that cannot be decoded ends it. */
-  async receive(take: (request: pb.SessionRequest, bytes: number) => void): Promise<void> {
+  /** Passes requests to `handle` until the session ends. A request that cannot be decoded ends it. */
+  async receive(handle: (request: pb.SessionRequest, bytes: number) => void): Promise<void> {
     for await (const frame of this.#session.frames) {
       if (!this.#open) return;
       let request: pb.SessionRequest;
@@ -57,7 +59,7 @@ export class BrokerSession {
       } catch (error) {
         return this.reject("INVALID_REQUEST", messageOf(error));
       }
-      take(request, frame.length);
+      handle(request, frame.length);
     }
   }
 
@@ -71,7 +73,7 @@ export class BrokerSession {
     this.#sendSoon();
   }
 
-  /** Tells the broker to send a command again that was answered with `waiting`, because it may be decided now. */
+  /** Tells the broker to resend a command that was answered with `waiting`, because the controller may now be able to decide it. */
   ready(sequence: number): void {
     if (!this.#open) return;
     this.#ready.push(sequence);

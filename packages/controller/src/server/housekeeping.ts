@@ -11,11 +11,11 @@ const EVERY_MS = 1000;
 const SETTLED_AFTER_MS = 5000;
 /** How many partitions return to their preferred leader in one decision. */
 const MAX_PREFERRED_ELECTIONS = 500;
-/** Before a replica that may lack records is elected, replicas with more records have this long to return (P21). */
+/** Before a replica that may lack records is elected, replicas with more records have this long to return (P21 in docs/invariants.md). */
 const RECOVERY_WAIT_MS = 10_000;
 
-/** The periodic work of the leading controller: it elects preferred leaders, continues broker drains, and runs unclean elections for partitions that no
- * complete replica can lead. */
+/** The periodic work of the leading controller: it elects preferred leaders, continues broker drains, and runs unclean elections for partitions that
+ * have no live replica with all acknowledged records. */
 export class Housekeeping {
   readonly #state: State;
   readonly #proposer: Proposer;
@@ -49,6 +49,7 @@ export class Housekeeping {
       const sinceMs = this.#liveSinceMs(nodeId);
       return sinceMs !== null && sinceMs + SETTLED_AFTER_MS <= nowMs;
     };
+    // `imbalanced`: the partitions that are not led by their preferred leader. One decision handles them all, so the loop ends at the first that can move.
     for (const { isr, replicas } of this.#state.partitions.imbalanced) {
       const [preferred] = replicas;
       if (preferred === undefined || !isr.includes(preferred) || !isSettled(preferred)) continue;

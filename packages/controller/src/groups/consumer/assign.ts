@@ -21,7 +21,7 @@ export interface Cause {
  * {@link reconcile}. */
 export function shareOut(draft: Draft, groupId: string, cause: Cause): void {
   const group = draft.state.groups.get(groupId);
-  assert(group !== undefined, `partitions of group "${groupId}", which is not there, are shared out`);
+  assert(group !== undefined, `cannot assign the partitions of group "${groupId}": it does not exist`);
   const { record, members } = group;
   const targets = targetsOf(draft.state, group);
   const phase = members.size === 0 ? pb.GroupRecord_Phase.EMPTY : pb.GroupRecord_Phase.STABLE;
@@ -62,6 +62,7 @@ function isOutdated(state: State, group: Group): boolean {
   );
 }
 
+/** Runs the group's assignor. Returns the new target assignment by member id. */
 function targetsOf(state: State, group: Group): Map<string, PartitionSet> {
   const members = [...group.members.values()].map(({ memberId, consumer }): Assignee => ({
     id: memberId,
@@ -81,6 +82,7 @@ function targetsOf(state: State, group: Group): Map<string, PartitionSet> {
   return assignor(members, topics);
 }
 
+/** Resolves the topic names in the tasks of a stream program's member to topic ids. */
 function tasksOf({ topics }: State, { stages, keepsCopies }: pb.Tasks): MemberTasks {
   return {
     stages: stages.map(({ topics: names, prepared }) => ({

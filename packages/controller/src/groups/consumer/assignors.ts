@@ -14,6 +14,7 @@ export interface Assignee {
 }
 
 export interface MemberTasks {
+  /** A stage is a set of co-partitioned topics that the program reads together. */
   readonly stages: readonly {
     /** Partitions with equal numbers of these topics go to the same member. */
     readonly topics: readonly Uuid[];
@@ -34,7 +35,7 @@ export interface TopicToAssign {
 export type Assignor = (members: readonly Assignee[], topics: readonly TopicToAssign[]) => Map<string, PartitionSet>;
 
 /** A member with the partitions assigned to it so far. */
-interface Share {
+interface Allocation {
   readonly member: Assignee;
   readonly partitions: PartitionSet;
 }
@@ -42,9 +43,9 @@ interface Share {
 /** Gives all members the same number of partitions as far as their subscriptions allow, and moves as few partitions as possible. On a tie, a partition goes
  * to a member in the rack of its leader. */
 const uniform: Assignor = (members, topics) => {
-  const shares = members.map((member): Share => ({ member, partitions: new PartitionSet() }));
-  const subscribers = new Map(topics.map(({ id }) => [id, shares.filter(({ member }) => member.topics.has(id))]));
-  const taken = keepHeld(shares, topics);
+  const allocations = members.map((member): Allocation => ({ member, partitions: new PartitionSet() }));
+  const subscribers = new Map(topics.map(({ id }) => [id, allocations.filter(({ member }) => member.topics.has(id))]));
+  const taken = keepCurrentOwners(allocations, topics);
   const fewestSubscribersFirst = [...topics].sort((a, b) => (subscribers.get(a.id)?.length ?? 0) - (subscribers.get(b.id)?.length ?? 0));
   for (const { id, racks } of fewestSubscribersFirst)
     for (const [partition, rack] of racks.entries())
@@ -54,15 +55,15 @@ const uniform: Assignor = (members, topics) => {
   // few.
   for (let moved = true; moved;) {
     moved = false;
-    for (const share of [...shares].sort((one, other) => other.partitions.size - one.partitions.size)) {
-      const fewest = Math.min(...shares.map(({ partitions }) => partitions.size));
-      if (share.partitions.size >= fewest + 2) moved = moveOnePartition(share, subscribers, rackOf) || moved;
+    for (const allocation of [...allocations].sort((one, other) => other.partitions.size - one.partitions.size)) {
+      const fewest = Math.min(...allocations.map(({ partitions }) => partitions.size));
+      if (allocation.partitions.size >= fewest + 2) moved = moveOnePartition(allocation, subscribers, rackOf) || moved;
     }
   }
-  return new Map(shares.map(({ member, partitions }) => [member.id, partitions]));
+  return new Map(allocations.map(({ member, partitions }) => [member.id, partitions]));
 };
 
-/** Gives each member the same range of every topic, so that partitions with equal numbers, and thus equal keys, meet at one member. */
+/** Gives each member the same range of every topic, so that partitions with equal numbers, and thus equal keys, go to the same member. */
 const range: Assignor = (members, topics) => {
   const result = new Map(members.map(({ id }) => [id, new PartitionSet()]));
   for (const { id, racks } of topics) {
@@ -91,10 +92,10 @@ export const DEFAULT_ASSIGNOR = "uniform";
 
 /** Leaves each partition with its current owner, if the partition still exists and the owner still subscribes to its topic.
  * @returns the partitions that kept their owner */
-function keepHeld(shares: readonly Share[], topics: readonly TopicToAssign[]): PartitionSet {
+function keepCurrentOwners(allocations: readonly Allocation[], topics: readonly TopicToAssign[]): PartitionSet {
   const counts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
   const taken = new PartitionSet();
-  for (const { member, partitions } of shares) {
+  for (const { member, partitions } of allocations) {
     for (const [topic, partition] of member.held) {
       if (!member.topics.has(topic) || partition >= (counts.get(topic) ?? 0) || taken.has(topic, partition)) continue;
       taken.add(topic, partition);
@@ -104,11 +105,12 @@ function keepHeld(shares: readonly Share[], topics: readonly TopicToAssign[]): P
   return taken;
 }
 
-function leastLoaded(shares: readonly Share[], rack: string): Share | undefined {
-  let best: Share | undefined;
-  for (const share of shares) {
-    const difference = share.partitions.size - (best?.partitions.size ?? Infinity);
-    if (difference < 0 || (difference === 0 && rack !== "" && share.member.rack === rack && best?.member.rack !== rack)) best = share;
+/** The member with the fewest partitions; on a tie, one in `rack`. */
+function leastLoaded(allocations: readonly Allocation[], rack: string): Allocation | undefined {
+  let best: Allocation | undefined;
+  for (const allocation of allocations) {
+    const difference = allocation.partitions.size - (best?.partitions.size ?? Infinity);
+    if (difference < 0 || (difference === 0 && rack !== "" && allocation.member.rack === rack && best?.member.rack !== rack)) best = allocation;
   }
   return best;
 }
@@ -117,8 +119,8 @@ function leastLoaded(shares: readonly Share[], rack: string): Share | undefined 
  * are tried first.
  * @returns whether it moved one */
 function moveOnePartition(
-  from: Share,
-  subscribers: ReadonlyMap<Uuid, readonly Share[]>,
+  from: Allocation,
+  subscribers: ReadonlyMap<Uuid, readonly Allocation[]>,
   rackOf: ReadonlyMap<Uuid, readonly string[]>,
 ): boolean {
   const isInSameRack = ([topic, partition]: [Uuid, number]): boolean => rackOf.get(topic)?.[partition] === from.member.rack;

@@ -10,29 +10,30 @@ import { compilePattern } from "./subscriptions.ts";
 export const LEAVES_FOR_A_WHILE = -2;
 
 const MAX_TOPICS = 10_000;
+/** The most partitions for which a member of a stream program may report that it has a ready copy of the state. */
 const MAX_PREPARED = 10_000;
-/** Kafka's clients have this limit too, which is that of topic names. */
+/** The same limit as for topic names. Kafka's clients enforce it too. */
 const MAX_INSTANCE_ID_LENGTH = 249;
 
 /** Validates the fields of a consumer group heartbeat (KIP-848).
  * @throws ProtocolError INVALID_GROUP_ID, INVALID_REQUEST, UNSUPPORTED_VERSION, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION */
 export function checkHeartbeat({ draft }: Context, call: pb.ConsumerHeartbeatCall): void {
   checkGroupId(call.group);
-  requireLevel(draft.state, LEVEL_OF_CONSUMER_GROUPS, "The controllers share out the partitions of a group");
+  requireLevel(draft.state, LEVEL_OF_CONSUMER_GROUPS, "The consumer group protocol (KIP-848) is supported");
   const refuse = (why: string): never => {
-    throw new ProtocolError("INVALID_REQUEST", `Cannot take a heartbeat for group "${call.group}": ${why}`);
+    throw new ProtocolError("INVALID_REQUEST", `Invalid heartbeat for group "${call.group}": ${why}`);
   };
   if (call.memberId === "") refuse("the consumer must choose its member id");
   if (call.instanceId === "") refuse("the instance id is empty; leave it out for a dynamic member");
   if ((call.instanceId?.length ?? 0) > MAX_INSTANCE_ID_LENGTH)
     refuse(`its instance id has ${call.instanceId?.length} characters, the limit is ${MAX_INSTANCE_ID_LENGTH}`);
-  if (call.memberEpoch < LEAVES_FOR_A_WHILE) refuse(`the epoch ${call.memberEpoch} means nothing: it is 0 to join, -1 or -2 to leave`);
-  if (call.memberEpoch === LEAVES_FOR_A_WHILE && call.instanceId === undefined) refuse("only a static member can leave for a while");
+  if (call.memberEpoch < LEAVES_FOR_A_WHILE) refuse(`the epoch ${call.memberEpoch} is invalid: use 0 to join, -1 or -2 to leave`);
+  if (call.memberEpoch === LEAVES_FOR_A_WHILE && call.instanceId === undefined) refuse("only a static member can leave temporarily");
   // A consumer joins with epoch 0.
   if (call.memberEpoch === 0) {
-    if (call.subscription === undefined) refuse("a consumer that joins must say what it subscribes to");
+    if (call.subscription === undefined) refuse("a consumer that joins must send its subscription");
     if (call.rebalanceTimeoutMs === 0) refuse("a consumer that joins must give a rebalance timeout");
-    if (call.held === undefined || call.held.topics.length > 0) refuse("a consumer that joins must hold no partitions, and say so");
+    if (call.held === undefined || call.held.topics.length > 0) refuse("a consumer that joins must send an empty list of owned partitions");
   }
   const { topics = [], pattern = "", assignor = "" } = call.subscription ?? {};
   if (topics.length > MAX_TOPICS) refuse(`it subscribes to ${topics.length} topics, the limit is ${MAX_TOPICS}; use a pattern`);
@@ -42,9 +43,9 @@ export function checkHeartbeat({ draft }: Context, call: pb.ConsumerHeartbeatCal
     const topicCount = stages.reduce((sum, stage) => sum + stage.topics.length, 0);
     if (topicCount > MAX_TOPICS) refuse(`its tasks have ${topicCount} topics, the limit is ${MAX_TOPICS}`);
     const prepared = stages.reduce((sum, stage) => sum + stage.prepared.length, 0);
-    if (prepared > MAX_PREPARED) refuse(`it is prepared for ${prepared} partitions, the limit is ${MAX_PREPARED}`);
+    if (prepared > MAX_PREPARED) refuse(`it reports ready state for ${prepared} partitions, the limit is ${MAX_PREPARED}`);
   }
-  if (assignor === TASKS) requireLevel(draft.state, LEVEL_OF_TASKS, `The assignor "${TASKS}" is there`, "UNSUPPORTED_ASSIGNOR");
+  if (assignor === TASKS) requireLevel(draft.state, LEVEL_OF_TASKS, `The assignor "${TASKS}" is supported`, "UNSUPPORTED_ASSIGNOR");
   if (assignor !== "" && !assignors.has(assignor))
     throw new ProtocolError("UNSUPPORTED_ASSIGNOR", `There is no assignor "${assignor}": choose ${[...assignors.keys()].join(" or ")}`);
 }

@@ -24,19 +24,19 @@ export function joinAsClassic(
   const { draft, memberWatch } = context;
   const { group, memberId } = member;
   const before = draft.state.groups.get(group)?.members.get(memberId);
-  const described = protocolType === CONSUMER_PROTOCOL ? subscriptionOf(member.protocols) : null;
-  if (!described)
+  const consumerState = protocolType === CONSUMER_PROTOCOL ? subscriptionOf(member.protocols) : null;
+  if (!consumerState)
     throw new ProtocolError(
       "INCONSISTENT_GROUP_PROTOCOL",
-      `Cannot join group "${group}": its members are consumers, this one is of type ${protocolType}`,
+      `Cannot join group "${group}": its members are consumers, but the joining member has protocol type ${protocolType}`,
     );
   const { target = [], assigned = [], revoking = [], previousEpoch = 0 } = before?.consumer ?? {};
   const generation = before?.generation ?? 0;
-  const value = { ...member, generation, consumer: { ...described, target, assigned, revoking, previousEpoch } };
+  const value = { ...member, generation, consumer: { ...consumerState, target, assigned, revoking, previousEpoch } };
   draft.write({ case: "groupMember", value });
   if (!before) shareOut(draft, group, { kind: JOINED, member: value, reason });
   // String() joins the topic names, so that the two lists are compared by content.
-  else if (String(before.consumer?.subscription?.topics) !== String(described.subscription?.topics))
+  else if (String(before.consumer?.subscription?.topics) !== String(consumerState.subscription?.topics))
     shareOut(draft, group, { kind: SUBSCRIBED, member: value, reason });
   const { ownedPartitions = [] } = (member.protocols[0] && kafka.decodeSubscription(member.protocols[0].metadata)) ?? {};
   const after = advance(context, group, memberId, PartitionSet.of(topicsOf(draft.state, ownedPartitions)));
@@ -49,6 +49,7 @@ export function joinedAsClassic({ generation, protocols }: pb.GroupMemberRecord)
   return { generation, protocolType: CONSUMER_PROTOCOL, protocol: protocols[0]?.name ?? "", leader: "", members: [] };
 }
 
+/** The SyncGroup response for a classic-protocol member: the partitions that the controllers have assigned to it. */
 export function syncAsClassic({ draft }: Context, member: pb.GroupMemberRecord): pb.SyncGroupReply {
   return {
     protocolType: CONSUMER_PROTOCOL,

@@ -27,7 +27,7 @@ export function groupToJoin({ draft }: Context, id: string): Group {
     for (const value of members) draft.write({ case: "groupMember", value });
   }
   const joined = draft.state.groups.get(id);
-  assert(joined !== undefined, `group "${id}" is joined before it is there`);
+  assert(joined !== undefined, `group "${id}" does not exist although it was just created`);
   return joined;
 }
 
@@ -63,6 +63,7 @@ export function assignmentBytes({ topics }: State, held: readonly pb.TopicPartit
   return kafka.encodeAssignment(assigned);
 }
 
+/** Converts the record of a classic member for a group whose partitions the controllers assign. The member keeps its current partitions. */
 function asConsumer(state: State, member: pb.GroupMemberRecord, generation: number): pb.GroupMemberRecord {
   const consumer = subscriptionOf(member.protocols);
   if (!consumer)
@@ -92,6 +93,7 @@ export function subscriptionOf(protocols: readonly pb.GroupProtocol[]): pb.Consu
   };
 }
 
+/** Replaces topic names by topic ids, and leaves out topics that do not exist. */
 export function topicsOf({ topics }: State, named: kafka.ConsumerAssignment["assignedPartitions"]): pb.TopicPartitions[] {
   return named.flatMap(({ name, partitions }) => {
     const topic = topics.byName(name);

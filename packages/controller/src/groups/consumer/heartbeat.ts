@@ -21,8 +21,8 @@ export function consumerHeartbeat(context: Context, call: pb.ConsumerHeartbeatCa
   if (call.memberEpoch < 0) return leave(context, call);
   const { draft } = context;
   const recordCountBefore = draft.records.length;
-  const existing = call.memberEpoch === 0 ? join(context, call) : member(context, call);
-  subscribe(context, call, existing);
+  const existing = call.memberEpoch === 0 ? join(context, call) : requireKnownMember(context, call);
+  updateSubscription(context, call, existing);
   const after = advance(context, call.group, call.memberId, call.held ? PartitionSet.of(call.held.topics) : null);
   context.memberWatch.heard(after);
   // A full heartbeat, with all fields set, gets the assignment even if it has not changed (KIP-848).
@@ -46,7 +46,7 @@ export function assignmentKey({ group, memberId }: Pick<pb.GroupMemberRecord, "g
 export function advance({ draft }: Context, groupId: string, memberId: string, held: PartitionSet | null): pb.GroupMemberRecord {
   const group = draft.state.groups.get(groupId);
   const before = group?.members.get(memberId);
-  if (!group || !before) throw new Error(`member ${memberId} of group "${groupId}" is heard before it is there`);
+  if (!group || !before) throw new Error(`member ${memberId} of group "${groupId}" cannot be reconciled: it does not exist`);
   const after = reconcile(group, before, held);
   if (after === before) return before;
   draft.write({ case: "groupMember", value: after });
@@ -55,7 +55,7 @@ export function advance({ draft }: Context, groupId: string, memberId: string, h
 }
 
 /** @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH */
-function member({ draft }: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberRecord {
+function requireKnownMember({ draft }: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberRecord {
   const group = draft.state.groups.get(call.group);
   const existing = group?.members.get(call.memberId);
   if (!existing && group && call.instanceId !== undefined && staticMember(group, call.instanceId))
@@ -72,6 +72,7 @@ function member({ draft }: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMem
   return existing;
 }
 
+/** Whether the consumer reports partitions that are not assigned to it, or does not report its partitions at all. */
 function mayHoldUnassigned({ held }: pb.ConsumerHeartbeatCall, { assigned }: pb.ConsumerState): boolean {
   const assignedSet = PartitionSet.of(assigned);
   return held === undefined || PartitionSet.of(held.topics).filter((topic, partition) => !assignedSet.has(topic, partition)).size > 0;
@@ -82,6 +83,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
   const group = groupToJoin(context, call.group);
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
   // A static member of the classic protocol does not leave the group when it stops, so a consumer-protocol member may always take over its instance id.
+  // Only classic members have `protocols`. `away` is set when a static member has left temporarily.
   const isInstanceIdInUse = former?.protocols.length === 0 && former.consumer?.away !== true && !call.takesOver;
   if (former && former.memberId !== call.memberId && isInstanceIdInUse)
     throw new ProtocolError(
@@ -125,7 +127,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
   return draft.state.groups.get(call.group)?.members.get(call.memberId) ?? member;
 }
 
-/** The user whose rights limit which topics the pattern matches. Brokers have checked the topics that the subscription names. */
+/** The user whose ACLs limit which topics the subscription's pattern matches. Topics that are subscribed by name were already authorized by the broker. */
 function readerOf({ draft, requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
   const isLimited = levelOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
   return isLimited ? requester?.reader : undefined;
@@ -135,7 +137,7 @@ function sameReader(one: pb.Reader | undefined, other: pb.Reader | undefined): b
   return one?.principal === other?.principal && one?.host === other?.host && one?.seesWithoutRule === other?.seesWithoutRule;
 }
 
-/** The tasks with only the topics of their stages, leaving out which copies of state the member has or keeps. */
+/** Reduces the tasks of a stream program's member to their topics, dropping the information about its copies of state. */
 function withoutCopies(tasks: pb.Tasks | undefined): pb.Tasks {
   return { stages: (tasks?.stages ?? []).map(({ topics }) => ({ topics, prepared: [] })), keepsCopies: false };
 }
@@ -149,6 +151,7 @@ function sameTasks(one: pb.Tasks | undefined, other: pb.Tasks | undefined): bool
   return Buffer.compare(pb.Tasks.encode(one), pb.Tasks.encode(other)) === 0;
 }
 
+/** The subscription after this heartbeat. Parts that the heartbeat marks as unchanged are taken from `before`. */
 function subscriptionOf(call: pb.ConsumerHeartbeatCall, before: pb.Subscription | undefined): pb.Subscription | undefined {
   if (!call.subscription || !before) return call.subscription ?? before;
   return {
@@ -159,7 +162,7 @@ function subscriptionOf(call: pb.ConsumerHeartbeatCall, before: pb.Subscription 
 }
 
 /** Updates the member's subscription, rack, tasks and rebalance timeout from the heartbeat, and recomputes the target assignment if needed. */
-function subscribe(context: Context, call: pb.ConsumerHeartbeatCall, { group, memberId }: pb.GroupMemberRecord): void {
+function updateSubscription(context: Context, call: pb.ConsumerHeartbeatCall, { group, memberId }: pb.GroupMemberRecord): void {
   const { draft } = context;
   const member = draft.state.groups.get(group)?.members.get(memberId);
   if (!member?.consumer) return;

@@ -43,8 +43,8 @@ export function topicsReadBy(state: State, { record, members }: Group): Set<Uuid
 }
 
 function mayDescribe(acls: Acls, { principal, host, seesWithoutRule: allowWithoutAcl }: pb.Reader, resource: string): boolean {
-  const question = { principal, host, operation: accessOperations.describe, resourceType: resourceTypes.topic, resource };
-  return decide(acls, { superUsers: NO_SUPER_USERS, allowWithoutAcl }, question).allowed;
+  const request = { principal, host, operation: accessOperations.describe, resourceType: resourceTypes.topic, resource };
+  return decide(acls, { superUsers: NO_SUPER_USERS, allowWithoutAcl }, request).allowed;
 }
 
 /** Compiles a client's pattern with RE2, which matches in linear time whatever the expression is.

@@ -14,7 +14,7 @@ interface Task {
 }
 
 /** A member with the tasks assigned to it so far. */
-class Share {
+class Allocation {
   readonly member: Assignee;
   readonly tasks = new Set<Task>();
   readonly #counts = new Map<Stage, number>();
@@ -42,39 +42,41 @@ class Share {
   }
 }
 
-/** Gives all members the same number of tasks as far as possible, and some of each stage. Tasks stay with their owners while the counts are balanced. An
+/** The assignor for stateful stream programs.
+ * Gives all members the same number of tasks as far as possible, and some of each stage. Tasks stay with their owners while the counts are balanced. An
  * unowned task goes preferably to a member that is prepared for it, that is, has its state. A member with `keepsCopies` takes a task from another member only
  * once its copy of the state is ready, because the task would stall until then. */
 export const byTasks: Assignor = (members, topics) => {
-  const shares = members.map((member) => new Share(member));
-  const candidates = new Map(tasksOf(members, topics).map((task) => [task, mostSubscribed(shares, task)]));
-  for (const [task, eligible] of keepHeld(candidates)) {
-    const prepared = eligible.filter((share) => isPrepared(share, task));
+  const allocations = members.map((member) => new Allocation(member));
+  const candidates = new Map(tasksOf(members, topics).map((task) => [task, mostSubscribed(allocations, task)]));
+  for (const [task, eligible] of keepCurrentOwners(candidates)) {
+    const prepared = eligible.filter((allocation) => isPrepared(allocation, task));
     leastLoaded(prepared.length > 0 ? prepared : eligible, task)?.add(task);
   }
-  const mayGet = (share: Share, task: Task): boolean => share.member.tasks?.keepsCopies !== true || isPrepared(share, task);
-  const receivers = (task: Task): Share[] => candidates.get(task)?.filter((share) => mayGet(share, task)) ?? [];
+  const mayGet = (allocation: Allocation, task: Task): boolean => allocation.member.tasks?.keepsCopies !== true || isPrepared(allocation, task);
+  const receivers = (task: Task): Allocation[] => candidates.get(task)?.filter((allocation) => mayGet(allocation, task)) ?? [];
   // Balances the counts: one task moves at a time, until none can go to a member that has at least two fewer.
   for (let moved = true; moved;) {
-    const fewest = Math.min(...shares.map(({ size }) => size));
-    moved = shares.some((share) => share.size >= fewest + 2 && moveOneTask(share, receivers));
+    const fewest = Math.min(...allocations.map(({ size }) => size));
+    moved = allocations.some((allocation) => allocation.size >= fewest + 2 && moveOneTask(allocation, receivers));
   }
-  return new Map(shares.map(({ member, tasks }) => [member.id, partitionsOf(member, tasks)]));
+  return new Map(allocations.map(({ member, tasks }) => [member.id, partitionsOf(member, tasks)]));
 };
 
-/** Leaves tasks to the members that have them.
- * @returns the tasks that no member has */
-function keepHeld(candidates: ReadonlyMap<Task, readonly Share[]>): [Task, readonly Share[]][] {
-  const free: [Task, readonly Share[]][] = [];
+/** Leaves each task with its current owner.
+ * @returns the tasks without an owner, each with the members that could get it */
+function keepCurrentOwners(candidates: ReadonlyMap<Task, readonly Allocation[]>): [Task, readonly Allocation[]][] {
+  const free: [Task, readonly Allocation[]][] = [];
   for (const [task, eligible] of candidates) {
-    const holder = eligible.find(({ member }) => task.topics.some((topic) => member.held.has(topic, task.partition)));
-    if (holder === undefined) free.push([task, eligible]);
-    else holder.add(task);
+    const owner = eligible.find(({ member }) => task.topics.some((topic) => member.held.has(topic, task.partition)));
+    if (owner === undefined) free.push([task, eligible]);
+    else owner.add(task);
   }
   return free;
 }
 
-function isPrepared({ member }: Share, { topics: [first], partition }: Task): boolean {
+/** Whether the member has a ready copy of the task's state. */
+function isPrepared({ member }: Allocation, { topics: [first], partition }: Task): boolean {
   return (
     member.tasks?.stages.some(({ topics, prepared }) => first !== undefined && topics.includes(first) && prepared.has(partition)) === true
   );
@@ -107,31 +109,31 @@ function mergeStages(stageByTopic: Map<Uuid, Set<Uuid>>, one: Uuid | undefined, 
 
 /** The members that subscribe to all topics of the task. While a program is being changed there may be none; then the members that subscribe to most of those
  * topics. */
-function mostSubscribed(shares: readonly Share[], { topics }: Task): Share[] {
-  const countOf = ({ member }: Share): number => topics.filter((id) => member.topics.has(id)).length;
-  const most = Math.max(1, ...shares.map(countOf));
-  return shares.filter((share) => countOf(share) === most);
+function mostSubscribed(allocations: readonly Allocation[], { topics }: Task): Allocation[] {
+  const countOf = ({ member }: Allocation): number => topics.filter((id) => member.topics.has(id)).length;
+  const most = Math.max(1, ...allocations.map(countOf));
+  return allocations.filter((allocation) => countOf(allocation) === most);
 }
 
 /** The member with the fewest tasks; among equals the one with the fewest of the same stage. */
-function leastLoaded(shares: readonly Share[], { stage }: Task): Share | undefined {
-  let best: Share | undefined;
-  for (const share of shares) {
-    const difference = best === undefined ? -1 : share.size - best.size || share.countOf(stage) - best.countOf(stage);
-    if (difference < 0) best = share;
+function leastLoaded(allocations: readonly Allocation[], { stage }: Task): Allocation | undefined {
+  let best: Allocation | undefined;
+  for (const allocation of allocations) {
+    const difference = best === undefined ? -1 : allocation.size - best.size || allocation.countOf(stage) - best.countOf(stage);
+    if (difference < 0) best = allocation;
   }
   return best;
 }
 
 /** Moves one task from `from` to a member that has at least two fewer. It prefers the stage in which the receiver is furthest behind `from`.
  * @returns false if no task can move */
-function moveOneTask(from: Share, receiversOf: (task: Task) => readonly Share[]): boolean {
-  let best: { readonly task: Task; readonly to: Share; readonly lack: number } | undefined;
+function moveOneTask(from: Allocation, receiversOf: (task: Task) => readonly Allocation[]): boolean {
+  let best: { readonly task: Task; readonly to: Allocation; readonly gap: number } | undefined;
   for (const task of from.tasks) {
     const to = leastLoaded(receiversOf(task), task);
     if (to === undefined || to.size + 2 > from.size) continue;
-    const lack = from.countOf(task.stage) - to.countOf(task.stage);
-    if (best === undefined || lack > best.lack) best = { task, to, lack };
+    const gap = from.countOf(task.stage) - to.countOf(task.stage);
+    if (best === undefined || gap > best.gap) best = { task, to, gap };
   }
   if (best === undefined) return false;
   from.delete(best.task);

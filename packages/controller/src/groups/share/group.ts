@@ -14,7 +14,7 @@ export function requireShareGroups({ draft }: Context): void {
   if (levelOf(draft.state) < LEVEL_OF_SHARE_GROUPS)
     throw new ProtocolError(
       "UNSUPPORTED_VERSION",
-      `Share groups need metadata.version ${LEVEL_OF_SHARE_GROUPS}: once all nodes run this version, "ottla feature upgrade" allows them`,
+      `Share groups need metadata.version ${LEVEL_OF_SHARE_GROUPS}: once all nodes run this version, enable them with "ottla feature upgrade"`,
     );
 }
 
@@ -22,7 +22,7 @@ export function requireShareGroups({ draft }: Context): void {
 export function requireShareGroup({ state }: Draft, group: string): void {
   const record = state.groups.get(group)?.record;
   if (record?.type === pb.GroupType.SHARE) return;
-  const why = record ? "it is a group of consumers that read whole partitions" : "nobody has joined it yet";
+  const why = record ? "that id belongs to a consumer group" : "nobody has joined it yet";
   throw new ProtocolError("GROUP_ID_NOT_FOUND", `There is no share group "${group}": ${why}`);
 }
 
@@ -38,19 +38,19 @@ export function shareGroupExists({ state }: Draft, group: string): boolean {
   );
 }
 
-/** Creates a share group, with the settings that its first member brings. */
+/** Creates a share group, with the settings that its first member sends. */
 export function createShareGroup(draft: Draft, { group, initialConfigs }: Pick<pb.ShareHeartbeatCall, "group" | "initialConfigs">): void {
   if (initialConfigs.length > MAX_INITIAL_CONFIGS)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `A new share group takes ${MAX_INITIAL_CONFIGS} settings at most, not ${initialConfigs.length}`,
+      `A new share group accepts at most ${MAX_INITIAL_CONFIGS} settings, not ${initialConfigs.length}`,
     );
   const existingConfigs = draft.state.groupConfigs.of(group);
   for (const { name, value } of initialConfigs) {
     if (!name.startsWith("share.") || value === undefined)
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `A member cannot set "${name}" of share group "${group}": only settings that begin with share.`,
+        `A member cannot set "${name}" of share group "${group}": only settings that begin with "share." are allowed`,
       );
     checkGroupConfig(name, value);
     if (!existingConfigs.has(name)) draft.write({ case: "config", value: groupConfigRecord(group, name, value) });

@@ -10,13 +10,14 @@ import type { ShareMember } from "./members.ts";
 const LEAVE_EPOCH = -1;
 
 /** Handles the heartbeat of a share group's member: it joins or leaves, and learns from which partitions it is to fetch.
- * @throws ProtocolError UNSUPPORTED_VERSION, INVALID_GROUP_ID, INVALID_REQUEST, GROUP_ID_NOT_FOUND for a group of another type, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED */
+ * @throws ProtocolError UNSUPPORTED_VERSION, INVALID_GROUP_ID, INVALID_REQUEST, GROUP_ID_NOT_FOUND for a group of another type,
+ * INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED */
 export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): pb.ShareHeartbeatAnswer {
   const { draft, config, shareMembers } = context;
   const { group, memberId, memberEpoch, topics } = call;
   requireShareGroups(context);
   checkGroupId(group);
-  if (memberId === "") throw new ProtocolError("INVALID_REQUEST", "A member of a share group needs an id: a UUID of its own");
+  if (memberId === "") throw new ProtocolError("INVALID_REQUEST", "A member of a share group must send a member id: a UUID that it generates");
   if (memberEpoch === LEAVE_EPOCH) {
     shareMembers.leave(group, memberId);
     return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
@@ -61,6 +62,6 @@ function requireOrder({ shareOrder }: GroupConfig, { group, initialConfigs }: pb
   if (shareOrder === "key" || !initialConfigs.some(({ name, value }) => name === "share.order" && value === "key")) return;
   throw new ProtocolError(
     "INCONSISTENT_GROUP_PROTOCOL",
-    `The member asks for the order of each key, but the group has share.order=${shareOrder}; change that with "ottla group config ${group} --set share.order=key", or choose another group`,
+    `The member requires per-key ordering, but the group has share.order=${shareOrder}; change that with "ottla group config ${group} --set share.order=key", or choose another group`,
   );
 }

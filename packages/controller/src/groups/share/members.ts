@@ -9,23 +9,24 @@ export interface ShareMember {
   topics: readonly string[];
   /** The group's epoch when the member last got its partitions. */
   epoch: number;
-  heardMs: number;
+  lastHeartbeatMs: number;
 }
 
 interface ShareGroup {
   readonly members: Map<string, ShareMember>;
-  /** For each topic, the index of each member among its subscribers. Null when it is out of date; `placeOf` rebuilds it. */
-  readers: Map<string, Map<string, number>> | null;
+  /** For each topic, the index of each member among its subscribers. Null when it is out of date; `subscriberPosition` rebuilds it. */
+  subscribers: Map<string, Map<string, number>> | null;
   /** Rises when members or topics change, so that every member asks for its partitions again. */
   epoch: number;
+  /** The state's counter of topic changes, as of the last `refreshEpoch`. */
   topicChanges: number;
 }
 
 /** The minimum interval between two scans for members whose session has timed out. */
 const SWEEP_EVERY_MS = 1_000;
 
-/** The members of all share groups. They are kept only in the memory of the leading controller: nothing stored depends on them, because the leader of each partition
- * keeps the locks. After an election members rejoin with their next heartbeat. */
+/** The members of all share groups. They are kept only in the memory of the leading controller: nothing stored depends on them, because the leader of each
+ * partition keeps the record locks. After an election members rejoin with their next heartbeat. */
 export class ShareMembers {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #groups = new Map<string, ShareGroup>();
@@ -48,13 +49,13 @@ export class ShareMembers {
     return this.#groups.get(group)?.members.get(memberId);
   }
 
-  join(group: string, joining: Omit<ShareMember, "epoch" | "heardMs">): ShareMember {
+  join(group: string, joining: Omit<ShareMember, "epoch" | "lastHeartbeatMs">): ShareMember {
     const shareGroup = this.#groupOf(group);
-    const member = { ...joining, epoch: 0, heardMs: this.#clock.monotonicMs() };
+    const member = { ...joining, epoch: 0, lastHeartbeatMs: this.#clock.monotonicMs() };
     const isNew = !shareGroup.members.has(member.memberId);
     shareGroup.members.set(member.memberId, member);
-    if (isNew && shareGroup.readers) addReader(shareGroup.readers, member);
-    else shareGroup.readers = null;
+    if (isNew && shareGroup.subscribers) addSubscriber(shareGroup.subscribers, member);
+    else shareGroup.subscribers = null;
     shareGroup.epoch++;
     return member;
   }
@@ -62,29 +63,29 @@ export class ShareMembers {
   leave(group: string, memberId: string): void {
     const shareGroup = this.#groups.get(group);
     if (!shareGroup?.members.delete(memberId)) return;
-    shareGroup.readers = null;
+    shareGroup.subscribers = null;
     shareGroup.epoch++;
     if (shareGroup.members.size === 0) this.#groups.delete(group);
   }
 
   /** Restarts the session timeout of a member, and updates its subscribed topics if they have changed. */
   heard(group: string, member: ShareMember, topics: readonly string[]): void {
-    member.heardMs = this.#clock.monotonicMs();
+    member.lastHeartbeatMs = this.#clock.monotonicMs();
     if (topics.length === 0 || sameTopics(topics, member.topics)) return;
     member.topics = topics;
     const shareGroup = this.#groupOf(group);
-    shareGroup.readers = null;
+    shareGroup.subscribers = null;
     shareGroup.epoch++;
   }
 
-  /** Removes members that were silent for longer than the session timeout of their group. Call this regularly: a group whose members have all died sends nothing. */
+  /** Removes members whose session has timed out. Call this regularly, not only on heartbeats: a group whose members have all died sends none. */
   removeSilent(sessionTimeoutMsOf: (group: string) => number): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#sweptMs < SWEEP_EVERY_MS) return;
     this.#sweptMs = nowMs;
     for (const [group, { members }] of this.#groups) {
       const timeoutMs = sessionTimeoutMsOf(group);
-      for (const { memberId, heardMs } of members.values()) if (nowMs - heardMs > timeoutMs) this.leave(group, memberId);
+      for (const { memberId, lastHeartbeatMs } of members.values()) if (nowMs - lastHeartbeatMs > timeoutMs) this.leave(group, memberId);
     }
   }
 
@@ -102,14 +103,14 @@ export class ShareMembers {
   }
 
   /** The index of a member among the subscribers of a topic, and their number. */
-  placeOf(group: string, { memberId }: ShareMember, topic: string): { readonly place: number; readonly count: number } {
+  placeOf(group: string, { memberId }: ShareMember, topic: string): { readonly index: number; readonly count: number } {
     const shareGroup = this.#groupOf(group);
-    if (!shareGroup.readers) {
-      shareGroup.readers = new Map();
-      for (const member of shareGroup.members.values()) addReader(shareGroup.readers, member);
+    if (!shareGroup.subscribers) {
+      shareGroup.subscribers = new Map();
+      for (const member of shareGroup.members.values()) addSubscriber(shareGroup.subscribers, member);
     }
-    const readers = shareGroup.readers.get(topic);
-    return { place: readers?.get(memberId) ?? 0, count: Math.max(1, readers?.size ?? 0) };
+    const subscribers = shareGroup.subscribers.get(topic);
+    return { index: subscribers?.get(memberId) ?? 0, count: Math.max(1, subscribers?.size ?? 0) };
   }
 
   clear(): void {
@@ -119,17 +120,17 @@ export class ShareMembers {
   #groupOf(group: string): ShareGroup {
     let shareGroup = this.#groups.get(group);
     if (!shareGroup) {
-      shareGroup = { members: new Map(), readers: new Map(), epoch: 0, topicChanges: -1 };
+      shareGroup = { members: new Map(), subscribers: new Map(), epoch: 0, topicChanges: -1 };
       this.#groups.set(group, shareGroup);
     }
     return shareGroup;
   }
 }
 
-function addReader(readers: Map<string, Map<string, number>>, { memberId, topics }: ShareMember): void {
+function addSubscriber(subscribers: Map<string, Map<string, number>>, { memberId, topics }: ShareMember): void {
   for (const topic of topics) {
-    let ofTopic = readers.get(topic);
-    if (!ofTopic) readers.set(topic, (ofTopic = new Map()));
+    let ofTopic = subscribers.get(topic);
+    if (!ofTopic) subscribers.set(topic, (ofTopic = new Map()));
     ofTopic.set(memberId, ofTopic.size);
   }
 }

@@ -26,7 +26,8 @@ export function describeShareOffsets(
 
 function describe({ record, blocks }: PartitionProgress): pb.ShareOffset | null {
   if (!record) return null;
-  // The blocks list the runs of unfinished records below `record.end`. The group's start offset is that of the first such record.
+  // Each block covers a fixed range of offsets and lists the runs of unfinished records in it, all below `record.end`. The group's start offset is that of
+  // the first unfinished record.
   let [startOffset, unfinished] = [record.end, 0];
   for (const { block, starts, lengths } of blocks.values()) {
     startOffset = Math.min(startOffset, block * OFFSETS_PER_SHARE_BLOCK + (starts[0] ?? 0));
@@ -56,9 +57,10 @@ export function alterShareOffsets(context: Context, { group, partitions }: pb.Al
         findPartition(draft.state, topicId, partition);
         const before = draft.state.shareProgress.get({ group, topicId, partition })?.record;
         if (before) draft.write({ case: "removeShareProgress", value: { group, topicId, partition } });
+        // Counts the resets by administrators, so that progress which a partition leader computed before this one is refused.
         const reset = (before?.reset ?? 0) + 1;
-        // A start offset of -1 deletes the progress: the group then starts like a new one. The record is still written, so that the partition's leader notices the
-        // reset.
+        // A start offset of -1 deletes the progress: the group then starts like a new one. The record is still written, so that the partition's leader
+        // notices the reset.
         draft.write({ case: "shareProgress", value: { group, topicId, partition, end: startOffset, reset, leaderEpoch: 0, write: 0 } });
       }),
     })),

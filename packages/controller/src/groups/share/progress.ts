@@ -5,16 +5,16 @@ import { findPartition } from "../../topics/find.ts";
 import { requireShareGroups } from "./group.ts";
 
 /** Identifies a share group's progress in one partition, with the leader epoch of the requesting broker. */
-type Place = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition" | "leaderEpoch">;
+type ProgressKey = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition" | "leaderEpoch">;
 
-/** Returns the progress of a share group to the leader of a partition. The read goes through the log like a write, so it includes every write that was confirmed to an
- * earlier leader.
+/** Returns the progress of a share group (which records it has finished) to the leader of a partition. The read is ordered with the writes to the
+ * controllers' log, so it includes every write that was confirmed to an earlier leader.
  * @throws ProtocolError FENCED_LEADER_EPOCH, GROUP_ID_NOT_FOUND */
-export function readShareProgress(context: Context, place: pb.ReadShareProgressCommand): pb.ReadShareProgressReply {
-  requireLeader(context, place);
+export function readShareProgress(context: Context, command: pb.ReadShareProgressCommand): pb.ReadShareProgressReply {
+  requireLeader(context, command);
   const { shareProgress, groupConfigs } = context.draft.state;
-  const { record, blocks } = shareProgress.get(place) ?? {};
-  const configs = Array.from(groupConfigs.of(place.group), ([name, value]) => ({ name, value }));
+  const { record, blocks } = shareProgress.get(command) ?? {};
+  const configs = Array.from(groupConfigs.of(command.group), ([name, value]) => ({ name, value }));
   return { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs };
 }
 
@@ -25,7 +25,7 @@ export function writeShareProgress(context: Context, { changes }: pb.WriteShareP
 }
 
 function write(context: Context, { progress, blocks }: pb.ShareProgressChange): void {
-  if (!progress) throw new ProtocolError("INVALID_REQUEST", "A change of a share group's progress must say how far the group is");
+  if (!progress) throw new ProtocolError("INVALID_REQUEST", "A change of a share group's progress must include the progress record");
   const { draft } = context;
   requireLeader(context, progress);
   const before = draft.state.shareProgress.get(progress)?.record;
@@ -46,7 +46,7 @@ function write(context: Context, { progress, blocks }: pb.ShareProgressChange): 
 
 /** Fences brokers that no longer lead the partition, so that a former leader cannot overwrite its successor's progress.
  * @throws ProtocolError FENCED_LEADER_EPOCH, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_ID */
-function requireLeader({ draft, nodeId }: Context, { group, topicId, partition, leaderEpoch }: Place): void {
+function requireLeader({ draft, nodeId }: Context, { group, topicId, partition, leaderEpoch }: ProgressKey): void {
   const { leader, leaderEpoch: present } = findPartition(draft.state, topicId, partition);
   if (leader !== nodeId || present !== leaderEpoch)
     throw new ProtocolError(
