@@ -331,7 +331,7 @@ test("settings that mean nothing here are refused with the reason", () => {
   const consumer = (options: object) => () => ottla.consumer(options as never);
   expect(consumer({ shareGroup: "g", topics: [] })).toThrow(/topics/);
   expect(consumer({ shareGroup: "g", topics: "t" })).toThrow('it must be a list, such as topics: ["t"]');
-  expect(consumer({ shareGroup: "g", topics: [/^t/] })).toThrow("Cannot use topics: /^t/: a share group takes names");
+  expect(consumer({ shareGroup: "g", topics: [/^t/] })).toThrow("Cannot use topics: /^t/: a share group accepts topic names");
   expect(consumer({ sharegroup: "g", topics: ["t"] })).toThrow("did you mean shareGroup?");
   expect(consumer({ shareGroup: "", topics: ["t"] })).toThrow(/shareGroup: ""/);
   expect(consumer({ shareGroup: "g", group: "g", topics: ["t"] })).toThrow(/group together with shareGroup/);

@@ -154,10 +154,10 @@ test("without a third node, three replicas, its drain and the removal of a voter
   // One of the two replicas may be on the dead broker. Then the partition is moved to the live ones first.
   if (free !== undefined) expect(await cluster.run("partition reassign few 0 --to 1,2 --wait")).toMatchObject({ code: 0 });
   await cluster.refuses({
-    "topic alter few -r 3": "2 of 3 registered brokers can take new ones; start more brokers or ask for at most 2",
+    "topic alter few -r 3": "2 of 3 registered brokers can accept new replicas; start more brokers or ask for at most 2",
     "broker drain 3": "Cannot drain broker 3: none of its",
     "broker remove 3": "Cannot remove broker 3: it holds 1 replica; drain it first",
-    "controller remove 1": "of the voters that would be left, 2, 3, only ",
+    "controller remove 1": "of the remaining voters (2, 3) can be reached",
   });
 });
 

@@ -71,9 +71,9 @@ test("three nodes run in one terminal; one is killed, stopped and restarted from
     expect(await ottla(["produce", "orders"], { env, input: "a\nb\n" })).toMatchObject({ code: 0 });
     expect(await own("kill", "2")).toMatchObject({ code: 1, stderr: expect.stringContaining("it is not running (it ended by SIGKILL)") });
     expect(await own("restart", "2")).toMatchObject({ code: 0, stdout: "Node 2 is ready again\n" });
-    expect(await own("stop", "3")).toMatchObject({ code: 0, stdout: "Node 3 was stopped in order\n" });
+    expect(await own("stop", "3")).toMatchObject({ code: 0, stdout: "Node 3 was shut down cleanly\n" });
     expect(await readFile(join(dataDir, "node-3.log"), "utf8")).toMatch(
-      /Node 3 is sent SIGTERM: ottla cluster stop 3(.|\n)*Node 3 stops: it received SIGTERM(.|\n)*Node 3 has stopped in order/,
+      /Sending SIGTERM to node 3: ottla cluster stop 3(.|\n)*Node 3 stops: it received SIGTERM(.|\n)*Node 3 has shut down cleanly/,
     );
     expect(await own("restart", "3")).toMatchObject({ code: 0 });
     expect(await own("stop", "7")).toMatchObject({ code: 1, stderr: expect.stringContaining("this cluster has nodes 1, 2, 3") });
@@ -84,7 +84,7 @@ test("three nodes run in one terminal; one is killed, stopped and restarted from
     expect(rolled.stdout).toMatch(/Node 3 is back, the cluster is healthy\n$/);
 
     const second = await ottla(["cluster", "start", "--data-dir", dataDir]);
-    expect(second).toMatchObject({ code: 1, stderr: expect.stringMatching(/runs already, in process \d+/) });
+    expect(second).toMatchObject({ code: 1, stderr: expect.stringMatching(/is already running, in process \d+/) });
 
     process.kill(await pidOf(cluster, 1), "SIGKILL");
     const died = await cluster.event(({ nodeId, state }) => nodeId === 1 && state?.unasked === true);
@@ -124,12 +124,12 @@ test("a suspended node that is killed is reported as not stopped in order; waiti
     const stopped = ottla(stop("3"));
     await isStopping(3);
     process.kill(third, "SIGKILL");
-    expect(await stopped).toMatchObject({ code: 1, stderr: "ottla: Node 3 was not stopped in order: it ended by SIGKILL\n" });
+    expect(await stopped).toMatchObject({ code: 1, stderr: "ottla: Node 3 did not shut down cleanly: it ended by SIGKILL\n" });
 
-    expect(await ottla(stop("2"), { interruptOn: "Waiting for node 2 to end" })).toMatchObject({ code: 130 });
+    expect(await ottla(stop("2"), { interruptOn: "Waiting for node 2 to exit" })).toMatchObject({ code: 130 });
     expect(await ottla(stop("2", "--timeout", "1"))).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/^ottla: Node 2 did not end within 1 ms, and goes on with it; .*node-2\.log says more\n$/),
+      stderr: expect.stringMatching(/^ottla: Node 2 did not exit within 1 ms, but the action continues; .*node-2\.log says more\n$/),
     });
 
     cluster.signal("SIGINT");

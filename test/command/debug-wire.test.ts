@@ -94,7 +94,7 @@ test("bytes that are not Kafka's protocol are passed on unread, and reported", a
   const socket = connect(Number(port), host);
   socket.end("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
   socket.resume();
-  await proxy.until(/#1 what the client sends is not Kafka's: passed on unread/);
+  await proxy.until(/#1 the client does not speak Kafka's protocol: its bytes are forwarded without decoding/);
   await proxy.until(/#1 closed by the (client|server)/);
 });
 

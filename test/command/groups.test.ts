@@ -133,7 +133,7 @@ test("offsets are reset after a yes, and saved to a file from which they come ba
 
 test.each([
   ["--to-latest", "Say which offsets to reset: --topic orders"],
-  ["--topic orders", "Say where the group goes on: --to-earliest"],
+  ["--topic orders", "Say where the group should continue: --to-earliest"],
   ["--topic orders --to-latest --shift-by 1", "--to-latest and --shift-by exclude each other"],
   ["--topic orders --all-topics --to-latest", "--topic, --all-topics and --from-file exclude each other"],
   ["--topic orders --shift-by ten", '--shift-by is "ten"; it takes a number of records'],
@@ -147,7 +147,7 @@ test("asked for the offsets of a share group, it names the command that shows th
   const stop = new AbortController();
   await ottla.consumer({ shareGroup: "workers", topics: ["jobs"] }).run({ signal: stop.signal, eachRecord: () => stop.abort() });
   expect((await group(["offsets", "workers"])).notes).toBe(
-    "Group workers is a share group, which commits no offsets; see how far it is with: ottla group describe workers\n",
+    "Group workers is a share group, which commits no offsets; see its progress with: ottla group describe workers\n",
   );
   expect((await group(["offsets", "nobody"])).notes).toBe("Group nobody has committed nothing\n");
 });

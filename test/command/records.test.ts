@@ -58,7 +58,7 @@ test("producing records that retention will soon delete gives a warning, with ho
   await ottla(["topic", "create", "short"]);
   const { stderr, code } = await ottla(["produce", "short", "--format", "json"], { input: '{"value":"old","timestamp":978307200000}\n' });
   expect(code).toBe(0);
-  expect(stderr).toContain("Warning: records from 2001-01-01T00:00:00.000Z are older than short keeps them (retention.ms=604800000)");
+  expect(stderr).toContain("Warning: records from 2001-01-01T00:00:00.000Z are older than the retention of topic short (retention.ms=604800000)");
   expect(stderr).toContain("ottla topic alter short --set retention.ms=-1");
 });
 
@@ -183,7 +183,7 @@ test("following ends in order at SIGINT, with its offsets committed", async () =
 test.each([
   [["topic", "create", "bad name"], 1, /bad name/],
   [["topic", "create", "letters"], 1, /letters.*exists/],
-  [["topic", "create", "t", "-p", "0"], 2, /--partitions is 0; it takes a whole number from 1/],
+  [["topic", "create", "t", "-p", "0"], 2, /--partitions is 0; expected a whole number from 1/],
   [["topic", "create", "t", "-c", "retention.msx=1"], 1, /retention.msx.*retention.ms/],
   [["topic", "create", "t", "-r", "3"], 1, /3.*1/],
   [["consume", "nowhere"], 1, /nowhere/],

@@ -51,19 +51,19 @@ test("a command that names an unknown topic or partition is refused, with where 
 
 test("a command that names an unknown broker, controller or feature is refused, with where to look", () =>
   cluster.refuses({
-    "broker drain 9": 'Cannot drain broker 9: there is none with this id; "ottla broker list" names those there are',
-    "broker remove 9": "Cannot remove broker 9: there is none with this id",
+    "broker drain 9": 'Cannot drain broker 9: no broker has this id; "ottla broker list" shows the registered brokers',
+    "broker remove 9": "Cannot remove broker 9: no broker has this id",
     "controller remove 9": "the voters are 1, 2, 3",
-    "controller add 9": "no controller of node 9 follows this cluster",
-    "controller add 1": "it votes already",
-    "controller replace 1": "no controller of node 1 follows this cluster without a vote",
+    "controller add 9": "node 9 is not connected as a learner",
+    "controller add 1": "it is already a voter",
+    "controller replace 1": "node 1 is not connected as a learner",
     "feature upgrade nothing": 'There is no feature "nothing": the cluster has metadata.version',
   }));
 
 test("more replicas than brokers are refused, with the highest possible number", () =>
   cluster.refuses({
     "topic create wide -r 4": "3 of 3 registered brokers are live; start more brokers or ask for a replication factor of at most 3",
-    "topic alter orders -r 4": "3 of 3 registered brokers can take new ones; start more brokers or ask for at most 3",
+    "topic alter orders -r 4": "3 of 3 registered brokers can accept new replicas; start more brokers or ask for at most 3",
   }));
 
 test("a replication factor is checked without changing anything", async () => {
@@ -77,7 +77,7 @@ test("a replication factor is checked without changing anything", async () => {
 test("a wrong command line says what is missing, and does nothing", () =>
   cluster.refuses(
     {
-      "broker drain x": "ID is x; it takes a whole number from 0 on",
+      "broker drain x": "ID is x; expected a whole number from 0 upwards",
       "broker drain 3 --cancel --wait": "--cancel ends a drain",
       "partition reassign orders 0": "Give either the new replicas with --to 1,2,3 (broker ids, the preferred leader first) or --cancel",
       "partition elect-leader": "Give either TOPIC PARTITION or --all",
@@ -135,7 +135,7 @@ test("a broker whose replicas others can take is drained until it is safe to sto
   expect(await cluster.run("broker list")).toMatchObject(shows(/ 1 .* live, draining +- +0 +0 /));
   await cluster.refuses({ "broker remove 1": "Cannot remove broker 1: " });
   expect(await cluster.json("broker drain 1")).toEqual({ nodeId: 1, cancelled: false, replicasLeft: 0, stuck: [], hindered: [] });
-  expect(await cluster.run("broker drain 1 --cancel")).toMatchObject(shows("Broker 1 takes replicas again and holds 0"));
+  expect(await cluster.run("broker drain 1 --cancel")).toMatchObject(shows("Broker 1 accepts replicas again and holds 0"));
 });
 
 test("controllers are listed; features are shown, and raised no further than every node supports", async () => {

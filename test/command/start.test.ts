@@ -88,7 +88,7 @@ test("a second node on the ports of the first says which one runs there and how 
   const [at = ""] = node.bootstrap;
   const second = await ottla(["start", "--data-dir", join(directory.path, "second"), "--grpc-listeners", at]);
   expect(second).toMatchObject({ code: 1, stdout: "" });
-  expect(second.stderr).toContain(`Node 1 runs here already, with clients at ${at} and its data in ${dataDir}`);
+  expect(second.stderr).toContain(`Node 1 is already running here, listening for clients at ${at}, with its data in ${dataDir}`);
   expect(second.stderr).toContain(`npx ottla cluster status -b ${at}`);
   expect(await readdir(directory.path)).toEqual(["data"]);
 });

@@ -79,14 +79,14 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     await page.getByRole("link", { name: "counting" }).click();
     await page.getByText("1 record behind").waitFor();
     await page.getByRole("button", { name: "Reset offsets…" }).click();
-    await page.getByRole("dialog").getByLabel("Read on from").selectOption("the end");
+    await page.getByRole("dialog").getByLabel("Reset to").selectOption("the end");
     await page.getByRole("button", { name: "Show what would change" }).click();
     await page.getByText("clicks/0: 0 → 1").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Reset offsets" }).click();
     await page.getByText("0 records behind").waitFor();
     await page.getByRole("button", { name: "Reset offsets…" }).click();
     await page.getByRole("dialog").getByLabel("Topics and partitions").selectOption("clicks/0");
-    await page.getByRole("dialog").getByLabel("Read on from").selectOption("where it is, moved by some records");
+    await page.getByRole("dialog").getByLabel("Reset to").selectOption("the current offset, shifted");
     await page.getByRole("dialog").getByRole("spinbutton").fill("-1");
     await page.getByRole("dialog").locator("code", { hasText: "--topic clicks:0 --shift-by -1 --execute" }).waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Reset offsets" }).click();
@@ -94,7 +94,7 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     await page.getByRole("button", { name: "Delete group…" }).click();
     await page.getByRole("dialog").getByRole("textbox").fill("counting");
     await page.getByRole("dialog").getByRole("button", { name: "Delete group" }).click();
-    await page.getByText("No group reads here yet").waitFor();
+    await page.getByText("There is no group yet").waitFor();
   });
 
   test("a live view that the node refuses says why", async () => {
@@ -131,7 +131,7 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     });
     await visit("#/topics/payments-failed");
     await page.locator(".records .row").click();
-    await page.getByText("booking gave up this record of payments (partition 0, offset 0) after 1 attempt").waitFor();
+    await page.getByText("booking failed to process this record of payments (partition 0, offset 0) after 1 attempt").waitFor();
     await page.locator(".detail", { hasText: "amount is no number" }).waitFor();
     await page.getByRole("button", { name: "Send back to payments…" }).click();
     await page.getByRole("dialog").getByText("nor know what ottla topic send-back has sent").waitFor();
@@ -179,19 +179,19 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     const running = consumer.run({ eachRecord: ({ value }) => (String(value) === "done" ? undefined : finished) });
     await visit("#/groups/senders");
     // The worker gives back the job that it has fetched ahead, because its callback is slow.
-    await page.getByText("3 records to do: 1 with workers, 1 for later").waitFor();
+    await page.getByText("3 records unfinished: 1 in progress, 1 delayed").waitFor();
     finish();
-    await page.getByText("1 record to do: 0 with workers, 1 for later").waitFor();
+    await page.getByText("1 record unfinished: 0 in progress, 1 delayed").waitFor();
     await consumer.close();
     await running;
     await page.getByRole("button", { name: "Reset offsets…" }).click();
     const dialog = page.getByRole("dialog");
     await dialog.getByRole("button", { name: "Reset offsets" }).click();
-    await page.getByText("4 records to do").waitFor();
+    await page.getByText("4 records unfinished").waitFor();
     await page.getByRole("button", { name: "Reset offsets…" }).click();
-    await dialog.getByLabel("Read on from").selectOption("shift");
+    await dialog.getByLabel("Reset to").selectOption("shift");
     await dialog.getByRole("button", { name: "Reset offsets" }).click();
-    await page.getByText("3 records to do").waitFor();
+    await page.getByText("3 records unfinished").waitFor();
   });
 
   test("every view can be read by everybody, in light and dark, and on a phone", async () => {

@@ -86,7 +86,7 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await dialog.getByRole("button", { name: "Load file" }).click();
     await dialog.getByRole("alert").getByText("not UTF-8").waitFor();
     await dialog.getByLabel("Encoding").selectOption("Windows, Western Europe");
-    await dialog.getByLabel("Between the columns").selectOption("semicolon");
+    await dialog.getByLabel("Delimiter").selectOption("semicolon");
     await dialog.getByLabel("as numbers").check();
     await dialog.getByRole("button", { name: "Load file" }).click();
     await page.getByText("Written to cities: 1").waitFor();
@@ -134,7 +134,7 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await search("assam and headers.source=web");
     await page.getByText("2 records", { exact: true }).waitFor();
     await search("value.id > 150 && headers.source=web");
-    await page.getByText("No record fits in the whole topic").waitFor();
+    await page.getByText("No record matches in the whole topic").waitFor();
     await search("id>150");
     await page.getByText("value.id>150").waitFor();
   });
@@ -196,7 +196,7 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await page.locator(".records .row").click();
     await using producer = ottla.producer();
     await producer.send("busy", { value: "second" });
-    await page.getByText("While a record is open, new ones wait").waitFor();
+    await page.getByText("New records are not shown while a record is expanded").waitFor();
     expect(await page.locator(".records .row .value").allTextContents()).toEqual(["first"]);
     await page.locator(".records .row").click();
     await page.getByText("second").waitFor();

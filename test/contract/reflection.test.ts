@@ -92,6 +92,6 @@ test("the contract refers to types by the full names that it declares, as Go's r
 test("a reflection request that is too long ends the call with the limit", async () => {
   await expect(ask(definitions[0], "ServerReflectionInfo", { fileByFilename: "a".repeat(5000) })).rejects.toMatchObject({
     code: status.INVALID_ARGUMENT,
-    details: expect.stringContaining("may have 4096 bytes"),
+    details: expect.stringContaining("may have at most 4096 bytes"),
   });
 });

@@ -121,7 +121,7 @@ describe("one broker", () => {
       /^orders has 1 of 2 records after 0.3 s:\n {2}partition 0, offset \d+: ann tea\n; orders-failed has 1$/,
     );
     await expect(cluster.received("payments", 1, { timeoutMs: 100 })).rejects.toThrow(
-      "There is no topic payments after 0.1 s; there are invoices, orders, orders-failed",
+      "There is no topic payments after 0.1 s; existing topics: invoices, orders, orders-failed",
     );
   });
 
@@ -131,7 +131,7 @@ describe("one broker", () => {
     await cluster.answer("Produce", "lost-answer", { topic: "orders", clientId: "shop" });
     await producer.send("orders", { value: "stored once, although sent twice" });
     await cluster.answer("Produce", "TOPIC_AUTHORIZATION_FAILED");
-    await expect(producer.send("orders", { value: "refused" })).rejects.toThrow("A test has ordered this answer");
+    await expect(producer.send("orders", { value: "refused" })).rejects.toThrow("A test has injected this error");
     await cluster.answer("Produce", { lateMs: 50 });
     await producer.send("orders", { value: "late" });
     expect((await cluster.received("orders", 2)).map(({ value }) => value)).toEqual(["stored once, although sent twice", "late"]);
@@ -189,11 +189,11 @@ test("a service has the rights of its user, and no others", async () => {
 });
 
 test("what is wrong with the options is said at once", async () => {
-  await expect(async () => startCluster({ brokers: 10 })).rejects.toThrow("Cannot start a cluster with brokers: 10; it has 1 to 9");
+  await expect(async () => startCluster({ brokers: 10 })).rejects.toThrow("Cannot start a cluster with brokers: 10; the number must be from 1 to 9");
   await expect(async () => startCluster({ broker: 1 } as object)).rejects.toThrow("A test cluster has no option broker");
   await using cluster = await startCluster();
   expect(() => cluster.passTime("8 days")).toThrow('"8 days" is not a duration');
-  await expect(cluster.answer("Prodcue", "never")).rejects.toThrow('Kafka has no API "Prodcue"; it has Produce, Fetch');
+  await expect(cluster.answer("Prodcue", "never")).rejects.toThrow('Kafka has no API "Prodcue"; its APIs are Produce, Fetch');
 });
 
 test("settings that a broker refuses are named", async () => {

@@ -73,7 +73,7 @@ test("a job for later keeps its group from catching up", async () => {
     { value: "now", partition: 0 },
   ]);
   const explanation = (): Promise<string | void> => cluster.caughtUp("senders", { timeoutMs: 300 }).catch((error: Error) => error.message);
-  await expect.poll(explanation).toContain("partition 0 of emails has 1 to do, 0 with workers, 1 for later");
+  await expect.poll(explanation).toContain("partition 0 of emails has unfinished records (1 in total, 0 locked by workers, 1 scheduled for later)");
   expect(worker.done).toEqual(["now"]);
 });
 
@@ -107,5 +107,5 @@ test("the requests of a worker meet the answers that were ordered", async () => 
   await using consumer = ottla.consumer({ shareGroup: "senders", topics: [emails] });
   await cluster.send("emails", { value: "ann" });
   const stop = new AbortController();
-  await expect(consumer.run({ signal: stop.signal, eachRecord: () => stop.abort() })).rejects.toThrow("A test has ordered this answer");
+  await expect(consumer.run({ signal: stop.signal, eachRecord: () => stop.abort() })).rejects.toThrow("A test has injected this error");
 });

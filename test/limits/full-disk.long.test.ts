@@ -123,7 +123,7 @@ test.skipIf(typeof disk === "string")(
     await expect.poll(async () => (await load.send()).error, patience).toBe("KAFKA_STORAGE_ERROR");
     const refused = await load.send();
     expect(refused).toMatchObject({ error: "KAFKA_STORAGE_ERROR", notAppended: true });
-    expect(refused.message).toMatch(/orders: \d+ bytes are free at \/.*data\/log, and log\.min\.free\.bytes keeps \d+/);
+    expect(refused.message).toMatch(/orders: \d+ bytes are free at \/.*data\/log, and log\.min\.free\.bytes is \d+/);
     expect(refused.message).toContain(dataDir);
     const created = await call(client, {
       case: "createTopics",

@@ -128,7 +128,7 @@ test("a node that speaks only later versions of the protocol is refused with the
       kind: "rejected",
       code: "UNSUPPORTED_PROTOCOL",
       message: expect.stringContaining(
-        "speaks versions 1-1 of the protocol between nodes, the dialling node versions 2-3; run versions that have one in common",
+        "speaks versions 1-1 of the protocol between nodes, but the dialling node speaks versions 2-3; run releases that have a protocol version in common",
       ),
     },
   });
@@ -146,7 +146,7 @@ test("a command of a former broker epoch is refused, and one that is sent again 
   const stale = await second.command(former, 2, create);
   expect([errorName(stale.errorCode), stale.errorMessage]).toEqual([
     "STALE_BROKER_EPOCH",
-    `The command of broker 2 has broker epoch ${former}, it is registered with epoch ${epoch}; register again`,
+    `The command of broker 2 has broker epoch ${former}, but the broker is registered with epoch ${epoch}; register again`,
   ]);
   expect(await ottla.admin().listTopics()).toEqual(["orders"]);
   const ids: pb.Command["command"] = { case: "allocateProducerIds", value: pb.AllocateProducerIdsCommand.create({ count: 10 }) };

@@ -88,20 +88,20 @@ test("three nodes know each other by their certificates, and refuse whoever has 
   const client = await cluster.files.write("alice", { subject: "CN=alice", names: ["alice.example"] });
   expect(await dial(client, 9)).toMatchObject({
     code: "CLUSTER_AUTHORIZATION_FAILED",
-    message: expect.stringContaining("is that of no node"),
+    message: expect.stringContaining("belongs to no node"),
   });
   const other = await cluster.files.ofNode(7);
-  expect(await dial(other, 9)).toMatchObject({ message: expect.stringContaining("is that of node 7") });
+  expect(await dial(other, 9)).toMatchObject({ message: expect.stringContaining("belongs to node 7") });
   const names = ["127.0.0.1", "urn:ottla:node:8", "urn:ottla:role:broker"];
   const broker = await cluster.files.write("node-8", { subject: "CN=node-8", names });
   expect(await dial(broker, 8, services.raft)).toMatchObject({
     code: "CLUSTER_AUTHORIZATION_FAILED",
-    message: expect.stringContaining("is that of a broker, and this takes a controller's"),
+    message: expect.stringContaining("belongs to a broker, but a controller's certificate is required"),
   });
   // Past the certificate: only a real broker says what the rest of the handshake needs.
   expect(await dial(broker, 8)).not.toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED" });
   await network.close();
-  expect(cluster.warnings.filter((text) => text.includes("shows no certificate"))).toHaveLength(1);
+  expect(cluster.warnings.filter((text) => text.includes("presents no certificate"))).toHaveLength(1);
 });
 
 test("a node whose certificate the others refuse says so in its own log", async () => {
@@ -128,7 +128,7 @@ test("a node whose certificate the others refuse says so in its own log", async 
   await expect(dialled).rejects.toMatchObject({ reason: { code: "TLS_FAILED" } });
   await network.close();
   expect(warnings).toEqual([
-    expect.stringMatching(/refuses the certificate of this side.*; this node cannot reach it before that is mended$/),
+    expect.stringMatching(/refuses the certificate of this side.*; this node cannot reach it until that is fixed$/),
   ]);
 });
 

@@ -35,21 +35,21 @@ test.each([
 });
 
 test.each([
-  ["without the key", bytesOf(cert), "it holds a certificate without its private key"],
-  ["without the certificate", bytesOf(key), "it holds a private key and no certificate"],
-  ["with the authority first", bytesOf(`${authority.cert}\n${cert}\n${key}`), "belongs to another certificate than the first one"],
-  ["with the key of another certificate", bytesOf(`${cert}\n${other.key}`), "belongs to another certificate than the first one"],
+  ["without the key", bytesOf(cert), "it contains a certificate without its private key"],
+  ["without the certificate", bytesOf(key), "it contains a private key but no certificate"],
+  ["with the authority first", bytesOf(`${authority.cert}\n${cert}\n${key}`), "does not match the first certificate"],
+  ["with the key of another certificate", bytesOf(`${cert}\n${other.key}`), "does not match the first certificate"],
   ["in PKCS#12", serverPkcs12, "it is a PKCS12 file; set ssl.keystore.type=PKCS12"],
   ["of Java", Uint8Array.of(0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2), "it is a JKS file; convert it with keytool"],
-  ["in DER", der, "it is in DER; convert it with openssl x509"],
+  ["in DER", der, "it is in DER format; convert it with openssl x509"],
 ])("says what is wrong with a keystore %s", async (_, file, why) => {
   await expect(open(file)).rejects.toThrow(`ssl.keystore.location=/node.pem cannot be used: `);
   await expect(open(file)).rejects.toThrow(why);
 });
 
 test.each([
-  ["that is empty", new Uint8Array(), "it holds no certificate in PEM"],
-  ["in PKCS#12", serverPkcs12, "it is a PKCS12 file; write its certificates into one in PEM with openssl pkcs12"],
+  ["that is empty", new Uint8Array(), "it contains no PEM certificate"],
+  ["in PKCS#12", serverPkcs12, "it is a PKCS12 file; export its certificates to a PEM file with openssl pkcs12"],
   ["of Java", Uint8Array.of(0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2), "it is a JKS file; convert it with keytool"],
 ])("refuses a truststore %s, which would trust nobody", async (_, file, why) => {
   await expect(open(bytesOf(`${cert}\n${key}`), file)).rejects.toThrow(`ssl.truststore.location=/ca.pem cannot be used: ${why}`);
@@ -63,11 +63,11 @@ test("a certificate and its key can stand in two files, and are taken over toget
   await write("/tls.key", key);
   const keystore = await clock.run(Keystore.open(disk, config));
   await write("/tls.crt", other.cert);
-  await expect(clock.run(keystore!.refresh())).rejects.toThrow("belongs to another certificate");
+  await expect(clock.run(keystore!.refresh())).rejects.toThrow("does not match the first certificate");
   expect(keystore?.certificate.subject).toBe("CN=node-1");
   await write("/tls.key", other.key);
   await clock.run(keystore!.refresh());
   expect(keystore?.certificate.subject).toBe("CN=test");
   await write("/tls.key", cert);
-  await expect(clock.run(keystore!.refresh())).rejects.toThrow("ssl.key.location=/tls.key holds no private key in PEM");
+  await expect(clock.run(keystore!.refresh())).rejects.toThrow("ssl.key.location=/tls.key contains no PEM private key");
 });

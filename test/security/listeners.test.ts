@@ -126,11 +126,11 @@ test("a client is told at once that it has the wrong port or key", async () => {
   const lists = [await files.authority.revoke([]), await files.authority.revoke([{ cert: stolen, key: stolen }])];
   const [knows, refuses] = lists.map((crl) => new Ottla({ bootstrap: node.bootstrap, tls: { ca, crl } }));
   await knows?.connect();
-  await expect(refuses?.connect()).rejects.toThrow("its certificate has been revoked (option tls.crl; --tls-crl of commands)");
+  await expect(refuses?.connect()).rejects.toThrow("its certificate has been revoked (option tls.crl; --tls-crl on the command line)");
   await Promise.all([knows?.close(), refuses?.close()]);
   const [alice, bob] = [await files.authority.issue({ subject: "CN=alice" }), await files.authority.issue({ subject: "CN=bob" })];
   expect(() => new Ottla({ bootstrap: node.bootstrap, tls: { ca, cert: alice.cert, key: bob.key } })).toThrow(
-    "Cannot use tls.cert and tls.key: the private key belongs to another certificate",
+    "Cannot use tls.cert and tls.key: the private key does not match the first certificate",
   );
 });
 
@@ -193,7 +193,7 @@ test("a node that has served goes on with a rule for principals that cannot be u
     "ssl.principal.mapping.rules": "RULE:^CN=alice$/alice/,RULE:^(?!CN=admin).*$/user/,DEFAULT",
   });
   await using node = await Node.start({ config, logger });
-  expect(logged).toEqual([expect.stringContaining("Clients are refused whose certificates no rule before it fits")]);
+  expect(logged).toEqual([expect.stringContaining("Clients are refused unless an earlier rule matches their certificate")]);
   const ca = files.authority.cert;
   const [alice, admin] = await Promise.all(["alice", "admin"].map((name) => files.authority.issue({ subject: `CN=${name}` })));
   const [kafkaPort, httpPort] = [Number(node.kafkaBootstrap[0]?.split(":")[1]), node.httpAddress?.port ?? 0];
@@ -208,5 +208,5 @@ test("a node that has served goes on with a rule for principals that cannot be u
   await served.connect();
   expect(await askKafka(kafkaPort, { ca, ...alice })).toBe(42);
   expect(await askKafka(kafkaPort, { ca })).toBe(42);
-  expect(logged.at(-1)).toContain("looks ahead or behind with (?!");
+  expect(logged.at(-1)).toContain("uses a lookahead or lookbehind, (?!");
 });

@@ -37,12 +37,12 @@ test("a renewed file is taken over, and one that cannot be used is not", async (
   await clock.advance(60_000);
   expect(certificates.of("grpc")?.keys).toBe(before);
   expect(log).toEqual([
-    expect.stringMatching(/^ssl.keystore.location=\/node.pem cannot be used: .*; the certificate read before stays in use$/),
+    expect.stringMatching(/^ssl.keystore.location=\/node.pem cannot be used: .*; the previous certificate stays in use$/),
   ]);
   await renew(90);
   await clock.advance(60_000);
   expect(certificates.of("grpc")?.keys).not.toBe(before);
-  expect(log.at(-1)).toContain("Took over a renewed certificate, which ends on");
+  expect(log.at(-1)).toContain("Loaded a renewed certificate, which expires on");
   certificates.close();
 });
 
@@ -55,7 +55,7 @@ test("a certificate that ends within 30 days is warned of once a day, until it i
   };
   for (const hours of [25, 1, 25, 1]) await later(hours);
   expect(log).toHaveLength(2);
-  expect(log[0]).toMatch(/^The certificate of the listener grpc ends on \d{4}-\d\d-\d\d; renew its file, without a restart$/);
+  expect(log[0]).toMatch(/^The certificate of the listener grpc expires on \d{4}-\d\d-\d\d; renew its file \(no restart is needed\)$/);
   await renew(365);
   for (const hours of [0, 50]) await later(hours);
   expect(log).toHaveLength(3);
@@ -69,8 +69,8 @@ test("a certificate that clients will refuse is warned of, and again when it is 
     { listener: "grpc", host: "kafka-1.example" },
   ]);
   const warnings = [
-    "The certificate CN=test (grpc) is signed by CN=Test authority, which is not trusted here (ssl.truststore.location): others that do not trust it either refuse the connection. If a trusted authority has signed for it, append its own certificate to the file",
-    "The certificate CN=test is not for kafka-1.example, where others are told to reach this node (grpc): they refuse the connection. Renew it with this name, or advertise one that it has",
+    "The certificate CN=test (grpc) is signed by CN=Test authority, which is not trusted here (ssl.truststore.location): peers that also do not trust it will refuse the connection. If it is an intermediate CA under a trusted CA, append its certificate to this node's certificate file",
+    "The certificate CN=test is not valid for kafka-1.example, the advertised host of this node (grpc): peers will refuse the connection. Renew the certificate with this name, or advertise a name that it contains",
   ];
   expect(log).toEqual(warnings);
   await renew(90);
@@ -84,7 +84,7 @@ test("a clock that is behind the certificate is worth a warning", async () => {
   clock.timeline.wallOffsetMs -= 25 * HOUR_MS;
   certificates.announce([{ listener: "grpc", host: "localhost" }]);
   expect(log).toEqual([
-    expect.stringMatching(/^The certificate CN=test is not valid before \d+ minutes from now: correct the clock of this machine, or wait$/),
+    expect.stringMatching(/^The certificate CN=test becomes valid only in \d+ minutes: correct the clock of this machine, or wait$/),
   ]);
   certificates.close();
 });

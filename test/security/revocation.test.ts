@@ -106,7 +106,7 @@ test("connections are closed, on every listener, once their certificates are rev
   await replaceList(await authority.revoke([alice]));
   await clock.advance(60_000);
   await closed;
-  expect(log).toEqual(["Took over changed lists of revoked certificates; open connections that were closed for it: 3"]);
+  expect(log).toEqual(["Loaded changed certificate revocation lists; connections closed as a result: 3"]);
   expect(ofBob.map((socket) => socket.destroyed)).toEqual([false, false]);
   await sessions[1]?.send([new Uint8Array(1)]);
 
@@ -150,7 +150,7 @@ test("a list that ends soon is warned of, and one that lacks an authority is not
   await later(1);
   expect(log).toEqual([
     expect.stringMatching(
-      /^The list of revoked certificates of CN=Test authority ends on \d{4}-\d\d-\d\d; renew the file of ssl.crl.location, without a restart$/,
+      /^The list of revoked certificates of CN=Test authority expires on \d{4}-\d\d-\d\d; renew the file of ssl.crl.location \(no restart is needed\)$/,
     ),
   ]);
   await later(3);
@@ -159,11 +159,11 @@ test("a list that ends soon is warned of, and one that lacks an authority is not
   const before = certificates.of("grpc")?.keys;
   await replaceList("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n");
   await later(0);
-  expect(log.at(-1)).toMatch(/^ssl.crl.location=\/crl.pem holds a damaged list/);
+  expect(log.at(-1)).toMatch(/^ssl.crl.location=\/crl.pem contains a damaged revocation list/);
   await replaceList(await foreign.revoke([]));
   await later(0);
   expect(log.at(-1)).toBe(
-    "ssl.crl.location=/crl.pem has no list of CN=Test authority, whose certificates would all be refused; add it, even if it is empty; the certificate read before stays in use",
+    "ssl.crl.location=/crl.pem has no revocation list from CN=Test authority, whose certificates would all be refused; add it, even if it is empty; the previous certificate stays in use",
   );
   expect(certificates.of("grpc")?.keys).toBe(before);
   await replaceList(`${await foreign.revoke([])}\n${await authority.revoke([], 100)}`);
@@ -184,5 +184,5 @@ test("the lists of authorities below the trusted ones count, too", async () => {
 
 test("lists without trusted authorities are refused, because they would have no effect", async () => {
   const crls = [await authority.revoke([])];
-  expect(() => readRevocationLists({ crls })).toThrow("has lists of authorities, and none is trusted (ssl.truststore.location)");
+  expect(() => readRevocationLists({ crls })).toThrow("has revocation lists, but no trusted authority is configured (ssl.truststore.location)");
 });

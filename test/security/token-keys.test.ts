@@ -27,7 +27,7 @@ test("a server that cannot be reached is named with the reason, and one with a p
   const secured = await listen(createServer(await (await TestAuthority.create()).issue(), (_, response) => void response.end("{}")));
   const signal = AbortSignal.timeout(60_000);
   await expect(readTokenKeys(`https://127.0.0.1:${secured}/keys`, signal)).rejects.toThrow(
-    /^https:\/\/127.0.0.1:\d+ cannot be reached: .*certificate.*; if an authority of your own .* NODE_EXTRA_CA_CERTS of this node$/,
+    /^https:\/\/127.0.0.1:\d+ cannot be reached: .*certificate.*; if a private CA .* NODE_EXTRA_CA_CERTS of this node$/,
   );
   const closed = createPlainServer();
   const port = await listen(closed);
@@ -59,7 +59,7 @@ test("keys are read through redirects, but never from https on to http", async (
   const signal = AbortSignal.timeout(60_000);
 
   await expect(readTokenKeys(`https://127.0.0.1:${downwards}/keys`, signal)).rejects.toThrow(
-    `https://127.0.0.1:${downwards}/keys redirects from https:// to http://, where the keys could be forged; name their https address itself`,
+    `https://127.0.0.1:${downwards}/keys redirects from https:// to http://, where the keys could be forged; configure their https URL directly`,
   );
   await expect(readTokenKeys(`http://127.0.0.1:${sideways}/`, signal)).rejects.toThrow("redirects more than 5 times");
   expect(await readTokenKeys(`http://127.0.0.1:${moved}/`, signal)).toBe("{}");

@@ -151,7 +151,7 @@ export const sabotages = {
   "wait-for-compacted-records": [
     {
       file: "packages/client/src/share/read-records.ts",
-      intact: "void outcomes.tell({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });",
+      intact: "void outcomes.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });",
       broken: "void offset;",
     },
   ],

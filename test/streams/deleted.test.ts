@@ -77,7 +77,7 @@ test("a program with several inputs goes on once all of them are there again", a
   await admin.deleteTopics(["left", "right"]);
   await expect.poll(() => app.status.partitions).toEqual([]);
   await create("left");
-  await expect.poll(() => told).toContainEqual(expect.stringMatching(/goes on/));
+  await expect.poll(() => told).toContainEqual(expect.stringMatching(/resumes from its last transaction/));
   await create("right");
   for (const name of ["left", "right"]) await ottla.producer().send(name, { value: name });
   const found = new Set<string>();

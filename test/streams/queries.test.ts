@@ -112,8 +112,8 @@ test("pages and services ask by HTTP", async () => {
   const errors = [
     ["/stores/%", 404, /no store "%"/],
     ["/stores/count", 404, /no store "count"; it has counts, per-minute/],
-    ["/", 404, /there are \/stores and/],
-    ["/stores/counts?from=-10m", 400, /parameter from: this store has key, keyBase64, limit/],
+    ["/", 404, /the paths are \/stores and/],
+    ["/stores/counts?from=-10m", 400, /parameter from: this store accepts key, keyBase64, limit/],
     ["/stores/counts?limit=0", 400, /from 1 to 10000/],
     ["/stores/counts?keyBase64=%3Cb%3E", 400, /"<b>": it must be bytes in base64/],
     ["/stores/per-minute?from=today", 400, /"today".* such as -10m/],
@@ -151,7 +151,7 @@ test("a port that another process has is told, and so is a process that does not
   await expect(entriesOf(one.store(rig.counts).all())).rejects.toThrow(
     /"counts", which .*does not listen: start it with the option listen/,
   );
-  await expect(Promise.all(letters.map((letter) => silent.store(rig.counts).get(letter)))).rejects.toThrow(/With the option listen/);
+  await expect(Promise.all(letters.map((letter) => silent.store(rig.counts).get(letter)))).rejects.toThrow(/Set the option listen/);
 });
 
 test("a listener that others reach is opened with a warning", async () => {
@@ -172,7 +172,7 @@ test("a process that runs another version of the program is not asked for what t
   await expect.poll(() => former.status.partitions.length).toBeGreaterThan(0);
   expect(await entriesOf(one.store(counts).all())).toEqual([]);
   await expect(entriesOf(one.store(frequent).all())).rejects.toThrow(
-    /runs another version of the program, in which "counts.filter" is nothing/,
+    /runs another version of the program, in which "counts.filter" is missing/,
   );
-  expect(() => former.store(frequent)).toThrow(/table that the program does not have/);
+  expect(() => former.store(frequent)).toThrow(/table that is not part of the program/);
 });

@@ -194,7 +194,7 @@ test("a program that remembers something else under the same name is refused, an
     .group()
     .window(tumbling("1m"));
   await expect(run(perMinute.count(), options)).rejects.toThrow(
-    /"counting", which has changed: "count-words" was "count, .*" and is now "count in windows of 60000 ms.*new name.*begins with the next records/,
+    /"counting", which has changed: "count-words" was "count, .*" and is now "count in windows of 60000 ms.*new name.*starts empty, with the next records/,
   );
   const told: string[] = [];
   const logger = { ...silentLogger, warn: (_: object, text: string) => void told.push(text) };

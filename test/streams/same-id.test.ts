@@ -26,7 +26,7 @@ test("another program with the id of one that runs is refused by name, and its n
   await using rig = await withNumbers();
   const app = await rig.start(counts, "one");
   await expect(rig.start(odd, "two")).rejects.toThrow(
-    /^Cannot run the program that writes to "odd" as "numbers": another program runs .*, which writes to "counts"/,
+    /^Cannot run the program that writes to "odd" as "numbers": another running program has this id and writes to "counts"/,
   );
   await (await rig.start([counts, odd], "two")).close();
   await app.close();

@@ -129,10 +129,10 @@ onWindows("the nodes of a cluster are killed, stopped and started again from ano
   const tell = (action: string): Promise<string> => machine.run([command, "cluster", action, "2", ...at]);
   expect(await tell("kill")).toContain("Node 2 was killed");
   expect(await tell("restart")).toContain("Node 2 is ready again");
-  expect(await tell("stop")).toContain("Node 2 was stopped in order");
+  expect(await tell("stop")).toContain("Node 2 was shut down cleanly");
   expect(await cluster.stop()).toBe(0);
   for (const node of [1, 2, 3])
-    expect(await readFile(join(machine.localPathOf("cluster"), `node-${node}.log`), "utf8")).toContain("has stopped in order");
+    expect(await readFile(join(machine.localPathOf("cluster"), `node-${node}.log`), "utf8")).toContain("has shut down cleanly");
 });
 
 onWindows("tests have a cluster, and programs keep their state", async (machine) => {

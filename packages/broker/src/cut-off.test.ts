@@ -37,7 +37,7 @@ test("a broker that has lost the controllers no longer names itself leader of pa
     { errorCode: NOT_LEADER_OR_FOLLOWER.code, leader: undefined },
     { errorCode: 0, leader: undefined },
   ]);
-  expect(produced[0]?.errorMessage).toMatch(/Node 1 has lost the controllers/);
+  expect(produced[0]?.errorMessage).toMatch(/Node 1 has lost contact with the controllers/);
 });
 
 test("its waiting producers and consumers get an error, and it leads again when the controllers are back", async () => {

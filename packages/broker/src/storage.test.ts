@@ -23,7 +23,7 @@ test("a full disk refuses writes and new topics by path and free bytes while rea
   await host.clock.advance(30_000);
   const refused = await produce(1);
   expect(refused).toMatchObject({ errorCode: errors.KAFKA_STORAGE_ERROR.code, notAppended: true });
-  expect(refused?.errorMessage).toMatch(/\d+ bytes are free at \/data\/log, and log.min.free.bytes keeps 8388608/);
+  expect(refused?.errorMessage).toMatch(/\d+ bytes are free at \/data\/log, and log.min.free.bytes is 8388608/);
   expect(await produce(0)).toMatchObject({ errorCode: 0, baseOffset: 0 });
   const created = await client.call("createTopics", {
     topics: [{ name: "more", partitions: 1, replicationFactor: 1, assignments: [], configs: [] }],

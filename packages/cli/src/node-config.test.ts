@@ -9,13 +9,13 @@ const text = "# für Zürich\nbroker.rack=Zürich\n";
 test.each([
   ["UTF-8", Buffer.from(text), "Zürich", []],
   ["UTF-16 with its mark", Buffer.from(`\uFEFF${text}`, "utf16le"), "Zürich", []],
-  ["Latin-1", Buffer.from(text, "latin1"), "Zürich", ["is not in UTF-8 and was read as Latin-1: look at the value on line 2"]],
+  ["Latin-1", Buffer.from(text, "latin1"), "Zürich", ["is not in UTF-8 and was read as Latin-1: check the value on line 2"]],
   ["Latin-1 in a comment only", Buffer.from("# für\nbroker.rack=a", "latin1"), "a", []],
   [
     "UTF-8 with a stray byte",
     Buffer.concat([Buffer.from("# "), Buffer.from([0xff, 0x0a]), Buffer.from(text)]),
     "ZÃ¼rich",
-    ["look at the value on line 3"],
+    ["check the value on line 3"],
   ],
 ])("a settings file in %s is read, and letters that may be wrong are pointed out", async (_, bytes, rack, warnings) => {
   const folder = await mkdtemp(join(tmpdir(), "ottla-settings-"));

@@ -20,7 +20,7 @@ test("a word that is not a flag, and a flag that is given twice, are refused by 
 });
 
 test("a flag without a value is true where that can be meant, and else refused, whatever follows it", () => {
-  expect(() => settingFlags(["--data-dir"])).toThrow("--data-dir has no value; it takes a text that is not empty");
+  expect(() => settingFlags(["--data-dir"])).toThrow("--data-dir has no value; expected a non-empty string");
   expect(() => settingFlags(["--log.segment.bytes", "--auto-create-topics-enable", "false"])).toThrow("--log.segment.bytes has no value");
   expect(settingFlags(["--log-segmnt-bytes"])).toEqual({ "log.segmnt.bytes": "true" });
 });

@@ -46,7 +46,7 @@ test("a controller whose list of voters differs from the cluster's takes part, a
   await cluster.clock.advance(6000);
   const said =
     "controller.quorum.voters of node 4 is 1@node1:9095,2@node2:9095,4@node4:9095, but the voters of the cluster are 1@node1:9095,2@node2:9095,3@node3:9095, " +
-    "and controller 4 follows them without a vote (ottla controller add 4 gives it one); correct controller.quorum.voters of node 4";
+    "and controller 4 follows them without a vote (ottla controller add 4 makes it a voter); correct controller.quorum.voters of node 4";
   expect(cluster.node(4).controller.status.concerns).toEqual([said]);
   expect(warnings.filter((text) => text === said)).toHaveLength(1);
   for (const nodeId of [1, 2, 3]) expect(cluster.node(nodeId).controller.status.concerns).toEqual([]);
@@ -68,7 +68,7 @@ test("a controller that advertises a wrong address waits, and names the address 
     "its controller.quorum.voters is 1@node1:9095,2@node2:9095,3@node3:9095, this one's is 1@node1:9095",
   );
   expect(waitingFor.at(-1)).toMatch(
-    /^controller 1, 2 answers, but opens no stream to this controller 4, which says that it is at node9:9095; .* node.advertised.listeners, or its entry in controller.quorum.voters$/,
+    /^controller 1, 2 responds, but does not connect back to this controller 4, which advertises node9:9095; .* node.advertised.listeners, or this node's entry in controller.quorum.voters$/,
   );
   await cluster.close();
 });

@@ -286,7 +286,7 @@ test("a controller's directory of another cluster is refused and both are named"
   await host.clock.run(controller.close());
   const { fatal } = await startController(host.restart(), { clusterId: "another" });
   await host.clock.advance(1000);
-  expect(fatal[0]?.message).toContain(`it belongs to cluster ${id}, the data directory to cluster another`);
+  expect(fatal[0]?.message).toContain(`it belongs to cluster ${id}, but the data directory belongs to cluster another`);
 });
 
 test("committed offsets expire by the controller's own clock", async () => {

@@ -34,7 +34,7 @@ test("a rolling upgrade raises the level of the log once the last node reads it,
   await cluster.clock.run(cluster.node(3).controller.close());
   cluster.crash(3);
   await cluster.settled();
-  expect(await level(broker)).toMatch("what controller 3 supports is not known: it is not connected");
+  expect(await level(broker)).toMatch("the levels that controller 3 supports are unknown because it is not connected");
   await cluster.restart(3, { metadataVersions: NEW });
   await cluster.settled();
   expect(await level(broker)).toMatch("broker 9 (version 0) supports 1 to 1");
@@ -79,7 +79,7 @@ test("voters that have no level in common found nothing and say so", async () =>
   for (const nodeId of [2, 3]) await cluster.start(nodeId, { metadataVersions: { min: 2, max: 3 } });
   await cluster.clock.advance(5_000);
   expect(cluster.node(1).controller.status.waitingFor.join()).toContain(
-    "the controllers support metadata.version 1 to 1, 2 to 3, 2 to 3, with no level in common: begin with the same version of Ottla everywhere",
+    "the controllers support metadata.version 1 to 1, 2 to 3, 2 to 3, with no level in common: start all of them with the same version of Ottla",
   );
   await cluster.close();
 });

@@ -54,18 +54,18 @@ test("the leader itself can be removed: another controller leads, and it follows
 test("invalid changes of the voters are refused with a reason, and change nothing", async () => {
   const cluster = await TestCluster.of([1, 2, 3]);
   const broker = await ClusterBroker.join(cluster);
-  expect(await change(broker, ADD, 2)).toBe("Cannot add controller 2 to the voters: it votes already");
+  expect(await change(broker, ADD, 2)).toBe("Cannot add controller 2 to the voters: it is already a voter");
   expect(await change(broker, ADD, 8)).toContain(
-    "no controller of node 8 follows this cluster without a vote; start that node with process.roles=controller,broker",
+    "node 8 is not connected as a learner (a controller that replicates the log without voting); start that node with process.roles=controller,broker",
   );
   expect(await change(broker, REMOVE, 8)).toContain("Cannot remove controller 8 from the voters: the voters are 1, 2, 3");
-  expect(await change(broker, REPLACE, 2)).toContain("no controller of node 2 follows this cluster without a vote");
+  expect(await change(broker, REPLACE, 2)).toContain("node 2 is not connected as a learner");
   const leader = await cluster.leader();
   const [alive, dead] = [1, 2, 3].filter((nodeId) => nodeId !== leader.nodeId);
   cluster.crash(dead ?? 0);
   await cluster.clock.advance(3000);
   expect(await change(broker, REMOVE, alive ?? 0)).toMatch(
-    /of the voters that would be left, .*, only 1 can be reached, and 2 are needed; bring the others back first/,
+    /only 1 of the remaining voters \(.*\) can be reached, but a majority needs 2; bring the unreachable voters back first/,
   );
   await membersAre(cluster, [1, 2, 3]);
   await cluster.close();
@@ -79,7 +79,7 @@ test("a voter is not removed when the majority would depend on one that has just
   const [alive = 0, silent = 0] = [1, 2, 3].filter((nodeId) => nodeId !== leader.nodeId);
   for (const { host } of cluster.alive) host.network.setFault({ stalled: true }, `node${silent}`);
   cluster.node(silent).host.network.setFault({ stalled: true });
-  expect(await change(broker, REMOVE, alive)).toContain("only 1 can be reached, and 2 are needed; bring the others back first");
+  expect(await change(broker, REMOVE, alive)).toMatch(/only 1 of the remaining voters \(.*\) can be reached, but a majority needs 2; bring the unreachable voters back first/);
   await membersAre(cluster, [1, 2, 3]);
   await cluster.close();
 });
@@ -94,7 +94,7 @@ test("a learner that is silent or lacks entries is not added, and the error says
   cluster.node(4).host.network.setFault({ stalled: true });
   await cluster.clock.advance(1500);
   expect(await change(broker, ADD, 4)).toMatch(
-    /Cannot add controller 4 to the voters: it holds entries up to \d+ of \d+ and was last heard \d+ ms ago; wait until it has caught up/,
+    /Cannot add controller 4 to the voters: it has replicated \d+ of \d+ committed entries and last responded \d+ ms ago; wait until it has caught up/,
   );
   await membersAre(cluster, [1, 2, 3]);
   for (const { host } of cluster.alive) for (const name of ["*", "node4"]) host.network.setFault({}, name);

@@ -19,7 +19,7 @@ test("one survivor of three leads alone with everything it knew, once loss is ac
   for (const nodeId of [1, 2, 3]) cluster.crash(nodeId);
   const host = cluster.node(2).host.restart();
   await expect(cluster.clock.run(recover(host, 2, false))).rejects.toThrow(
-    /without loss: controllers 1, 3 vote too and may know more. Give --accept-loss/,
+    /without loss: controllers 1, 3 are voters too and may have more entries. Pass --accept-loss/,
   );
   const recovered = await cluster.clock.run(recover(host, 2, true));
   expect(recovered).toMatchObject({ clusterId, formerVoters: [1, 2, 3] });
@@ -58,7 +58,7 @@ test("recovery is refused when neither a checkpoint nor the log can be used", as
   const cluster = new TestCluster();
   const { host } = await cluster.start(1);
   await cluster.clock.run(cluster.node(1).controller.close());
-  await expect(cluster.clock.run(recover(host, 1, true))).rejects.toThrow("none of its checkpoints verifies");
+  await expect(cluster.clock.run(recover(host, 1, true))).rejects.toThrow("it has no valid checkpoint");
 });
 
 test("a log with a damaged entry is recovered up to it, once the loss is accepted that the refusal names", async () => {
@@ -77,7 +77,7 @@ test("a log with a damaged entry is recovered up to it, once the loss is accepte
   await expect(cluster.start(1, { host })).rejects.toThrow("of its log are damaged in");
   await expect(cluster.clock.run(recover(host, 1, false))).rejects.toThrow(
     new RegExp(
-      `without loss: entries \\d+ to ${lastIndex} of its log cannot be read. Give --accept-loss to go on with what is known up to entry \\d+`,
+      `without loss: entries \\d+ to ${lastIndex} of its log cannot be read. Pass --accept-loss to continue with the state up to entry \\d+`,
     ),
   );
   const { keptIndex, lastIndex: end } = await cluster.clock.run(recover(host, 1, true));

@@ -90,5 +90,5 @@ test("a value that is no JSON has no members, and no error", () => {
 
 test.each(["", "total>100", "value..a=1", "value=>"])("%j is refused with the accepted forms", (condition) => {
   if (condition === "value=>") expect(parseCondition(condition)(record)).toBe(false);
-  else expect(() => parseCondition(condition)).toThrow("it takes value, key, headers");
+  else expect(() => parseCondition(condition)).toThrow("a condition is a field (value, key, headers");
 });

@@ -105,7 +105,7 @@ export async function writeRecords(
 }
 
 /** Buffers the body if its format cannot be read line by line. */
-async function sourceBytesOf(body: Readable, { format, csv }: InputFormat): Promise<Pick<SourceBytes, "bytes" | "again">> {
+async function sourceBytesOf(body: Readable, { format, csv }: InputFormat): Promise<Pick<SourceBytes, "bytes" | "reopen">> {
   if (format === "json" || format === "json-values") return { bytes: await wrapMultilineObject(body) };
   if (format !== "csv" || csv.numbers !== true) return { bytes: body };
   const chunks: Buffer[] = [];
@@ -119,8 +119,8 @@ async function sourceBytesOf(body: Readable, { format, csv }: InputFormat): Prom
     chunks.push(chunk);
   }
   // The table is read twice: first to find the numeric columns, then for its records.
-  const again = (): Readable => Readable.from(chunks);
-  return { bytes: again(), again };
+  const reopen = (): Readable => Readable.from(chunks);
+  return { bytes: reopen(), reopen };
 }
 
 /** Wraps a single pretty-printed JSON object in an array, because the reader would otherwise parse each of its lines as a value. */

@@ -139,7 +139,7 @@ test("a whole image that broke off begins anew", () => {
 test("an image never goes backwards", () => {
   const image = new ClusterImage();
   image.apply(delta(5, []));
-  expect(() => image.apply(delta(4, []))).toThrow("a delta leads to index 4, the image is at 5");
+  expect(() => image.apply(delta(4, []))).toThrow("a delta ends at index 4, but the image is already at 5");
   expect(() => image.apply(snapshot(4, 0, true, []))).toThrow();
 });
 

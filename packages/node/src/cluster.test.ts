@@ -90,7 +90,7 @@ test("a node whose own file differs in what decides about acknowledged records f
   const starts = hosts.map((host, at) => start(host, { ...voterSettings(at + 1, 3), ...own[at] }, logger));
   const nodes = await clock.run(Promise.all(starts));
   expect(said.filter((text) => text.includes("has no effect"))).toEqual([
-    expect.stringContaining("log.flush.policy=os has no effect: the cluster was founded with commit"),
+    expect.stringContaining("log.flush.policy=os has no effect: the cluster-wide value commit overrides it"),
     expect.stringContaining("min.insync.replicas=1 has no effect"),
   ]);
   await clock.run(Promise.all(nodes.map((node) => node.close())));

@@ -59,7 +59,7 @@ test("a path at which no directory can be made is refused with the reason", asyn
   const opened = (path: string): Promise<DataDirectory> => DataDirectory.open(disk, path, 1, silentLogger);
   await expect(opened(here)).rejects.toThrow(`Cannot use data directory ${here}: it is a file; set another data.dir`);
   await expect(opened(`${here}/data`)).rejects.toThrow("a part of its path is a file; set another data.dir");
-  if (process.platform === "linux") await expect(opened("/proc/ottla")).rejects.toThrow("nobody can make a directory there");
+  if (process.platform === "linux") await expect(opened("/proc/ottla")).rejects.toThrow("no directory can be created there");
 });
 
 test("on a full disk the advice is to free space", async () => {

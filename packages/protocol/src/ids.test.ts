@@ -15,7 +15,7 @@ test("an id can be converted to bytes and text and back", () => {
 });
 
 test("an invalid id is refused with an example of a valid one", () => {
-  expect(() => uuidFromBytes(new Uint8Array(15))).toThrow("Cannot read an id from 15 bytes: an id has 16");
+  expect(() => uuidFromBytes(new Uint8Array(15))).toThrow("Cannot read an id from 15 bytes: expected 16");
   for (const text of ["", "short", "AAAAAAAAAAAAAAAAAAAAA=", "AAAAAAAAAAAAAAAAAAAAAB", "A".repeat(23)])
     expect(() => uuidFromText(text)).toThrow("an id is 22 characters of base64url");
 });

@@ -123,7 +123,7 @@ test("proposals are refused while more than 64 MiB are uncommitted, and accepted
   const one = await leader(host);
   const large = new Uint8Array(16 << 20);
   for (let i = 0; i < 4; i++) one.quorum.propose(large);
-  expect(() => one.quorum.propose(large)).toThrow(/67108864 bytes are waiting to be committed, at most 67108864 may/);
+  expect(() => one.quorum.propose(large)).toThrow(/67108864 bytes are waiting to be committed, and the limit is 67108864/);
   await host.clock.runUntil(() => one.state.appliedIndex === 5, 10_000);
   expect(one.quorum.propose(large)).toBe(6);
 });

@@ -27,10 +27,10 @@ function remove(nodeId: number, silentMs: readonly number[], matched?: readonly 
 test("a voter is removed only if a majority of the others has answered within half an election timeout", () => {
   expect(remove(2, [0, 90, 499])).toEqual([1, 3]);
   // Node 3 died a moment ago and lost its disk: without it the two that would be left could decide nothing any more.
-  expect(remove(2, [0, 90, 500])).toContain("only 1 can be reached, and 2 are needed");
+  expect(remove(2, [0, 90, 500])).toMatch(/only 1 of the remaining voters \(.*\) can be reached, but a majority needs 2/);
   expect(remove(3, [0, 90, 5000])).toEqual([1, 2]);
 });
 
 test("a voter from which a new leader has not heard yet does not count as alive", () => {
-  expect(remove(2, [0, 90, 90], [9, 9, 0])).toContain("only 1 can be reached, and 2 are needed");
+  expect(remove(2, [0, 90, 90], [9, 9, 0])).toMatch(/only 1 of the remaining voters \(.*\) can be reached, but a majority needs 2/);
 });

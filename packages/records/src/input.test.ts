@@ -120,7 +120,7 @@ test.each([
   ['{"value":"v","vlaue":1}', json, 'unknown field "vlaue"'],
   ['{"value":{"base64":"no, text"}}', json, '"value" is not base64: "no, text"'],
   ['{"key":"\\ud800","value":"v"}', json, '"key" has half of a surrogate pair'],
-  ['{"value":"v","partition":-1}', json, '"partition" is -1; it takes a whole number from 0 on'],
+  ['{"value":"v","partition":-1}', json, '"partition" is -1; expected a whole number from 0 upwards'],
   ['{"value":"v","headers":[["a"]]}', json, 'header ["a"] is not a [name, value] pair'],
 ])("%s is refused with the place and the fault", async (text, format, message) => {
   await expect(parseRecord(text, format)).rejects.toThrow(message);
@@ -139,7 +139,7 @@ test("a JSON list over several lines gives its records, each as it was written",
     [4, { value: '{\n "n": 1e2}' }],
   ]);
   await expect(read(json, '[{"value":1},\n{"valeu":1}]')).rejects.toThrow('in1.txt, line 2 has no "value"');
-  await expect(read(json, '{\n"value":1}')).rejects.toThrow("each record takes one line, or all are in one list");
+  await expect(read(json, '{\n"value":1}')).rejects.toThrow("expected one record per line, or all records in one list");
 });
 
 test("JSON objects without the fields of a record are values, from a list or from lines, each in one line", async () => {
@@ -163,7 +163,7 @@ test.each([
   ["an old Excel", Buffer.from("d0cf11e0a1b11ae10000", "hex")],
 ])("a workbook of %s is refused with how to get its table out", async (_, file) => {
   for (const format of [plain, csv])
-    await expect(read(format, file)).rejects.toThrow("in1.txt: it is a workbook of a spreadsheet. Save the sheet there as CSV (UTF-8)");
+    await expect(read(format, file)).rejects.toThrow("in1.txt: it is a spreadsheet workbook. Export the sheet as CSV (UTF-8)");
 });
 
 test.each([
@@ -172,7 +172,7 @@ test.each([
   ['{"value":1}\n{"value":1,}', "line 2 is not valid JSON"],
   ['[\n  {"value":1}\n', "line 2 is not valid JSON"],
 ])("a fault in a JSON list is named with its own line, in one line: %j", async (text, message) => {
-  await expect(read(json, text)).rejects.toThrow(new RegExp(`in1.txt, ${message}: .*; each record takes one line, or all are in one list`));
+  await expect(read(json, text)).rejects.toThrow(new RegExp(`in1.txt, ${message}: .*; expected one record per line, or all records in one list`));
 });
 
 test("gzip is decompressed, also in several members; other compressions are refused by name", async () => {
@@ -190,7 +190,7 @@ test("text in another encoding is stored as it is with one warning, or converted
   expect(await values({ ...plain, encoding: "windows-1252" }, latin1)).toEqual(["a", "Stra\u00dfe", "M\u00fcnchen"]);
   const inJson = Buffer.from('{"value":"caf\u00e9"}', "latin1");
   expect(await values({ ...json, encoding: "windows-1252" }, inJson)).toEqual(["caf\u00e9"]);
-  await expect(read(json, inJson)).rejects.toThrow("in1.txt, line 1 is not in UTF-8, as JSON is; name the encoding");
+  await expect(read(json, inJson)).rejects.toThrow("in1.txt, line 1 is not UTF-8, which JSON requires; name the encoding");
   await expect(read(csv, Buffer.from("name\ncaf\u00e9\n", "latin1"))).rejects.toThrow("in1.txt, line 2 is not UTF-8; name the encoding");
 });
 
@@ -239,7 +239,7 @@ test("a CSV row of empty cells is skipped with a warning, as spreadsheets leave 
   ]);
   expect(warnings).toEqual([expect.stringContaining("in1.txt, line 3 has only empty cells; such rows are skipped")]);
   expect(await values(csv, 'a\n""\n')).toEqual(['{"a":""}']);
-  await expect(read(csv, 'a,b\n""\n')).rejects.toThrow("in1.txt, line 2 has 1 column and the header 2");
+  await expect(read(csv, 'a,b\n""\n')).rejects.toThrow("in1.txt, line 2 has 1 column, but the header has 2");
 });
 
 const quotes = { ...csv, csv: { ...csv.csv, hasQuotes: false } };
@@ -262,7 +262,7 @@ test("quotes between tabs belong to CSV if that gives the right columns, as spre
   expect(found).toEqual(["a\tb", 'two\r\nlines, "quoted"', '3.5" disk']);
   expect(warnings).toEqual([]);
   expect(await values(csv, 'id\tnote\n1\t"Hello"\n')).toEqual(['{"id":"1","note":"Hello"}']);
-  expect(warnings).toEqual([expect.stringContaining("in1.txt, line 2 has quotes around a text, which are left out")]);
+  expect(warnings).toEqual([expect.stringContaining("in1.txt, line 2 has a quoted cell, whose quotes are removed")]);
   expect(await values(quotes, 'id,note\n1,"Hello"\n')).toEqual(['{"id":"1","note":"\\"Hello\\""}']);
 });
 
@@ -276,17 +276,17 @@ test("the delimiter of CSV is found after a line break in the first name", async
 });
 
 test.each([
-  ["a,b\n\n1,2,3\n", /in1.txt, line 3 has 3 columns and the header 2; if there are rows above the header, remove them/],
+  ["a,b\n\n1,2,3\n", /in1.txt, line 3 has 3 columns, but the header has 2; if there are rows above the header, remove them/],
   ["a,\n1,2\n", /line 2 has "2" in column 2, which has no name; if the header is further down, remove the rows above it/],
-  ["a,b;c\n", /in1.txt, line 1 has "," and ";"; name the text between columns with --delimiter/],
+  ["a,b;c\n", /in1.txt, line 1 has "," and ";"; choose the column separator with --delimiter/],
   ["a,a\n1,2\n", /in1.txt has two columns "a"/],
   [
     "People\n2024\n\nid;name\n1;Ann\n",
-    /in1.txt, line 1 has one column, but further down is id;name; if the header is there, remove the rows above it/,
+    /in1.txt, line 1 has one column, but a later row has several: id;name; if that row is the header, remove the rows above it/,
   ],
   [
     "People,,\n,,\nid,name,age\n",
-    /in1.txt has 3 columns and in the first row only "People"; if the header is further down, remove the rows above it/,
+    /in1.txt has 3 columns, but its first row contains only "People"; if the header is further down, remove the rows above it/,
   ],
 ])("CSV that could be misread is refused: %j", async (text, message) => {
   await expect(read(csv, text)).rejects.toThrow(message);
@@ -345,7 +345,7 @@ test.each(["007", "+5", "1,5", ".5", " 5", "0x10", "1e999", "1234567890123456789
 
 test("with --numbers the rest of a file gets the types of the whole, and a wrong row is reported in its turn", async () => {
   expect(await values({ ...numbers, lines: LineRanges.parse("--lines", "3-") }, "a,b\nx,1\n2,3\n")).toEqual(['{"a":"2","b":3}']);
-  await expect(read(numbers, "a,b\n1,2\n3\n")).rejects.toThrow("in1.txt, line 3 has 1 column and the header 2");
+  await expect(read(numbers, "a,b\n1,2\n3\n")).rejects.toThrow("in1.txt, line 3 has 1 column, but the header has 2");
 });
 
 test("with --numbers an input that can be read only once is refused", async () => {

@@ -97,7 +97,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
     const isRereadable =
       typeof source === "string"
         ? source !== STANDARD_INPUT && ((await stat(source).catch(() => null))?.isFile() ?? true)
-        : source.again !== undefined;
+        : source.reopen !== undefined;
     if (!isRereadable)
       throw new InputError(
         `--numbers reads its input twice, to find the columns that have only numbers, and ${nameOf(source)} can be read only once; save it as a file, and name that with --file`,
@@ -109,7 +109,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
     (column, cell) => columns.note(column, cell),
   );
   for (const source of sources) {
-    const first = typeof source === "string" || source.again === undefined ? source : { ...source, bytes: source.again() };
+    const first = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
     for await (const entry of read(nameOf(source), readText(first, format.encoding, signal))) {
       try {
         entry.parse();

@@ -12,5 +12,5 @@ test.each([
 });
 
 test.each(["", "yesterday", "12x", "2001-13-01"])("%j is refused with the forms there are", (text) => {
-  expect(() => parsePosition("--from", text)).toThrow(`--from is "${text}"; it takes beginning, end`);
+  expect(() => parsePosition("--from", text)).toThrow(`--from is "${text}"; expected beginning, end`);
 });

@@ -13,7 +13,7 @@ export interface SourceBytes {
   readonly name: string;
   readonly bytes: Readable;
   /** Opens the bytes for a second pass; missing if they can be read only once. */
-  readonly again?: () => Readable;
+  readonly reopen?: () => Readable;
 }
 
 /** A path, - for standard input, or bytes. */

@@ -476,7 +476,7 @@ describe("a program that cannot work is refused when it is defined", () => {
   const input = stream("in", json<number>());
   test.each([
     ["two results with one name", () => testProgram([input.group().count(), input.group().count()]), /named "count-in": give one a name/],
-    ["keys that never meet", () => input.join(table("t", json(), { key: json<string>() }), () => 1), /written as string.*as json/],
+    ["keys that never meet", () => input.join(table("t", json(), { key: json<string>() }), () => 1), /encoded as string.*as json/],
     ["a time span without a unit", () => tumbling("5 minutes" as "5m"), /"5 minutes".*such as "10s"/],
     ["windows with gaps", () => hopping("5s", { every: "6s" }), /records between two windows/],
   ])("%s", (_, make, message) => {

@@ -110,8 +110,8 @@ test("a client that may not describe a resource is told which right to use it in
   access.refusal(alice, "describe", "topic", "orders");
   access.refusal(alice, "describe", "group", "billing");
   expect(logged).toEqual([
-    "User:alice at 10.0.0.7 may not describe topic 'orders': no rule allows it. A producer needs write, a consumer read; both include it. Allow it with: ottla acl allow alice describe topic:orders",
-    "User:alice at 10.0.0.7 may not describe group 'billing': no rule allows it. A consumer needs read, which includes it. Allow it with: ottla acl allow alice describe group:billing",
+    "User:alice at 10.0.0.7 may not describe topic 'orders': no rule allows it. A producer needs write, a consumer read; both imply describe. Allow it with: ottla acl allow alice describe topic:orders",
+    "User:alice at 10.0.0.7 may not describe group 'billing': no rule allows it. A consumer needs read, which implies describe. Allow it with: ottla acl allow alice describe group:billing",
   ]);
 });
 

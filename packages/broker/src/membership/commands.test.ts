@@ -18,7 +18,7 @@ function openCommands({ clock } = memoryHost()): Commands {
 test("a command for which no controller was reachable in time fails with the reason", async () => {
   const host = memoryHost();
   const asked = openCommands(host).ask(listGroups, 1_000);
-  await expect(host.clock.run(asked)).rejects.toThrow("no controller could be asked (node 2: nothing listens there)");
+  await expect(host.clock.run(asked)).rejects.toThrow("no controller could be reached (node 2: nothing listens there)");
 });
 
 test("a command is not sent if its caller has disconnected before", async () => {

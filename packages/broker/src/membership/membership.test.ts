@@ -136,7 +136,7 @@ test("the broker warns of a live node that does not answer at its registered add
   );
   expect(warnings).toEqual([
     expect.stringMatching(
-      /^Node 3 does not answer at node-3:9095, .*; set node.advertised.listeners of node 3, or open the way there from node 1$/,
+      /^Node 3 does not answer at node-3:9095, .*; set node.advertised.listeners of node 3, or allow connections to that address from node 1$/,
     ),
   ]);
 });

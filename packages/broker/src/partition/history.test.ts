@@ -94,7 +94,7 @@ describe("deleting records", () => {
     const send = (sequence: number) =>
       again.partition.produce(batchOf(host, { producerId: 1, sequence }), { acks: -1, timeoutMs: 1000, nowMs: 0 });
     expect(send(3).baseOffset).toBe(3);
-    expect(() => send(5)).toThrow(/where 4 comes next/);
+    expect(() => send(5)).toThrow(/but 4 was expected/);
   });
 });
 

@@ -180,7 +180,7 @@ describe("a disk without space", () => {
     await host.clock.advance(30_000);
     const error = refusal(() => produce(rig, batchOf(host)));
     expect(error.error).toBe("KAFKA_STORAGE_ERROR");
-    expect(error.message).toMatch(/1024 bytes are free at \/data\/log, and log.min.free.bytes keeps 8388608/);
+    expect(error.message).toMatch(/1024 bytes are free at \/data\/log, and log.min.free.bytes is 8388608/);
     expect((await valuesOf(rig))[0]).toEqual({ offset: 0, value: "v0" });
     await rig.run(filler.close());
     await rig.run(host.disk.remove("/filler"));

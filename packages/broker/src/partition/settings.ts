@@ -32,7 +32,7 @@ export function storedSettings(image: ClusterImage, topic: Topic): ReadonlyMap<s
 }
 
 /** The settings that apply to a topic on this broker. In order of precedence: the topic's own settings; this broker's dynamic configuration, for the
- * settings in `ownLogSettings`; the cluster-wide broker defaults; the node's configuration file. */
+ * settings in `perBrokerLogSettings`; the cluster-wide broker defaults; the node's configuration file. */
 export function effectiveSettings(config: NodeConfig, image: ClusterImage, topic: Topic): TopicSettings {
   const stored = storedSettings(image, topic);
   const brokerOverrides = [...image.brokerConfigs(config.nodeId)].flatMap(([name, value]): [string, string][] => {

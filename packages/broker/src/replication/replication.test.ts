@@ -110,7 +110,7 @@ describe("failover", () => {
       { offset: 4, outcome: "acknowledged" },
     ]);
     expect(() => produce(cluster.partition(3), "gap", { producerId: 8, sequence: 9 })).toThrow(
-      /OUT_OF_ORDER|records before these are missing/,
+      /OUT_OF_ORDER|earlier records are missing/,
     );
   });
 
@@ -123,7 +123,7 @@ describe("failover", () => {
     const hosts = [1, 2, 3].map((nodeId) => cluster.crash(nodeId));
     for (const [at, host] of hosts.entries()) await cluster.boot(at + 1, host.restart());
     cluster.elect(2, [1, 2, 3]);
-    expect(() => cluster.partition(2).requireReadable(-1)).toThrow("does not yet know what is committed");
+    expect(() => cluster.partition(2).requireReadable(-1)).toThrow("does not yet know which records are committed");
     await cluster.until(() => cluster.partition(2).highWatermark === 5);
     expect(cluster.partition(2).requireReadable(-1).highWatermark).toBe(5);
     expect(await bytesOf(cluster, cluster.partition(2))).toBe(content);

@@ -33,7 +33,7 @@ describe("errors of one partition", () => {
     await cluster.until(() => sent.outcome === "acknowledged");
     expect(cluster.record(0).isr).toEqual([1]);
     expect(linesOf(cluster, "dialling it again")).toEqual([]);
-    expect(linesOf(cluster, "Cannot use what the leader").length).toBeLessThan(15);
+    expect(linesOf(cluster, "Cannot apply a frame from the leader").length).toBeLessThan(15);
     expect(linesOf(cluster, "cannot follow broker")).toMatchObject([{ fields: { reason: expect.stringContaining("CRC") } }]);
     flip();
     await cluster.until(() => cluster.record(0).isr.includes(2));
@@ -91,7 +91,7 @@ test("a leader whose disk refuses writes hands the partition over, as long as en
   produce(cluster.partition(1), "refused");
   await cluster.until(() => cluster.record().leader !== 1);
   expect(cluster.resigned).toMatchObject([
-    { nodeId: 1, isr: [2, 3], reason: expect.stringContaining("the log of broker 1 takes no writes") },
+    { nodeId: 1, isr: [2, 3], reason: expect.stringContaining("the log of broker 1 accepts no writes") },
   ]);
   const sent = produce(cluster.partition(2), "through");
   await cluster.until(() => sent.outcome === "acknowledged");

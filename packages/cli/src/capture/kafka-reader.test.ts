@@ -45,5 +45,5 @@ test("a capture whose broker stops sending says which offsets it lacks", async (
   for await (const { offset } of readRange(stalled, { topics: ["orders"], ...span, signal, warn: (text) => warnings.push(text) }))
     offsets.push(offset);
   expect(offsets).toEqual([0]);
-  expect(warnings).toEqual([expect.stringContaining("orders-0 sent no record of the offsets 1 to 9")]);
+  expect(warnings).toEqual([expect.stringContaining("orders-0 returned no records for offsets 1 to 9")]);
 });

@@ -69,7 +69,7 @@ test("names that were not found, and values that cannot be searched, are warned 
   const others = ['\0\0\0\0\u0007{"email":"bo@example.com"}', '"{\\"email\\":\\"cy@example.com\\"}"', '{}\n{"email":"di@example.com"}'];
   for (const value of [...searched, ...others]) mask.apply(recordOf(value));
   expect(mask.warnings).toEqual([
-    '--mask found no "adress.street" in any value. Check its spelling; a member inside another one is named with dots, such as address.street',
-    "--mask could not search 3 values: only a JSON object or list can be searched. Personal data may be left there",
+    '--mask found no "adress.street" in any value. Check its spelling; a nested field is written with dots, such as address.street',
+    "--mask could not search 3 values: only a JSON object or list can be searched. They may still contain personal data",
   ]);
 });

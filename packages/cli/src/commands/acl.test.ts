@@ -61,13 +61,13 @@ test.for([
   [["allow", "alice", "raed", "topic:orders"], '"raed" is neither a right nor a resource; did you mean read?'],
   [["allow", "alice", "read,wirte", "topic:orders"], "did you mean read,write?"],
   [["allow", "alice", "topic:orders"], "No right is named"],
-  [["allow", "read", "topic:orders"], "Nobody is named"],
+  [["allow", "read", "topic:orders"], "No user is named"],
   [["allow", "alice", "read"], "No resource is named"],
   [["allow", "alice", "write", "group:billing"], "Nobody can write a group"],
   [["allow", "alice", "write", "topic:orders", "group:billing"], "None of these rights exists for a group"],
-  [["allow", "alice", "read", "topic:orders", "--from", "example.org"], "names are not looked up"],
+  [["allow", "alice", "read", "topic:orders", "--from", "example.org"], "host names are not resolved"],
   [["allow", "alice", "read", "topic:"], "write topic:NAME, or topic:* for all"],
-  [["explain", "topic:orders"], "Nobody is named"],
+  [["explain", "topic:orders"], "No user is named"],
 ] as const)("%s is refused with what to write instead", async ([args, message]) => {
   expect(await acl(...args)).toContain(message);
 });

@@ -178,7 +178,7 @@ test.each([
   [["--node", "1=bad host"], '"bad host" is neither a host name nor an address'],
   [["--client", "../root"], "it takes a name of up to 64 letters"],
   [["--broker", "four"], '--broker is "four"'],
-  [["--days", "0"], "it takes a whole number from 1 to 3650"],
+  [["--days", "0"], "expected a whole number from 1 to 3650"],
 ])("%j is refused, and nothing is written", async (args, why) => {
   const dir = join(directory, "refused");
   const { code, errors } = await cert("create", "--dir", dir, ...args);

@@ -50,7 +50,7 @@ test("the status names certificates that end within 30 days", () => {
     seesNodes: true,
   };
   const text = statusText(summary(view), view);
-  expect(text).toMatch(/The certificate of node 1 ends on \d{4}-\d\d-\d\d: renew its file/);
+  expect(text).toMatch(/The certificate of node 1 expires on \d{4}-\d\d-\d\d: renew its file/);
   expect(text).not.toContain("certificate of node 2");
-  expect(text).toContain("The certificate of node 3 has ended on");
+  expect(text).toContain("The certificate of node 3 expired on");
 });

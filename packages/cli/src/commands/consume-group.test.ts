@@ -55,7 +55,7 @@ test("a reader that goes to the end waits for what other members hold, says so, 
   const second = consume("held", "-g", "busy");
   await expect
     .poll(() => second.errors())
-    .toBe("The other members of group busy read all partitions; waiting until they are done, or leave some\n");
+    .toBe("The other members of group busy read all partitions; waiting until they are done, or release some partitions\n");
   await member.close();
   expect(await second.code).toBe(0);
   expect(second.lines().toSorted()).toEqual(everything(from));

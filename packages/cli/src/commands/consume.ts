@@ -143,7 +143,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       sharedBy: isMember ? request.group : undefined,
       position: (partition) => consumer.position(partition),
     })) {
-      // `ends.of` is the exclusive end offset of the partition, or 0 once it is finished: later batches of a finished partition print nothing.
+      // `endOffsetOf` is the exclusive end offset of the partition, or 0 once it is finished: later batches of a finished partition print nothing.
       const wanted = recordsToPrint(batch.records, ends?.of(batch), request.count === undefined ? undefined : request.count - records);
       if (wanted.length > 0) await terminal.write(Buffer.concat(wanted.flatMap(request.format)));
       records += wanted.length;

@@ -43,7 +43,7 @@ test("a line that the topic refuses is named, and going on from there loses and 
   const lines = Array.from({ length: 5_000 }, (_, at) => `line ${at + 1}`);
   lines[1000] = "x".repeat(1_200_000);
   const failed = await produce("long", lines.join("\n"));
-  expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("Not stored before it: line 1001;") });
+  expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("Earlier lines that were not stored: 1001;") });
   const rest = /repeat the command with --lines (\d+-)\./.exec(failed.stderr)?.[1] ?? "";
   expect(await produce("long", lines.join("\n"), "--lines", rest)).toMatchObject({ code: 0 });
   const { stdout } = await ottla("consume", "long");
@@ -83,7 +83,7 @@ test("CSV is written with the delimiter that it was read with", async () => {
 test("a delimiter that CSV cannot have, or that has no use, is refused", async () => {
   expect(await ottla("consume", "semicolons", "--format", "csv", "--delimiter", "")).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('--delimiter is ""; it takes text without quotes and line breaks'),
+    stderr: expect.stringContaining('--delimiter is ""; expected text without quotes and line breaks'),
   });
   expect(await produce("semicolons", "a\n", "--format", "csv", "--delimiter", "\\n")).toMatchObject({ code: 2 });
   expect(await ottla("consume", "semicolons", "--delimiter", ";")).toMatchObject({

@@ -63,7 +63,7 @@ test("the status does not call a cluster unhealthy, or healthy, that the user ma
     expect(JSON.parse((await as(user, "cluster", "status", "--json")).output)).toMatchObject({ healthy: null, troubles: [], silent: [] });
     expect(await as(user, "cluster", "status", "--exit-code")).toMatchObject({
       code: 1,
-      errors: expect.stringContaining("cannot be told"),
+      errors: expect.stringContaining("Cannot determine whether"),
     });
   }
   expect(await as("admin", "cluster", "status", "--exit-code")).toMatchObject({ code: 0, output: expect.stringMatching(/^Healthy\n/) });

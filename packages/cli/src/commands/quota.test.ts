@@ -21,7 +21,7 @@ test("quotas are set, listed and removed in the same words", async () => {
   await quota("set", "user:*", "request_percentage=50", "consumer_byte_rate=0.5");
   expect(await quota("list")).toBe(
     [
-      "WHOM                      LIMITS",
+      "TARGET                    LIMITS",
       "user:alice client:loader  producer_byte_rate=1000000",
       "user:*                    request_percentage=50 consumer_byte_rate=0.5",
       "",
@@ -34,11 +34,11 @@ test("quotas are set, listed and removed in the same words", async () => {
 
 test.for([
   [["set", "user:alice"], "No limit is given"],
-  [["set", "alice", "producer_byte_rate=1"], '"alice" names nobody; write user:NAME'],
-  [["set", "producer_byte_rate=1"], "Nobody is named"],
+  [["set", "alice", "producer_byte_rate=1"], '"alice" is not a quota target; write user:NAME'],
+  [["set", "producer_byte_rate=1"], "No target is named"],
   [["set", "user:alice", "producer_byte_rate=0"], "takes a number above 0"],
   [["set", "user:alice", "producer-byte-rate=1"], 'There is no quota "producer-byte-rate"; there are producer_byte_rate'],
-  [["set", "ip:localhost", "connection_creation_rate=1"], '"localhost" is no IP address'],
+  [["set", "ip:localhost", "connection_creation_rate=1"], '"localhost" is not an IP address'],
 ] as const)("%s is refused with what to write instead", async ([args, message]) => {
   expect(await quota(...args)).toContain(message);
 });

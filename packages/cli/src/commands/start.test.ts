@@ -14,7 +14,7 @@ test.each([
   ["22.9.0", "22.22.2"],
   ["24.14.0", "24.14.1"],
 ])("Node %s is advised to become %s", (version, sound) => {
-  expect(runtimeAdvice(version)).toContain(`Node ${version} has known faults in its HTTP/2`);
+  expect(runtimeAdvice(version)).toContain(`Node ${version} has known vulnerabilities in its HTTP/2`);
   expect(runtimeAdvice(version)).toContain(`use ${sound} or later`);
 });
 

@@ -56,7 +56,7 @@ test("letters of Kafka's share groups bring back the record that they name, if i
   expect(await run("topic", "send-back", "dlq.jobs")).toEqual({
     code: 1,
     output: "TOPIC  SENT BACK\njobs           1\n",
-    errors: "Dead letters not sent back because they have no copy of their record, and its topic no longer has it: 1\n",
+    errors: "Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: 1\n",
   });
   expect(await read("jobs")).toBe("=new size=7\n=new size=7\n");
 });

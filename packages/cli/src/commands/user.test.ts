@@ -39,9 +39,9 @@ test("a password is never taken from the command line, and not guessed", async (
   );
 });
 
-test("a user name with a meaning of its own in access rules is refused, with one error", async () => {
+test("a user name with a special meaning in ACLs in access rules is refused, with one error", async () => {
   const file = join(node.directory, "password");
   await writeFile(file, "pencil");
   const printed = await user("set", "ANONYMOUS", "--new-password-file", file);
-  expect(printed.match(/a meaning of its own/g)).toHaveLength(1);
+  expect(printed.match(/a special meaning in ACLs/g)).toHaveLength(1);
 });

@@ -124,7 +124,7 @@ test("a volume of somebody else's is refused with the line that helps", async ()
 test("records of Kafka on the volume are named, because they are not read", async () => {
   const exists = (path: string): boolean => path === "/bitnami/kafka/data/meta.properties";
   const { notes } = await nodeWith({}, { mounts: ["/bitnami/kafka"], exists });
-  expect(notes.join("\n")).toMatch(/\/bitnami\/kafka\/data has records of Kafka.*MirrorMaker 2/);
+  expect(notes.join("\n")).toMatch(/\/bitnami\/kafka\/data contains Kafka's records.*MirrorMaker 2/);
   const later = await nodeWith({}, { mounts: ["/bitnami/kafka"], exists: () => true });
   expect(later.notes).toEqual([]);
 });
@@ -139,7 +139,7 @@ test("variables without a meaning here are named once, with the reason", async (
   });
   expect(notes).toHaveLength(1);
   expect(notes[0]).toMatch(/KAFKA_HEAP_OPTS, KAFKA_JMX_PORT \(there is no JVM\)/);
-  expect(notes[0]).toMatch(/KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR \(the controllers keep/);
+  expect(notes[0]).toMatch(/KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR \(offsets and transactions are stored by the controllers/);
   expect(notes[0]).not.toContain("RETENTION_HOURS");
   expect(warnings).not.toMatch(/KAFKA_HEAP|KAFKA_OFFSETS|KAFKA_GROUP/);
 });
@@ -157,7 +157,7 @@ test("a single broker needs no ZooKeeper", async () => {
 
 test("one of several brokers is refused without a controller in ZooKeeper's place, and joins it otherwise", async () => {
   const second = { ...withZookeeper, KAFKA_BROKER_ID: "2" };
-  await expect(nodeWith(second)).rejects.toThrow(/This is broker 2.*zoo:2181 the image ottla/);
+  await expect(nodeWith(second)).rejects.toThrow(/This is broker 2.*ottla image for the service at zoo:2181/);
   await expect(nodeWith({ ...withZookeeper, KAFKA_DEFAULT_REPLICATION_FACTOR: "3" })).rejects.toThrow(
     /KAFKA_DEFAULT_REPLICATION_FACTOR is 3/,
   );

@@ -37,12 +37,12 @@ test.each([
 test.each([
   ["orders,0,1.2E+05\n", 'Line 1 of FILE has the offset "1.2E+05"; a spreadsheet has rounded it'],
   ["orders,0,12\norders,1,\n", "Line 2 of FILE has 2 columns and line 1 has 3; a row is topic,partition,offset"],
-  ['orders,0,"1,200"\n', 'Line 1 of FILE has the offset "1,200"; it takes a whole number without separators'],
+  ['orders,0,"1,200"\n', 'Line 1 of FILE has the offset "1,200"; expected a whole number without separators'],
   ["orders,0,1\norders,0,2\n", "Line 2 of FILE names orders-0 again, after line 1"],
   ["Offsets of billing\norders,0,1\n", 'Line 1 of FILE is "Offsets of billing", with 1 column'],
   ["topic,partition\norders,0\n", 'FILE has no column "offset"; it has topic, partition'],
   ["shipping,orders,0,1\n", 'FILE has no rows for group "billing", only for shipping'],
-  ["PK\u0003\u0004…", "FILE is the workbook of a spreadsheet; save it as CSV"],
+  ["PK\u0003\u0004…", "FILE is a spreadsheet workbook; save it as CSV"],
   ["", "FILE has no offsets"],
 ])("%j is refused by name", async (content, message) => {
   expect(await read(content)).toContain(message);

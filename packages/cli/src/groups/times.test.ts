@@ -25,7 +25,7 @@ test("a time without a zone is read as UTC, and says so", () => {
 test.each(["", "02:13", "01/03/2026", "2026-02-30", "2026-25-03", "2026-03-01 25:00", "2026-03-01 02:61", "yesterday"])(
   "the time %j is refused",
   (text) => {
-    expect(() => parseTime("--to-datetime", text)).toThrow(`--to-datetime is "${text}"; it takes a date such as`);
+    expect(() => parseTime("--to-datetime", text)).toThrow(`--to-datetime is "${text}"; expected a date such as`);
   },
 );
 
@@ -41,5 +41,5 @@ test.each([
 });
 
 test.each(["", "90", "P", "PT", "P1M", "1 fortnight", "-1h"])("the duration %j is refused", (text) => {
-  expect(() => parseDuration("--by-duration", text)).toThrow(`--by-duration is "${text}"; it takes a duration such as`);
+  expect(() => parseDuration("--by-duration", text)).toThrow(`--by-duration is "${text}"; expected a duration such as`);
 });

@@ -11,5 +11,5 @@ test("a topic stands for itself, or for the partitions behind its name", () => {
 });
 
 test.each([":1", "orders:", "orders:a", "orders:3-1", "orders:1:2", "orders:0-99999999"])("%j is refused", (text) => {
-  expect(() => parseTopics("--topic", [text])).toThrow(`--topic is "${text}"; it takes a topic, or some of its partitions`);
+  expect(() => parseTopics("--topic", [text])).toThrow(`--topic is "${text}"; expected a topic, or some of its partitions`);
 });

@@ -44,7 +44,7 @@ test("without --node-id the name of the host has the number, as in redpanda-2", 
 test.each([
   [["--set", "redpanda.enable_sasl=true"], /enable_sasl=true is refused/],
   [["--config", "/x.yaml"], /--config is refused/],
-  [["--unheard-of"], /no flag of redpanda start/],
+  [["--unheard-of"], /not a flag of redpanda start/],
 ])("%j is refused: its effect would be missing", (flags, message) => {
   expect(() => redpandaEnvironment(flags, {})).toThrow(message);
 });

@@ -32,7 +32,7 @@ test("every command that the image has by its name does something, or says what 
   expect(names).toContain("kafka-topics");
   for (const name of names) {
     const { errors } = await kafka(name, "--unheard-of");
-    expect(errors, name).not.toContain("there are kafka-topics");
+    expect(errors, name).not.toContain("the included tools are kafka-topics");
   }
 });
 
@@ -187,11 +187,11 @@ test("rpk creates and lists topics", async () => {
 });
 
 test.each([
-  [["kafka-topics", "--zookeeper", "zoo:2181", "--list"], /write --bootstrap-server HOST:PORT/],
+  [["kafka-topics", "--zookeeper", "zoo:2181", "--list"], /use --bootstrap-server HOST:PORT/],
   [["kafka-topics", "--bootstrap-server", "x:1", "--create", "--list"], /exactly one action/],
   [["kafka-share-groups.sh", "--list"], /use ottla group/],
   [["kafka-console-share-consumer", "--topic", "jobs"], /use ottla consume/],
-  [["kafka-acls", "--authorizer-properties", "zookeeper.connect=zoo:2181", "--list"], /write --bootstrap-server HOST:PORT/],
+  [["kafka-acls", "--authorizer-properties", "zookeeper.connect=zoo:2181", "--list"], /use --bootstrap-server HOST:PORT/],
   [["kafka-acls", "--add", "--topic", "tea"], /--allow-principal, --deny-principal/],
   [["kafka-acls", "--add", "--allow-principal", "User:ann"], /at least one resource/],
   [["kafka-acls", "--add", "--allow-principal", "User:ann", "--topic", "tea", "--operation", "Reed"], /--operation Reed .*READ/],
@@ -200,7 +200,7 @@ test.each([
   [["kafka-acls", "--add", "--deny-principal", "User:ann", "--topic", "tea", "--producer"], /--producer .*--deny-principal/],
   [["kafka-acls", "--add", "--allow-principal", "User:ann", "--topic", "tea", "--resource-pattern-type", "any"], /literal or prefixed/],
   [["kafka-acls", "--remove", "--topic", "tea"], /add --force/],
-  [["kafka-topics", "--bootstrap-server", "x:1", "--lizt"], /--lizt is not taken here.*--list/],
+  [["kafka-topics", "--bootstrap-server", "x:1", "--lizt"], /--lizt is not supported.*--list/],
 ])("%j is refused with what to write", async ([tool = "", ...args], message) => {
   expect(await kafka(tool, ...args)).toMatchObject({ code: 2, errors: expect.stringMatching(message) });
 });

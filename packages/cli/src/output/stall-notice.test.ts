@@ -18,7 +18,7 @@ test("records without an acknowledgement for seconds are reported once with the 
   await vi.advanceTimersByTimeAsync(2_500);
   expect(printed).toEqual([]);
   await vi.advanceTimersByTimeAsync(20_000);
-  expect(printed).toEqual(["orders acknowledges no records; still trying. 2 of 3 brokers do not answer\n"]);
+  expect(printed).toEqual(["Records sent to orders are not being acknowledged; still trying. 2 of 3 brokers do not answer\n"]);
   notice.end("acknowledged");
   notice.end("acknowledged");
   expect(printed.slice(1)).toEqual(["Records are acknowledged again\n"]);

@@ -14,6 +14,6 @@ test.each([
 
 test.each(["0", "-1", "fast", "10 parsecs", ""])("a rate of %j is refused with what it takes", (text) => {
   expect(() => bytesPerSecond("--rate", text)).toThrow(
-    new UsageError(`--rate is "${text}"; it takes bytes per second from 1 on, such as 20MiB or 500kB`),
+    new UsageError(`--rate is "${text}"; expected at least 1 byte per second, such as 20MiB or 500kB`),
   );
 });

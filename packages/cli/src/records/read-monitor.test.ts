@@ -48,5 +48,5 @@ test("a leader that is gone is an error when reading has an end; with --follow i
   await node.startAgain();
   await ottla.producer().send("orders", { value: "after" });
   expect((await next).value).toMatchObject({ records: [{ offset: 1 }] });
-  expect(printed.slice(1)).toEqual(["Reading goes on\n"]);
+  expect(printed.slice(1)).toEqual(["Reading has resumed\n"]);
 });

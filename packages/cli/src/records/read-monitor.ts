@@ -92,7 +92,7 @@ class ReadMonitor {
   }
 
   async #recordsLeft(ends: Ends, signal: AbortSignal): Promise<boolean> {
-    // `ends.of` is the exclusive end offset of a partition, or 0 once it is finished.
+    // `endOffsetOf` is the exclusive end offset of a partition, or 0 once it is finished.
     const open = this.#assigned.filter((one) => ends.of(one) > 0);
     try {
       const [starts, latest] = await Promise.all([

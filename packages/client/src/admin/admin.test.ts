@@ -213,6 +213,6 @@ test("a closed client says so", async () => {
   const client = cluster.client();
   const admin = client.admin();
   await client.close();
-  expect(() => client.producer()).toThrow("Cannot make a producer: this client is closed");
+  expect(() => client.producer()).toThrow("Cannot create a producer: this client is closed");
   await expect(admin.listTopics()).rejects.toThrow("Cannot call metadata: this client is closed");
 });

@@ -36,14 +36,14 @@ test.each<[object, string]>([
   [{ user: "a", password: "secret", token: "secret" }, "Cannot use token together with user and password"],
   [{ token: "secret\n" }, "Cannot use token: it must be one line of visible ASCII characters"],
   [{ tls: "yes" }, 'Cannot use tls: "yes": it must be true, or an object such as { ca: readFileSync("ca.pem") }'],
-  [{ tls: { CA: certificate } }, "Cannot use tls option CA: there is none; did you mean ca?"],
-  [{ tls: { ca: "./ca.pem" } }, 'Cannot use tls.ca: it holds no "CERTIFICATE" in PEM; give the content of the file, not its path'],
+  [{ tls: { CA: certificate } }, "Cannot use tls option CA: there is no such option; did you mean ca?"],
+  [{ tls: { ca: "./ca.pem" } }, 'Cannot use tls.ca: it contains no "CERTIFICATE" in PEM; give the content of the file, not its path'],
   [
     { tls: { cert: key, key: certificate } },
-    'Cannot use tls.cert: it holds no "CERTIFICATE" in PEM; it holds a "PRIVATE KEY", so perhaps two files',
+    'Cannot use tls.cert: it contains no "CERTIFICATE" in PEM; it contains a "PRIVATE KEY", so perhaps two files',
   ],
-  [{ tls: { ca: Uint8Array.of(0x30, 0x82, 1, 0x31) } }, "it looks like DER, which this converts: openssl x509 -inform DER"],
-  [{ tls: { crl: certificate } }, 'Cannot use tls.crl: it holds no "X509 CRL" in PEM; it holds a "CERTIFICATE"'],
+  [{ tls: { ca: Uint8Array.of(0x30, 0x82, 1, 0x31) } }, "it looks like DER; convert it with: openssl x509 -inform DER"],
+  [{ tls: { crl: certificate } }, 'Cannot use tls.crl: it contains no "X509 CRL" in PEM; it contains a "CERTIFICATE"'],
   [{ tls: { cert: certificate } }, "Cannot use tls.cert without its private key: give it as tls.key"],
   [{ tls: { key } }, "Cannot use tls.key without tls.cert"],
   [{ tls: { passphrase: "secret" } }, "Cannot use tls.passphrase without tls.cert and tls.key"],
@@ -59,7 +59,7 @@ test("a password that travels unencrypted to another machine is worth a warning"
   const [user, password] = ["alice", "secret"];
   for (const options of [{ bootstrap: "127.0.0.1:9093" }, { bootstrap: "a.example", tls: true }, { bootstrap: "a.example" }])
     await new Ottla({ ...options, user, password, logger }).close();
-  expect(warnings).toEqual(["everybody on the way can read the credentials of this client: use the option tls"]);
+  expect(warnings).toEqual(["the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls"]);
 });
 
 const refusal = { code: "SASL_AUTHENTICATION_FAILED", message: "the password is wrong" };

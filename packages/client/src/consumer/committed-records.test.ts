@@ -106,7 +106,7 @@ test("a reader begins where an open transaction leaves the group, once that is d
   expect(await cluster.run(successor)).toEqual(["3", "4"]);
   const member = cluster.client().consumer({ group: "g", topics: ["t"] });
   const refused = producer.transaction((tx) => void tx.commitOffsets(member));
-  await expect(cluster.run(refused)).rejects.toThrow("make it with autoCommit: false");
+  await expect(cluster.run(refused)).rejects.toThrow("create it with autoCommit: false");
 });
 
 test("that a group waits for a transaction is logged at once and then every minute, however many partitions wait", async () => {

@@ -134,7 +134,7 @@ describe("the end of a consumer", () => {
     };
     await cluster.run(program());
     expect(errors).toEqual([
-      "the consumer was closed before it had begun to read. If that was not intended, await its run, runExactlyOnce or loop",
+      "the consumer was closed before it had begun to read. If that was not intended, await run or runExactlyOnce, or finish the for await loop, before closing it",
     ]);
   });
 
@@ -158,7 +158,7 @@ describe("the end of a consumer", () => {
     [{ assign: [0, 0].map((partition) => ({ topic: "t", partition })) }, "Cannot use assign: it names t-0 twice"],
     [{ assign: ["t"], autoCommit: true }, "Cannot use autoCommit: true without a group"],
     [{ assign: ["t"], offsetReset: "first" }, 'Cannot use offsetReset: "first": it must be one of "earliest", "latest", "none"'],
-    [{ assign: ["t"], groop: "g" }, "Cannot use the consumer option groop: there is none; did you mean group?"],
+    [{ assign: ["t"], groop: "g" }, "Cannot use the consumer option groop: there is no such option; did you mean group?"],
   ])("refuses %o at once", async (options, message) => {
     await using cluster = await FakeCluster.start();
     expect(() => cluster.client().consumer(options as never)).toThrow(OptionError);

@@ -68,7 +68,7 @@ describe("when the cluster has lost records that were read", () => {
     await fill(cluster, "t", ["a", "b"]);
     const error = await failure(cluster, consumer.run({ eachRecord: () => {} }));
     expect(error.message).toBe(
-      "Cannot consume t-0 from offset 30: the cluster has lost the records from offset 20 on that were read, and offsetReset is none; seek to offset 20 to read what has taken their place, or set offsetReset to earliest or latest",
+      "Cannot consume t-0 from offset 30: the cluster has lost records that were already read, from offset 20 on, and offsetReset is none; seek to offset 20 to read the records that replaced them, or set offsetReset to earliest or latest",
     );
     await cluster.run(consumer.seek({ topic: "t", partition: 0 }, 20));
     expect(await read(cluster, consumer, 2)).toEqual(["a", "b"]);

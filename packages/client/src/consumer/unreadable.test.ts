@@ -24,7 +24,7 @@ describe("an offset that is not in the log", () => {
     const error = await failure(cluster, consumer.run({ eachRecord: () => {} }));
     expect(error).toBeInstanceOf(ConsumeError);
     expect(error.message).toBe(
-      "Cannot consume t-0 from offset 4: it holds 10 to 30 (exclusive), and offsetReset is none; seek to an offset in that range, or set offsetReset to earliest or latest",
+      "Cannot consume t-0 from offset 4: the log has offsets 10 to 30 (exclusive), and offsetReset is none; seek to an offset in that range, or set offsetReset to earliest or latest",
     );
     await cluster.run(consumer.seekAll(28));
     expect(await read(cluster, consumer, 2)).toEqual(["28", "29"]);
@@ -61,7 +61,7 @@ describe("an offset that is not in the log", () => {
     await using cluster = await trimmed();
     const consumer = cluster.client().consumer({ assign: [{ topic: "t", offset: 99 }], offsetReset: "none", until: "end" });
     const error = await failure(cluster, consumer.run({ eachRecord: () => {} }));
-    expect(error.message).toContain("Cannot consume t-0 from offset 99: it holds 10 to 30 (exclusive), and offsetReset is none");
+    expect(error.message).toContain("Cannot consume t-0 from offset 99: the log has offsets 10 to 30 (exclusive), and offsetReset is none");
   });
 });
 
@@ -80,7 +80,7 @@ describe("a log that cannot be read", () => {
     expect(error).toBeInstanceOf(ConsumeError);
     expect(error).toMatchObject({ error: "KAFKA_STORAGE_ERROR", topic: "t", partition: 0 });
     expect(error.message).toBe(
-      `Cannot fetch t-0 from offset ${from}: Cannot read offsets ${from} to ${until - 1}: 0.log is damaged (the same for 10 s; seek past it to read on)`,
+      `Cannot fetch t-0 from offset ${from}: Cannot read offsets ${from} to ${until - 1}: 0.log is damaged (this error has lasted 10 s; seek past this offset to continue)`,
     );
     expect(values).toEqual(numbers(from));
     await cluster.run(consumer.seek({ topic: "t", partition: 0 }, until));
@@ -100,7 +100,7 @@ describe("a log that cannot be read", () => {
       await new Promise<void>((resolve) => cluster.clock.after(20, resolve));
     };
     const error = await failure(cluster, consumer.run({ eachRecord }));
-    expect(error.message).toBe("Cannot fetch t-0 from offset 0: as scripted (the same for 10 s; seek past it to read on)");
+    expect(error.message).toBe("Cannot fetch t-0 from offset 0: as scripted (this error has lasted 10 s; seek past this offset to continue)");
     expect(last).toBeLessThan(1_000);
     const controller = new AbortController();
     cluster.clock.after(1_000, () => controller.abort());

@@ -14,7 +14,7 @@ test("a compacted topic gets the records with a key, and only those without one 
   const sends = records.map((record) => producer.send("t", record));
   const [all, ...each] = await cluster.run(Promise.allSettled([sendAll, ...sends]));
   const message =
-    'Cannot send a record without a key to "t": the topic is compacted (cleanup.policy), which keeps the last record of each key; set its key';
+    'Cannot send a record without a key to "t": the topic is compacted (cleanup.policy), which keeps the last record of each key; give the record a key';
   const refused = { name: "ProduceError", error: "INVALID_RECORD", outcome: "not-appended", message };
   expect(each).toMatchObject([{ value: { offset: 2 } }, { reason: refused }, { value: { offset: 3 } }]);
   expect(all).toMatchObject({
@@ -45,7 +45,7 @@ test("records that a broker refuses for good are not said to be worth another at
   expect(one).toMatchObject({
     reason: {
       message:
-        "Cannot deliver 2 records to t-0: broker 1 (broker1:9093): as scripted. They are certainly not in the log; those that are correct may be sent again",
+        "Cannot deliver 2 records to t-0: broker 1 (broker1:9093): as scripted. They are certainly not in the log; the valid ones may be sent again",
     },
   });
 });

@@ -199,7 +199,7 @@ describe("a producer", () => {
     expect((await cluster.run(producer.send("t", { value: "y" }))).offset).toBe(21);
     const huge = await failure(cluster, producer.send("t", { value: new Uint8Array(9_000_000) }));
     expect(huge.message).toBe(
-      'Cannot send a record of 9000032 bytes to "t": no message may exceed 8323072 bytes; split it, or store it elsewhere and send where',
+      'Cannot send a record of 9000032 bytes to "t": no message may exceed 8323072 bytes; split it, or store it elsewhere and send a reference to it',
     );
   });
 
@@ -367,10 +367,10 @@ describe("a producer", () => {
   test.each([
     [{ lingerMs: -1 }, "Cannot use lingerMs: -1: it must be a whole number from 0 to 60000 ms"],
     [{ compression: "brotli" }, 'Cannot use compression: "brotli": it must be one of "none", "gzip", "snappy", "lz4", "zstd"'],
-    [{ lingerms: 1 }, "Cannot use the producer option lingerms: there is none; did you mean lingerMs?"],
+    [{ lingerms: 1 }, "Cannot use the producer option lingerms: there is no such option; did you mean lingerMs?"],
     [
       { acks: 1, idempotent: true },
-      'Cannot use idempotent: true with acks: 1: only acks: "all" tells that a record is safe; drop one of the two',
+      'Cannot use idempotent: true with acks: 1: idempotence requires acks: "all"; remove one of the two options',
     ],
   ])("refuses %o at once", async (options, message) => {
     await using cluster = await FakeCluster.start();

@@ -29,7 +29,7 @@ test.each<[string, (client: Ottla) => unknown]>([
   const client = cluster.client();
   const error: unknown = await cluster.run((async () => await use(client))().catch((reason: unknown) => reason));
   expect(error).toBeInstanceOf(OptionError);
-  expect(error).toMatchObject({ option: "topic", message: 'Cannot use topic "": a topic has a name' });
+  expect(error).toMatchObject({ option: "topic", message: 'Cannot use topic "": a topic name must not be empty' });
   expect(cluster.calls).toEqual([]);
 });
 

@@ -69,19 +69,19 @@ test("rules are added once, and each that is refused leaves the others alone", (
 });
 
 test.for<[string, Partial<pb.Acl>, string]>([
-  ["an unknown type", { resourceType: 9 }, "There is no type of resource 9"],
+  ["an unknown type", { resourceType: 9 }, "There is no resource type 9"],
   [
     "writing to a group",
     { resourceType: group, operation: write },
-    "Nobody can write a group: a rule about one is for all, read, delete, describe",
+    "The operation write does not apply to a group; valid operations are all, read, delete, describe",
   ],
-  ["an empty name", { resource: "" }, "* stands for all of a type"],
-  ["a star for a prefix", { resource: "orders-*" }, "begin with orders- write that, with the pattern type PREFIXED"],
-  ["a star as a prefix", { resource: "*", prefixed: true }, "for all topics write *, with the pattern type LITERAL"],
+  ["an empty name", { resource: "" }, "use * for all resources of a type"],
+  ["a star for a prefix", { resource: "orders-*" }, "begin with orders-, use that prefix with the pattern type PREFIXED"],
+  ["a star as a prefix", { resource: "*", prefixed: true }, "for all topics, use * with the pattern type LITERAL"],
   ["an impossible topic", { resource: "my orders" }, 'No topic can have the name "my orders"'],
   ["a long name", { resourceType: group, resource: "x".repeat(1025) }, "at most 1024 characters, not 1025"],
   ["another cluster", { resourceType: cluster, operation: alter }, "The cluster's only name is kafka-cluster"],
-  ["a principal without a type", { principal: "alice" }, 'A principal is User: and a name, or User:* for everybody, not "alice"'],
+  ["a principal without a type", { principal: "alice" }, 'A principal must be User:NAME, or User:* for everybody, not "alice"'],
   ["a long principal", { principal: `User:${"x".repeat(10_000)}` }, "at most 1024 characters, not 10005"],
   ["a host's name", { host: "example.org" }, "a network such as 10.0.0.0/8"],
   ["a network without end", { host: "10.0.0.0/33" }, "10.0.0.0/33"],

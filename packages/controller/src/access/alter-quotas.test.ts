@@ -36,9 +36,9 @@ test("values are set, replaced and removed one by one; an entity without any is 
 test.for<[string, Partial<pb.QuotaChange>, string]>([
   ["nobody", { entity: [] }, "a quota is for user, client-id, both, or ip"],
   ["an address and a user", { entity: [alice, { type: "ip", name: "::1" }] }, "a quota is for"],
-  ["a network", { entity: [{ type: "ip", name: "10.0.0.0/8" }] }, '"10.0.0.0/8" is no IP address'],
+  ["a network", { entity: [{ type: "ip", name: "10.0.0.0/8" }] }, '"10.0.0.0/8" is not an IP address'],
   ["a name of 1 025 characters", { entity: [{ type: "user", name: "x".repeat(1025) }] }, "1 to 1024 characters, not 1025"],
-  ["connections of a user", { set: [{ key: "connection_creation_rate", value: "1" }] }, 'no quota "connection_creation_rate" here'],
+  ["connections of a user", { set: [{ key: "connection_creation_rate", value: "1" }] }, 'no quota "connection_creation_rate" for this entity'],
   ["nothing", { set: [{ key: "producer_byte_rate", value: "0" }] }, 'above 0, not "0"'],
   ["endlessly much", { set: [{ key: "producer_byte_rate", value: "Infinity" }] }, "above 0"],
 ])("%s cannot be limited", ([, change, message]) => {

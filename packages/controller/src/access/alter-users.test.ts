@@ -35,7 +35,7 @@ test.each<[ErrorName, Partial<pb.CredentialChange>, string]>([
   ["UNACCEPTABLE_CREDENTIAL", { user: "" }, "must not be empty"],
   ["UNACCEPTABLE_CREDENTIAL", { user: "x".repeat(256) }, "at most 255 are allowed"],
   ["UNACCEPTABLE_CREDENTIAL", { user: "a\nb" }, "control character"],
-  ["UNACCEPTABLE_CREDENTIAL", { user: "ANONYMOUS" }, "a meaning of its own"],
+  ["UNACCEPTABLE_CREDENTIAL", { user: "ANONYMOUS" }, "a special meaning in ACLs"],
   ["UNSUPPORTED_SASL_MECHANISM", { mechanism: 3 }, "1 (SCRAM-SHA-256) and 2 (SCRAM-SHA-512)"],
   ["RESOURCE_NOT_FOUND", { remove: true }, 'User "alice" has no credential for SCRAM-SHA-256'],
 ])("%s is the answer to %o", (error, fields, text) => {

@@ -131,7 +131,7 @@ test("invalid replicas are refused with a reason", () => {
     [[], "it needs at least one replica"],
     [[1, 1], "broker 1 is named twice"],
     [[1, 9], "broker 9 is not registered"],
-    [[1, 4], "broker 4 is being drained; cancel that first or choose another"],
+    [[1, 4], "broker 4 is being drained; cancel the drain first or choose another broker"],
   ] as const) {
     const refused = reassign(decisions, [...replicas]);
     expect(errorName(refused.errorCode)).toBe("INVALID_REPLICA_ASSIGNMENT");
@@ -202,7 +202,7 @@ test("a drain whose new broker dies says that it is stuck; the move is cancelled
   decisions.entry((draft) => void fence(draft, decisions.environment, 4, epochOf(decisions, 4), "gone for good"));
   const [stuck] = drain(3).stuck;
   expect(stuck?.errorMessage).toBe(
-    "t-0 moves to broker 4, which is not live: start it, or cancel this move, and the drain chooses another broker",
+    "t-0 is moving to broker 4, which is not live: start it, or cancel this move so that the drain chooses another broker",
   );
   expect(reassign(decisions, [], { cancel: true }).errorCode).toBe(0);
   expect(only(decisions)).toMatchObject({ replicas: [1, 2, 3], adding: [], removing: [], isr: [1, 2, 3] });
@@ -254,7 +254,7 @@ test("a replication factor is raised and lowered, and refused above the brokers 
   expect(alter(3, true)).toMatchObject({ errorCode: 0, reply: { value: { partitions: [{}, {}, {}] } } });
   expect(decisions.state.digest).toEqual(before);
   expect(errorName(alter(4, true).errorCode)).toBe("INVALID_REPLICATION_FACTOR");
-  expect(alter(4).errorMessage).toContain("4 replicas: 3 of 3 registered brokers can take new ones");
+  expect(alter(4).errorMessage).toContain("4 replicas: 3 of 3 registered brokers can accept new replicas");
   expect(errorName(alter(0).errorCode)).toBe("INVALID_REPLICATION_FACTOR");
   expect(alter(3).errorCode).toBe(0);
   expect(decisions.partitions("t").map(({ adding }) => adding.length)).toEqual([2, 2, 2]);

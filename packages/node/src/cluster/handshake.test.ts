@@ -77,9 +77,9 @@ describe("a node that is dialled", () => {
       { "ottla-protocol": "2-3" },
       2,
       "UNSUPPORTED_PROTOCOL",
-      "speaks versions 1-1 of the protocol between nodes, the dialling node versions 2-3",
+      "speaks versions 1-1 of the protocol between nodes, but the dialling node speaks versions 2-3",
     ],
-    ["no protocol", { "ottla-protocol": "" }, 2, "UNSUPPORTED_PROTOCOL", "run versions that have one in common"],
+    ["no protocol", { "ottla-protocol": "" }, 2, "UNSUPPORTED_PROTOCOL", "run releases that have a protocol version in common"],
     [
       "its own id",
       { "ottla-node-id": "2" },
@@ -87,8 +87,8 @@ describe("a node that is dialled", () => {
       "INVALID_REGISTRATION",
       "Another process with node.id=2 runs at two:9095; give this node",
     ],
-    ["itself", { "ottla-node-id": "2", "ottla-process": "this" }, null, "WRONG_NODE", "two:9095 is its own address; take it off its lists"],
-    ["no id", { "ottla-node-id": "x" }, 2, "INVALID_REQUEST", "needs ottla-node-id"],
+    ["itself", { "ottla-node-id": "2", "ottla-process": "this" }, null, "WRONG_NODE", "two:9095 is its own address; remove it from the addresses that this node dials"],
+    ["no id", { "ottla-node-id": "x" }, 2, "INVALID_REQUEST", "needs the dialling node's id in ottla-node-id"],
   ])("refuses by name: %s", async (_, attributes, expected, code, text) => {
     const { nodes, dial } = await nodeTwo();
     let heard = 0;
@@ -144,7 +144,7 @@ describe("the wrong listener", () => {
       { "ottla-node-id": "1" },
       new AbortController().signal,
     );
-    await expect(dialled).rejects.toThrow("one:7 is no listener for nodes; name the address of node.listeners of node 2");
+    await expect(dialled).rejects.toThrow("one:7 is not a listener for nodes; use the node.listeners address of node 2");
     await expect(dial({}, 2, services.raft, 8)).rejects.toMatchObject({ reason: { kind: "refused" } });
   });
 

@@ -149,7 +149,7 @@ test("consecutive batches are iterated in order, and an incomplete one is refuse
     [1, second.length],
   ]);
   expect(() => [...batches(both.subarray(0, both.length - 1))]).toThrow(
-    `Cannot read the record batch at byte ${first.length}: it has ${second.length} bytes, ${second.length - 1} are left`,
+    `Cannot read the record batch at byte ${first.length}: its size is ${second.length} bytes, but only ${second.length - 1} are left`,
   );
 });
 
@@ -199,7 +199,7 @@ test("the error for a codec that is not installed names its package", async () =
 test("invalid records are refused at encoding", () => {
   expect(() => encodeBatchSync([])).toThrow("without records");
   expect(() => encodeBatchSync([{ key: null, value: null, timestamp: 1.5 }])).toThrow(
-    "Cannot encode record 0: its timestamp 1.5 is no whole number",
+    "Cannot encode record 0: its timestamp 1.5 is not a whole number",
   );
   expect(() =>
     encodeBatchSync([

@@ -48,9 +48,9 @@ test("unusual but harmless values of other clients are accepted: a leader epoch,
 });
 
 test.each<[string, Uint8Array, string, string]>([
-  ["nothing at all", new Uint8Array(0), "INVALID_RECORD", "there is none; send exactly one for each partition"],
-  ["a part of a header", good().subarray(0, 60), "CORRUPT_MESSAGE", "60 bytes came, the header alone has 61"],
-  ["a batch above the limit", new Uint8Array(1001), "MESSAGE_TOO_LARGE", "it has 1001 bytes and the topic takes 1000"],
+  ["nothing at all", new Uint8Array(0), "INVALID_RECORD", "the request contains no batch; send exactly one for each partition"],
+  ["a part of a header", good().subarray(0, 60), "CORRUPT_MESSAGE", "only 60 bytes were received, but the header needs 61"],
+  ["a batch above the limit", new Uint8Array(1001), "MESSAGE_TOO_LARGE", "it has 1001 bytes and the topic accepts at most 1000"],
   ["an old format", changed((words) => words.setInt8(16, 1)), "INVALID_RECORD", "it has format version 1 and only 2 is accepted"],
   [
     "a short message of an old format",
@@ -58,10 +58,10 @@ test.each<[string, Uint8Array, string, string]>([
     "INVALID_RECORD",
     "it has format version 0 and only 2 is accepted",
   ],
-  ["a cut batch", good().subarray(0, 70), "CORRUPT_MESSAGE", `its length says ${good().length} bytes and 70 came`],
+  ["a cut batch", good().subarray(0, 70), "CORRUPT_MESSAGE", `it declares a size of ${good().length} bytes, but 70 were received`],
   ["two batches", new Uint8Array([...good(), ...good()]), "INVALID_RECORD", `${good().length} bytes follow it`],
-  ["an impossible length", changed((words) => words.setInt32(8, -5)), "CORRUPT_MESSAGE", "its length says 7 bytes"],
-  ["a wrong CRC", good().with(70, 99), "CORRUPT_MESSAGE", "its CRC-32C is not that of its bytes"],
+  ["an impossible length", changed((words) => words.setInt32(8, -5)), "CORRUPT_MESSAGE", "it declares a size of 7 bytes"],
+  ["a wrong CRC", good().with(70, 99), "CORRUPT_MESSAGE", "its CRC-32C does not match its bytes"],
   ["a base offset", changed((words) => words.setInt32(4, 3)), "INVALID_RECORD", "its base offset is 3; a producer sends 0"],
   ["no records", changed((words) => words.setInt32(57, 0)), "INVALID_RECORD", "it has no records"],
   [
@@ -77,7 +77,7 @@ test.each<[string, Uint8Array, string, string]>([
       words.setInt32(23, 1_999_999);
     }),
     "INVALID_RECORD",
-    "it says 2000000 records and its",
+    "it declares 2000000 records, but at most",
   ],
   ["a control batch", changed((words) => words.setInt16(21, 0x20)), "INVALID_RECORD", "it is a control batch, which only a broker writes"],
   ["append time", changed((words) => words.setInt16(21, 0x08)), "INVALID_TIMESTAMP", "which only a broker sets"],
@@ -86,7 +86,7 @@ test.each<[string, Uint8Array, string, string]>([
     "an unknown compression",
     changed((words) => words.setInt16(21, 5)),
     "UNSUPPORTED_COMPRESSION_TYPE",
-    "it has compression 5, known are 0 to 4",
+    "it has compression 5, expected 0 to 4",
   ],
   [
     "a producer without sequence",
@@ -105,17 +105,17 @@ test.each<[string, Uint8Array, string, string]>([
     "it is transactional and has no producer id",
   ],
   ["a timestamp beyond 2^53", changed((words) => words.setBigInt64(35, 2n ** 60n)), "INVALID_RECORD", "timestamps 1 and"],
-  ["a record longer than the batch", changed((words) => words.setInt8(78, 34)), "INVALID_RECORD", "of 17 bytes, 16 are left"],
-  ["a record without a byte", changed((words) => words.setInt8(78, 0)), "INVALID_RECORD", "of 0 bytes"],
-  ["a value longer than its record", changed((words) => words.setInt8(66, 24)), "INVALID_RECORD", "a length of 12"],
+  ["a record longer than the batch", changed((words) => words.setInt8(78, 34)), "INVALID_RECORD", "invalid length 17 (16 bytes are left)"],
+  ["a record without a byte", changed((words) => words.setInt8(78, 0)), "INVALID_RECORD", "invalid length 0"],
+  ["a value longer than its record", changed((words) => words.setInt8(66, 24)), "INVALID_RECORD", "invalid length 12"],
   [
     "a value shorter than its record",
     changed((words) => words.setInt8(66, 18)),
     "INVALID_RECORD",
-    "one that ends at byte 78, and its fields at 77",
+    "a record ends at byte 78, but its fields end at byte 77",
   ],
-  ["a value of impossible length", changed((words) => words.setInt8(66, 3)), "INVALID_RECORD", "a length of -2"],
-  ["more headers than its record has room for", changed((words) => words.setInt8(77, 2)), "INVALID_RECORD", "1 headers"],
+  ["a value of impossible length", changed((words) => words.setInt8(66, 3)), "INVALID_RECORD", "invalid length -2"],
+  ["more headers than its record has room for", changed((words) => words.setInt8(77, 2)), "INVALID_RECORD", "invalid header count 1"],
   ["an offset that is not the record's", changed((words) => words.setInt8(81, 4)), "INVALID_RECORD", "record 1 has offset delta 2"],
   [
     "more records than it says",
@@ -124,7 +124,7 @@ test.each<[string, Uint8Array, string, string]>([
       words.setInt32(23, 0);
     }),
     "INVALID_RECORD",
-    "17 bytes follow the last one",
+    "17 bytes follow the last record",
   ],
 ])("%s is refused, and the error says that nothing was appended", (_what, batch, error, message) => {
   expect(refusal(batch)).toMatchObject({ error, message: expect.stringContaining(message), notAppended: true });

@@ -28,10 +28,10 @@ test.each([
 test.each([
   ["localhost:65536", 'has port 65536 in "localhost:65536"; a port is a number from 0 to 65535'],
   ["localhost", "write host:port"],
-  ["::1:9093", "an IPv6 address stands in brackets, as in [::1]:9093"],
+  ["::1:9093", "write an IPv6 address in brackets, as in [::1]:9093"],
   ["http://localhost:9093", "has the listener name HTTP, which must be GRPC or PLAINTEXT"],
-  ["SSL://localhost:9093", "what the listener speaks is set by grpc.security.protocol"],
-  ["SASL_PLAINTEXT://localhost:9093", "what the listener speaks is set by grpc.security.protocol"],
+  ["SSL://localhost:9093", "the listener's security protocol is set by grpc.security.protocol"],
+  ["SASL_PLAINTEXT://localhost:9093", "the listener's security protocol is set by grpc.security.protocol"],
   ["localhost:1,localhost:1", "names localhost:1 twice"],
   ["user@host:1", "which is not host:port"],
   ["", "must be host:port"],
@@ -42,7 +42,7 @@ test.each([
 test("an advertised address has a host and a port that can be dialled", () => {
   expect(load("grpc.advertised.listeners", "kafka-1:9093").config.grpcAdvertisedListeners).toEqual([{ host: "kafka-1", port: 9093 }]);
   expect(() => load("grpc.advertised.listeners", "kafka-1:0")).toThrow("a port is a number from 1 to 65535");
-  expect(() => load("grpc.advertised.listeners", ":9093")).toThrow("name the host that clients dial");
+  expect(() => load("grpc.advertised.listeners", ":9093")).toThrow("specify the host that clients connect to");
 });
 
 test("an empty http.listeners turns the HTTP listener off", () => {

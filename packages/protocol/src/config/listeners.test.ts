@@ -20,13 +20,13 @@ test.each([
 });
 
 test.each([
-  [{ listeners: "SSL://localhost:9092" }, "makes the listener SSL speak SSL, which takes a certificate; set ssl.keystore.location"],
+  [{ listeners: "SSL://localhost:9092" }, "makes the listener SSL use SSL, which requires a certificate; set ssl.keystore.location"],
   [{ listeners: "SASL_PLAINTEXT://h:1", "sasl.enabled.mechanisms": "GSSAPI" }, "no client could authenticate at listener SASL_PLAINTEXT"],
   [{ listeners: "SASL_PLAINTEXT://h:1", "sasl.enabled.mechanisms": "OAUTHBEARER" }, "needs sasl.oauthbearer.jwks.endpoint.url"],
   [{ "sasl.oauthbearer.jwks.endpoint.url": "keys.json" }, "must be a URL that begins with https:// or file:///"],
   [
     { listeners: "INSIDE://localhost:9092" },
-    "listener.security.protocol.map does not say what it speaks; add INSIDE:SSL or INSIDE:PLAINTEXT there",
+    "listener.security.protocol.map has no protocol for it; add INSIDE:SSL or INSIDE:PLAINTEXT there",
   ],
   [{ listeners: "localhost:1,localhost:2" }, "has the listener name PLAINTEXT twice"],
   [{ listeners: "PLAINTEXT://h:1,SSL://h:1" }, "has the address h:1 twice"],
@@ -35,9 +35,9 @@ test.each([
   [{ listeners: "" }, "must be NAME://host:port"],
   [{ listeners: "CONTROLLER://localhost:9093" }, "must be NAME://host:port"],
   [{ "advertised.listeners": "localhost:0" }, "a port is a number from 1 to 65535"],
-  [{ "advertised.listeners": ":9092" }, "name the host that clients dial"],
-  [{ "advertised.listeners": "0.0.0.0:9092" }, "names 0.0.0.0, which no client can dial"],
-  [{ "advertised.listeners": "OTHER://h:9092" }, "has OTHER, which is no name in listeners (PLAINTEXT)"],
+  [{ "advertised.listeners": ":9092" }, "specify the host that clients connect to"],
+  [{ "advertised.listeners": "0.0.0.0:9092" }, "names 0.0.0.0, which no client can connect to"],
+  [{ "advertised.listeners": "OTHER://h:9092" }, "has OTHER, which is not defined in listeners (PLAINTEXT)"],
   [{ "listener.security.protocol.map": "INSIDE:TLS" }, "the protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"],
   [{ "listener.security.protocol.map": "INSIDE" }, 'has the entry "INSIDE"'],
   [{ "listener.security.protocol.map": "A:PLAINTEXT,A:SSL" }, "names A twice"],
@@ -62,10 +62,10 @@ test("a listener that other machines can reach causes a warning", () => {
 test("a listener that authenticates without encryption causes a warning of its own", () => {
   const warnings = load({ listeners: "SASL_PLAINTEXT://:9092" }).warnings.join();
   expect(warnings).toContain(
-    "authenticates clients WITHOUT ENCRYPTION: passwords and tokens (PLAIN) and all records can be read on the way",
+    "authenticates clients WITHOUT ENCRYPTION: passwords and tokens (PLAIN) and all records can be read in transit",
   );
   expect(warnings).not.toContain("OR AUTHENTICATION");
-  expect(load({ "sasl.enabled.mechanisms": "GSSAPI,PLAIN" }).warnings.join()).toContain("GSSAPI is not offered here");
+  expect(load({ "sasl.enabled.mechanisms": "GSSAPI,PLAIN" }).warnings.join()).toContain("GSSAPI is not supported");
 });
 
 test("the environment variables of a Kafka container configure the listeners", () => {
@@ -92,7 +92,7 @@ test("the environment variables of a Kafka container configure the listeners", (
   expect(messages).toMatch(/inter\.broker\.listener\.name .* has no effect here: brokers reach each other through node\.listeners/);
   expect(messages).toMatch(/controller\.listener\.names .* has no effect here: controllers are reached through node\.listeners/);
   expect(messages).toMatch(
-    /external\.plain\.sasl\.jaas\.config .* has no effect here: users are kept with the cluster; add them with: ottla user/,
+    /external\.plain\.sasl\.jaas\.config .* has no effect here: users are stored in the cluster metadata; add them with: ottla user/,
   );
   expect(messages).not.toContain("secret");
 });

@@ -165,14 +165,14 @@ test("quotes around a value are removed, in a file and in the environment", () =
 test.each([
   [
     "num.partitions=3 # per topic",
-    'num.partitions=3 # per topic (server.properties line 2) has the comment "# per topic" behind the value',
+    'num.partitions=3 # per topic (server.properties line 2) has the comment "# per topic" after the value',
   ],
-  ['data.dir="./a" # here', 'has the comment "# here" behind the value; write it on a line of its own'],
+  ['data.dir="./a" # here', 'has the comment "# here" after the value; write it on a line of its own'],
   [
     "data.dir=C:\\Users\\tom\\new",
-    "data.dir=C:\\Users\\tom\\new (server.properties line 2) has a lone backslash, \\U; write \\\\ for each",
+    "data.dir=C:\\Users\\tom\\new (server.properties line 2) has an unescaped backslash, \\U; write \\\\ for each",
   ],
-  ["data.dir=D:\\new", "has a lone backslash, \\n"],
+  ["data.dir=D:\\new", "has an unescaped backslash, \\n"],
 ])("%s is refused with its name and line", (line, text) => {
   expect(refusal(file(`# as people write it\n${line}\n`))).toContain(text);
 });
@@ -233,7 +233,7 @@ describe("log.retention", () => {
 
   test("an error about hours names the written value and the resulting milliseconds", () => {
     expect(refusal(flags("log.retention.hours=-2"))).toContain(
-      "log.retention.hours=-2 (flag --log.retention.hours) makes log.retention.ms=-2, which must be",
+      "log.retention.hours=-2 (flag --log.retention.hours) is equivalent to log.retention.ms=-2, which must be",
     );
   });
 });
@@ -269,12 +269,12 @@ describe("values that must fit together", () => {
     [
       ["process.roles=broker", "controller.quorum.voters=2@h:9095"],
       ["process.roles=broker", "controller.quorum.voters=1@h:9095"],
-      "leaves out controller, but controller.quorum.voters names node 1",
+      "does not include controller, but controller.quorum.voters names node 1",
     ],
     [["process.roles=broker", "controller.quorum.bootstrap.servers=h:9095"], ["process.roles=broker"], "this node needs controllers"],
     [["controller.quorum.voters=1@h:9095"], ["controller.quorum.voters=1@0.0.0.0:9095"], "names 0.0.0.0 for node 1"],
-    [["node.advertised.listeners=h:1"], ["node.advertised.listeners=[::]:1"], "which no node can dial"],
-    [["grpc.advertised.listeners=h:1"], ["grpc.advertised.listeners=0.0.0.0:1"], "which no client can dial"],
+    [["node.advertised.listeners=h:1"], ["node.advertised.listeners=[::]:1"], "which no node can connect to"],
+    [["grpc.advertised.listeners=h:1"], ["grpc.advertised.listeners=0.0.0.0:1"], "which no client can connect to"],
   ])("%j is accepted, %j is refused", (good, bad, text) => {
     expect(refusal(flags(...good))).toBe("accepted");
     expect(refusal(flags(...bad))).toContain(text);
@@ -321,7 +321,7 @@ test.each([
   ["process.roles=broker,observer", 'has the role "observer"'],
   ["auto.create.topics.enable=yes", "must be true or false"],
   ["log.level=loud", "must be one of debug, info, warn, error, silent"],
-  ["data.dir=", "must be a text that is not empty"],
+  ["data.dir=", "must be a non-empty string"],
   ["log.flush.policy=interval:0", "must be commit, os, or interval:<ms> with 1 to 86400000"],
   ["log.flush.policy=interval:86400001", "must be commit, os, or interval:<ms> with 1 to 86400000"],
   ["log.segment.bytes=1GB", "written in digits without a unit"],

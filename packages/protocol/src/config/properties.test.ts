@@ -50,7 +50,7 @@ test("a property stands on the line where it begins", () => {
 });
 
 test("a broken unicode escape is named", () => {
-  expect(parseProperties("data.dir=C:\\users\\me")[0]?.problem).toContain("\\u takes four hexadecimal digits");
+  expect(parseProperties("data.dir=C:\\users\\me")[0]?.problem).toContain("\\u must be followed by four hexadecimal digits");
   expect(parseProperties("data.dir=C:\\\\users")[0]).toEqual({
     name: "data.dir",
     value: "C:\\users",

@@ -52,7 +52,7 @@ test("clients with a password are asked for a certificate only by a setting of t
 
 test("a setting for a listener that does not exist is worth a warning", () => {
   expect(settings("listener.name.extrenal.ssl.client.auth=required").warnings).toEqual([
-    "listener.name.extrenal.… has no effect, because no listener has this name; there are plaintext, grpc, http, node",
+    "listener.name.extrenal.… has no effect, because no listener has this name; the listeners are plaintext, grpc, http, node",
   ]);
 });
 
@@ -80,10 +80,10 @@ test("rules for principals are shown as they were written", () => {
 });
 
 test.each([
-  [["grpc.security.protocol=SSL"], "makes the listener grpc speak SSL, which takes a certificate; set ssl.keystore.location"],
+  [["grpc.security.protocol=SSL"], "makes the listener grpc use SSL, which requires a certificate; set ssl.keystore.location"],
   [["http.security.protocol=SSL", "listener.name.http.ssl.client.auth=none"], "set listener.name.http.ssl.keystore.location"],
-  [[...own, "node.security.protocol=SSL"], "which takes the authority that signs them; set ssl.truststore.location"],
-  [[...own, "grpc.security.protocol=SSL", "ssl.client.auth=requested"], "which takes the authority that signs them"],
+  [[...own, "node.security.protocol=SSL"], "which requires the certificate of their CA; set ssl.truststore.location"],
+  [[...own, "grpc.security.protocol=SSL", "ssl.client.auth=requested"], "which requires the certificate of their CA"],
 ])("%j is refused with what is missing", (lines, text) => {
   expect(() => settings(...lines)).toThrow(text);
 });

@@ -108,12 +108,12 @@ describe("topic settings are checked before they are stored", () => {
     ["min.cleanable.dirty.ratio", "1.01", "a number from 0 to 1"],
     ["remote.storage.enable", "true", "must be false: there is no tiered storage"],
     ["preallocate", "1", "must be true or false"],
-    ["leader.replication.throttled.replicas", "1", "partition:broker with commas between them"],
-    ["leader.replication.throttled.replicas", "0:1,*", "partition:broker with commas between them"],
+    ["leader.replication.throttled.replicas", "1", "partition:broker pairs separated by commas"],
+    ["leader.replication.throttled.replicas", "0:1,*", "partition:broker pairs separated by commas"],
     ["compression.gzip.level", "0", "except 0"],
     ["retention.mss", "1", 'Topics have no setting "retention.mss"; did you mean retention.ms?'],
-    ["log.segment.bytes", "1", "the topic's is segment.bytes"],
-    ["log.retention.ms", "1", "Topics have no setting \"log.retention.ms\", that is a node's name for it; the topic's is retention.ms"],
+    ["log.segment.bytes", "1", "the topic setting is called segment.bytes"],
+    ["log.retention.ms", "1", "Topics have no setting \"log.retention.ms\"; that is the name of the node setting, and the topic setting is called retention.ms"],
     ["constructor", "1", 'Topics have no setting "constructor"'],
   ])("%s=%s is refused", (name, value, text) => {
     const message = refusal(() => checkTopicConfig(name, value));
@@ -195,10 +195,10 @@ test.each([
   [".", "directory"],
   ["..", "directory"],
   ["a".repeat(250), "has 250 characters, the limit is 249"],
-  ["a b", 'holds " "'],
-  ["a/b", 'holds "/"'],
-  ["ä", 'holds "ä"'],
-  ["a\n", 'holds "\\n"'],
+  ["a b", 'contains " "'],
+  ["a/b", 'contains "/"'],
+  ["ä", 'contains "ä"'],
+  ["a\n", 'contains "\\n"'],
   ["__cluster_metadata", "log of the controllers"],
 ])("%j is no topic name", (name, text) => {
   const message = refusal(() => checkTopicName(name));

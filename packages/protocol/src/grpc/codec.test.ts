@@ -157,7 +157,7 @@ test("whole numbers are exact up to 2^53 - 1 and refused beyond, on both sides",
   for (const offset of [greatest, -greatest, -1, 2 ** 31, -(2 ** 32), 2 ** 40 + 1])
     expect(pb.ListedOffset.decode(pb.ListedOffset.encode(pb.ListedOffset.create({ offset }))).offset).toBe(offset);
   expect(() => pb.OffsetRange.encode({ from: 2 ** 53, until: 0 })).toThrow(
-    "Cannot write the message: OffsetRange.from: 9007199254740992 is no whole number from 0 to 9007199254740991",
+    "Cannot write the message: OffsetRange.from: 9007199254740992 is not a whole number from 0 to 9007199254740991",
   );
   expect(() => pb.OffsetRange.encode({ from: 1.5, until: 0 })).toThrow("OffsetRange.from: 1.5");
   expect(() => pb.OffsetRange.encode({ from: 0, until: -1 })).toThrow("OffsetRange.until: -1");

@@ -27,12 +27,12 @@ test("enumerations are names or numbers, bytes are base64", () => {
 test.each([
   ["createTopic", {}, 'There is no call "createTopic"; did you mean createTopics?'],
   ["createTopics", { topic: [] }, "There is no topic; did you mean topics?"],
-  ["createTopics", { topics: [{ name: "a" }, { name: 7 }] }, "topics[1].name is 7; it takes a text"],
-  ["createTopics", { topics: { name: "a" } }, 'topics is {"name":"a"}; it takes a list'],
-  ["createTopics", { topics: [{ partitions: 1.5 }] }, "topics[0].partitions is 1.5; it takes a whole number from"],
-  ["metadata", [], "The request is []; it takes an object with names"],
-  ["metadata", { topicIds: ["%"] }, 'topicIds[0] is "%"; it takes bytes in base64'],
-  ["describeConfigs", { resources: [{ type: "TOPIC" }] }, 'resources[0].type is "TOPIC"; it takes RESOURCE_UNSPECIFIED, RESOURCE_TOPIC'],
+  ["createTopics", { topics: [{ name: "a" }, { name: 7 }] }, "topics[1].name is 7; expected a string"],
+  ["createTopics", { topics: { name: "a" } }, 'topics is {"name":"a"}; expected a list'],
+  ["createTopics", { topics: [{ partitions: 1.5 }] }, "topics[0].partitions is 1.5; expected a whole number from"],
+  ["metadata", [], "The request is []; expected an object with names"],
+  ["metadata", { topicIds: ["%"] }, 'topicIds[0] is "%"; expected bytes in base64'],
+  ["describeConfigs", { resources: [{ type: "TOPIC" }] }, 'resources[0].type is "TOPIC"; expected RESOURCE_UNSPECIFIED, RESOURCE_TOPIC'],
 ])("%s with %j is refused by name", (name, json, text) => {
   expect(() => callFromJson(name, json)).toThrow(text);
 });

@@ -108,7 +108,7 @@ test("chunks out of order, invalid chunks and snapshots with a wrong digest are 
   expect(() => {
     const value = pb.SnapshotChunk.create({ lastIndex: 40, lastTerm: 3, position: 0, data: new Uint8Array(DIGEST_BYTES + 3), done: true });
     leader.receive(two, { case: "snapshotChunk", value }, true);
-  }).toThrow("its values end at byte");
+  }).toThrow("its last complete record ends at byte");
 });
 
 test("a broken connection or the loss of leadership ends the transfer, and chunks from nodes that do not lead are ignored", async () => {

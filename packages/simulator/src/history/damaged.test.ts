@@ -23,15 +23,15 @@ test("records that are damaged in every copy may be missing, if exactly their of
 
 test("other records may not be missing", () => {
   expect(found(drained([0, 4], [{ fromOffset: 1, untilOffset: 4 }]))).toEqual([
-    "lost: v3 was acknowledged to p at 0@3 and is not there",
-    "refused: 0@1 to 3 was reported as damaged, and is not",
-    "refused: 0@1 to 2 was damaged in every copy, and not reported as that",
+    "lost: v3 was acknowledged to p at 0@3, but is not in the log",
+    "refused: 0@1 to 3 was reported as damaged, but is intact",
+    "refused: 0@1 to 2 was damaged in every copy, but was not reported as damaged",
   ]);
 });
 
 test("damaged records may not be skipped without an error", () => {
   expect(found(drained([0, 3, 4]))).toEqual([
     "gap: The next record is 0@3, not 0@1",
-    "refused: 0@1 to 2 was damaged in every copy, and not reported as that",
+    "refused: 0@1 to 2 was damaged in every copy, but was not reported as damaged",
   ]);
 });

@@ -57,8 +57,8 @@ test("a deleted value whose tombstone is missing is found", () => {
 });
 
 test("a record that has changed or moved is found", () => {
-  expect(() => check([null, null, record(2, "a", "3"), b2, c1])).toThrow("P5: t-0 at node 1 has another record at 2");
-  expect(() => check([null, null, a2, b2, { ...a2, offset: 4 }])).toThrow("P5: t-0 at node 1 has another record at 4");
+  expect(() => check([null, null, record(2, "a", "3"), b2, c1])).toThrow("P5: t-0 at node 1 has a record at 2");
+  expect(() => check([null, null, a2, b2, { ...a2, offset: 4 }])).toThrow("P5: t-0 at node 1 has a record at 4");
 });
 
 test("after an election that lost records the values that they superseded may be missing", () => {

@@ -26,14 +26,14 @@ describe("a program that writes what it reads", () => {
     ["of a table", () => table("in", json()).to("in")],
     ["merged with others", () => stream("other", json()).merge(stream("in", json())).to("in")],
   ] satisfies [string, () => Program][])("is refused, %s", (_, programOf) => {
-    expect(() => testProgram(programOf())).toThrow(/^Cannot write the records of "(in|out)" to .*: each would come back without end/);
+    expect(() => testProgram(programOf())).toThrow(/^Cannot write the records of "(in|out)" to .*: each would loop forever/);
   });
 
   test("is refused if it writes late records to their own topic", () => {
     const input = stream("in", json());
     const late = { lateTopic: "in" };
     for (const counts of [input.group().window(tumbling("1m", late)), input.groupBy(() => "k").window(sessions("1m", late))])
-      expect(() => testProgram(counts.count())).toThrow('Cannot keep late records in "in", from which they come');
+      expect(() => testProgram(counts.count())).toThrow('Cannot write late records to "in", the topic that they are read from');
   });
 
   test("fails at the first record that would never leave the loop", async () => {
@@ -44,7 +44,7 @@ describe("a program that writes what it reads", () => {
         .peek(() => {})
         .to("prices"),
     );
-    await expect(program.send(prices, 1)).rejects.toThrow(/^Cannot process the record of prices-0 at offset 0: .*comes back without end/);
+    await expect(program.send(prices, 1)).rejects.toThrow(/^Cannot process the record of prices-0 at offset 0: .*would loop forever/);
     expect(program.received("prices")).toEqual([]);
   });
 
@@ -55,7 +55,7 @@ describe("a program that writes what it reads", () => {
     const other = testProgram(prices.map((price) => price + 1).to("dearer"));
     await other.send(prices, 1);
     expect(other.received("dearer")).toHaveLength(1);
-    await expect(program.send(prices, 1)).rejects.toThrow("comes back without end");
+    await expect(program.send(prices, 1)).rejects.toThrow("would loop forever");
   });
 
   test("runs if values leave the loop by becoming null", async () => {

@@ -56,7 +56,7 @@ const breakOff: RequestListener = (_, response) =>
   void response.writeHead(200, { "content-type": "application/x-ndjson" }).write(`${line}\n`, () => response.destroy());
 
 test("a partition that moves is asked for again, and a short answer that was cut off is not repeated in the result", async () => {
-  const away = answer(503, encodeError("It does not have the partition, or not yet"));
+  const away = answer(503, encodeError("This process does not own the partition, or has not opened it yet"));
   expect(await read([away, breakOff, away, answer(200, `${line}\n`)])).toEqual([["a", 1]]);
 });
 
@@ -72,8 +72,8 @@ test("a long answer is complete, or fails where it was cut off", async () => {
 test.each([
   [
     "another version of the program",
-    answer(409, encodeError("It runs another version")),
-    /"counts", which .* the process at 127.* answers: It runs another version/,
+    answer(409, encodeError("This process runs another version")),
+    /"counts", which .* the process at 127.* answers: This process runs another version/,
   ],
   ["a value that cannot be read", answer(200, encodeError("no JSON")), /no JSON/],
 ])("%s gives an error at once", async (_, answers, message) => {
@@ -84,7 +84,7 @@ test.each([
   ["another program has the port", answer(200, "<html>", "text/html")],
   ["the other process has an internal error", answer(500, "{}\n")],
 ])("the query fails in time when %s", async (_, answers) => {
-  await expect(read([answers], { timeoutMs: 0 })).rejects.toThrow(/what answers at 127.* is no process of the program/);
+  await expect(read([answers], { timeoutMs: 0 })).rejects.toThrow(/the server at 127.* is not a process of the program/);
 });
 
 test.each([
@@ -96,7 +96,7 @@ test.each([
   const reading = read([hangs], { clock, timeoutMs: 0 }).finally(() => (isOver = true));
   reading.catch(() => {}); // awaited below
   while (!isOver) await clock.advance(1_000);
-  await expect(reading).rejects.toThrow(/The answer of 127.* took longer than 5000 ms/);
+  await expect(reading).rejects.toThrow(/The response from 127.* took longer than 5000 ms/);
 });
 
 test("a partition that moves is asked for again, however long the caller took for the entries before", async () => {
@@ -114,7 +114,7 @@ test("a partition that moves is asked for again, however long the caller took fo
     topicsOf: () => [{ name: "words", partitions: 2, isInternal: false }],
     storesOf: () => new Map([[0, stores]]),
   };
-  const away = answer(503, encodeError("It does not have the partition, or not yet"));
+  const away = answer(503, encodeError("This process does not own the partition, or has not opened it yet"));
   const later = { ...clock, monotonicMs: () => clock.monotonicMs() + aheadMs };
   expect(await read([away, answer(200, `${line}\n`)], { clock: later, local })).toEqual([
     ["here", 1],

@@ -40,7 +40,7 @@ test("the warning about a dead letter names its topic and does not say that the 
   const logged: string[] = [];
   const logger = { ...silentLogger, warn: (_: object, text: string) => void logged.push(text) };
   new DroppedRecords({ program: "sales", clock: memoryHost().clock, logger }).failed(new ProcessError(null, new Error("bad")), "failures");
-  expect(logged).toEqual(['a record failed and is now in "failures"']);
+  expect(logged).toEqual(['a record failed and was sent to "failures"']);
 });
 
 test("warnings name records without a key or a time, and the record from the future that makes others late", () => {
@@ -51,7 +51,7 @@ test("warnings name records without a key or a time, and the record from the fut
   for (const timeMs of [Date.parse("2030-01-01"), 1e18]) dropped.warnOfFuture(timeMs);
   expect(logged).toEqual([
     [{ program: "sales", "no key": 1 }, expect.stringMatching(/without a key.*groupBy/)],
-    [{ program: "sales", "no time": 1 }, expect.stringMatching(/function time.*milliseconds/)],
-    [{ program: "sales", time: "2030-01-01T00:00:00.000Z" }, expect.stringMatching(/earlier ones are late.*new id/)],
+    [{ program: "sales", "no time": 1 }, expect.stringMatching(/option time.*milliseconds/)],
+    [{ program: "sales", time: "2030-01-01T00:00:00.000Z" }, expect.stringMatching(/earlier times as late.*new id/)],
   ]);
 });

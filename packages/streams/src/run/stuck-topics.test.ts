@@ -23,7 +23,7 @@ test("a topic that accepts no records is logged while the program waits for it",
   await clock.advance(14_900);
   expect(logged).toEqual([]);
   await clock.advance(60_000);
-  expect(logged).toEqual(['the program waits, because "out" has taken no records for 15 s; ottla topic describe out shows why']);
+  expect(logged).toEqual(['the program is blocked, because "out" has accepted no records for 15 s; ottla topic describe out shows why']);
   finishSend();
   await committed;
 });

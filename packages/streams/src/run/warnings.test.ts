@@ -14,7 +14,7 @@ test("a warning names topics that a program both reads and writes, for dead lett
   warnOfLoops(planOf(tried.to("jobs")), { id: "tries", onError: { deadLetterTopic: "jobs" } }, logger);
   expect(told).toEqual([
     expect.stringContaining('writes to "jobs", which it also reads'),
-    expect.stringContaining('records that fail go to "jobs", which it also reads'),
+    expect.stringContaining('failed records go to "jobs", which the program also reads'),
   ]);
 });
 

@@ -169,7 +169,7 @@ stage 2
         () => ({ key: "a", start: 0, end: 60_000 }),
         () => 1,
       ),
-    ).toThrow(/"count-clicks": its results belong to windows; .*groupBy/);
+    ).toThrow(/"count-clicks": its keys are windowed; .*groupBy/);
   });
 
   test("answers all subscribers after crashes that have lost a part of the state", async () => {

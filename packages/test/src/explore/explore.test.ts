@@ -53,6 +53,6 @@ test("a service that commits before the work is done is found out, and the seed 
     return failure instanceof Error ? failure.message : "";
   };
   const first = await found(1, 200);
-  expect(first).toMatch(/^Seed \d+: "each order has an invoice" does not hold: [^]*billing is killed[^]*The same again: OTTLA_SEED=\d+$/);
+  expect(first).toMatch(/^Seed \d+: "each order has an invoice" does not hold: [^]*billing is killed[^]*To reproduce: OTTLA_SEED=\d+$/);
   expect(await found(Number(/\d+/.exec(first)?.[0]), 1)).toBe(first);
 });

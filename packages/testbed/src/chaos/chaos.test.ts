@@ -24,7 +24,7 @@ test("a member of @ottla/client is thrown out, joins again and goes on", async (
   await expect.poll(() => read).toContain("tea");
   const [former] = await memberIds();
 
-  expect(await removeMember(cluster, 0)).toBe("shop is thrown out of the group billing");
+  expect(await removeMember(cluster, 0)).toBe("shop is removed from the group billing");
   expect(await memberIds()).not.toContain(former);
   await expect.poll(memberIds).toHaveLength(1);
   await ottla.producer().send("orders", { value: "coffee" });

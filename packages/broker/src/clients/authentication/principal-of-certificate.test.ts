@@ -29,7 +29,7 @@ test.each([
 test("a rule that cannot be used refuses the clients that come to it, instead of leaving them to a later one", () => {
   const rules = "RULE:^CN=alice,.*$/alice/,RULE:^(?!CN=admin).*$/user/,DEFAULT";
   expect(principal(rules, "CN=alice,O=Example")).toBe("alice");
-  expect(() => principal(rules, "CN=admin,O=Example")).toThrow("give the names that it leaves out a rule of their own before this one");
+  expect(() => principal(rules, "CN=admin,O=Example")).toThrow("match the names to exclude with an earlier rule");
 });
 
 test("a pattern that would take for ever elsewhere is quick", () => {

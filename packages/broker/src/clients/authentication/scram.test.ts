@@ -80,5 +80,5 @@ test.each([
   const client = new ScramClient(1, "alice", "pencil", "client");
   const say = exchangeWith(credentials);
   const { message } = await client.last(Buffer.from(await say(client.first)));
-  await expect(say(change(message.toString()))).rejects.toThrow(/does not belong|is wrong/);
+  await expect(say(change(message.toString()))).rejects.toThrow(/does not match|is wrong/);
 });

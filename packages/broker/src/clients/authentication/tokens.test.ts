@@ -76,14 +76,14 @@ test("the claim of the name, and what a token must be for, are settings", async 
   expect(await tokens.check(await tokenOf(host, claims))).toMatchObject({ principal: "User:a@b.example" });
   for (const [changed, reason] of [
     [{ email: undefined }, "sasl.oauthbearer.sub.claim.name"],
-    [{ email: "*" }, "a meaning of its own"],
+    [{ email: "*" }, "a special meaning in ACLs"],
     [{ iss: "https://other.example" }, "sasl.oauthbearer.expected.issuer"],
     [{ aud: "web" }, "sasl.oauthbearer.expected.audience"],
-    [{ aud: undefined }, 'no claim "aud"; sasl.oauthbearer.expected.audience asks for it'],
-    [{ exp: undefined }, 'no claim "exp"; every token must say when it ends'],
+    [{ aud: undefined }, 'no claim "aud"; sasl.oauthbearer.expected.audience requires it'],
+    [{ exp: undefined }, 'no claim "exp"; every token must have an expiry time'],
     [{ scope: "openid" }, 'lacks the scope "records"'],
     [{ exp: Math.floor(host.clock.wallMs() / 1000) - 31 }, "has expired"],
-    [{ nbf: Math.floor(host.clock.wallMs() / 1000) + 60 }, "set the clocks"],
+    [{ nbf: Math.floor(host.clock.wallMs() / 1000) + 60 }, "synchronize the clocks"],
   ] as const)
     await expect(tokens.check(await tokenOf(host, { ...claims, ...changed }))).rejects.toThrow(reason);
 });
@@ -98,7 +98,7 @@ test("a key that is renewed is read at once, made-up keys cause no request each"
   await tokens.check(await tokenOf(host, {}, other.privateKey, "two"));
   expect(rig.reads).toBe(2);
   for (let i = 0; i < 20; i++)
-    await expect(tokens.check(await tokenOf(host, {}, one.privateKey, `no ${i}`))).rejects.toThrow("does not have");
+    await expect(tokens.check(await tokenOf(host, {}, one.privateKey, `no ${i}`))).rejects.toThrow("is not listed at");
   expect(rig.reads).toBe(2);
 });
 
@@ -174,7 +174,7 @@ test("a client that asks to act as somebody else than its token names is refused
   const as = async (name: string): Promise<unknown> =>
     new OauthBearerExchange(tokens).next(Buffer.from(`n,a=${name},\u0001auth=Bearer ${await tokenOf(host)}\u0001\u0001`));
   await expect(as("alice")).resolves.toMatchObject({ identity: { principal: "User:alice" } });
-  await expect(as("bob")).rejects.toThrow("act as another user");
+  await expect(as("bob")).rejects.toThrow("names a different user");
 });
 
 test("without a place for keys no token is accepted", async () => {

@@ -27,7 +27,7 @@ test.each([
   ["a wrong password", basic("alice:pencil"), "the credentials are not valid"],
   ["an unknown user", basic("bob:pen:cil"), "the credentials are not valid"],
   ["something else", { authorization: "Digest abc" }, "the credentials are not valid"],
-  ["nothing", {}, "asks for a user with a password, a token or a certificate"],
+  ["nothing", {}, "requires a user with a password, a token or a certificate"],
 ])("a gRPC client with %s is refused", async (_, attributes, message) => {
   const rig = await brokerWithAlice({ config: { grpcSecurityProtocol: "SASL_PLAINTEXT" } });
   await expect(metadataAs(rig, attributes)).rejects.toMatchObject({

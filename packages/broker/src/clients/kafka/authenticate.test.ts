@@ -71,8 +71,8 @@ test("a wrong password and an unknown user are answered alike, then the connecti
   expect(answers[0]).toMatchObject({ errorCode: errors.SASL_AUTHENTICATION_FAILED.code, errorMessage: expect.stringContaining("PLAIN") });
   expect(answers[1]).toEqual(answers[0]);
   expect(logged).toEqual([
-    expect.stringContaining('the password of user "alice" is wrong; ottla user set changes it'),
-    expect.stringContaining('there is no user "bob"; ottla user set adds one'),
+    expect.stringContaining('the password of user "alice" is wrong; change it with: ottla user set'),
+    expect.stringContaining('there is no user "bob"; add one with: ottla user set'),
   ]);
   const failed = rig.broker.samples().find(({ name }) => name === "kafka_server_socketservermetrics_failed_authentication_total");
   expect(failed?.values).toEqual([{ labels: { listener: "SASL_PLAINTEXT", mechanism: "PLAIN" }, value: 2 }]);

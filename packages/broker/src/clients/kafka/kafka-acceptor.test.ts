@@ -10,7 +10,7 @@ const who = { clientSoftwareName: "test", clientSoftwareVersion: "1" };
 test.each([
   ["GET / HTTP/1.1\r\n\r\n", "speaks HTTP: health and metrics are served at http.listeners"],
   ["POST /v1", "speaks HTTP:"],
-  ["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "speaks HTTP/2, as gRPC clients do: their address is that of grpc.listeners"],
+  ["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "speaks HTTP/2, as gRPC clients do: connect it to the address in grpc.listeners"],
   ["\u0016\u0003\u0001\u0000\u00c8\u0001\u0000", "speaks TLS, and this listener does not"],
   ["SSH-2.0-OpenSSH_9.2\r\n", "speaks SSH"],
   ["\u00ff\u00ff\u00ff\u00fe", "read as a Kafka request, it has -2 bytes"],

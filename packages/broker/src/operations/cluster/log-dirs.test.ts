@@ -29,5 +29,5 @@ test("a replica that is being added reports why it is slow: the rate limit of th
   const adding = { replicas: [2, 1], isr: [2], leader: 2, leaderBrokerEpoch: 1, adding: [1], addingRate: 1000 };
   expect(await hindered({})).toBe("");
   expect(await hindered({ ...adding, partitionEpoch: 1 })).toMatch(/^broker 2, its leader, cannot be followed: /);
-  expect(await hindered({ ...adding, leader: -1, partitionEpoch: 2 })).toBe("the move was given a rate of 1000 bytes a second");
+  expect(await hindered({ ...adding, leader: -1, partitionEpoch: 2 })).toBe("the reassignment is throttled to 1000 bytes per second");
 });

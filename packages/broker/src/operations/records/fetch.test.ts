@@ -87,7 +87,7 @@ describe("fetching", () => {
     expect(rig.host.clock.monotonicMs() - startedMs).toBeLessThan(1000);
     expect(partitions[0]).toMatchObject({
       errorCode: errors.OFFSET_OUT_OF_RANGE.code,
-      errorMessage: "Offset 3 is outside of partition 0 of topic orders, which holds 0 to 2 (its end)",
+      errorMessage: "Offset 3 is outside of partition 0 of topic orders, whose log start offset is 0 and log end offset is 2",
     });
     expect(partitions[1]).toMatchObject({ errorCode: 0, highWatermark: 2 });
   });

@@ -82,7 +82,7 @@ test("reassignments are listed from the metadata, and all are cancelled when no 
     { topic: "t", partition: 1, adding: [2], removing: [1], waitingFor: [], hindered: [{ nodeId: 2, why: "the disk is full" }] },
   ]);
   expect((await cluster.run(admin.drainBroker(1))).hindered).toMatchObject([
-    { item: "t-1", message: "broker 2 cannot take it at present: the disk is full" },
+    { item: "t-1", message: "broker 2 cannot replicate it at present: the disk is full" },
   ]);
   expect(await cluster.run(admin.cancelReassignments())).toEqual([{ topic: "t", partition: 1 }]);
   expect(cancelled).toMatchObject([{ partition: 1, replicas: [], cancel: true }]);

@@ -22,7 +22,7 @@ test("where groups have no settings yet, the broker's version is the reason that
           },
         };
   const admin = cluster.client().admin();
-  const reason = "The broker runs an older version, which cannot keep settings of groups; upgrade every node first";
+  const reason = "The broker runs an older version, which cannot store group settings; upgrade every node first";
   await expect(cluster.run(admin.describeGroupConfigs("g"))).rejects.toThrow(reason);
   await expect(cluster.run(admin.alterGroupConfigs("g", { "consumer.session.timeout.ms": "50000" }))).rejects.toThrow(reason);
 });

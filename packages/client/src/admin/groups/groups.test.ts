@@ -93,7 +93,7 @@ test("a partition without a leader and a broker of an older version leave the re
     [0, 3, 3, null],
     [1, null, null, null],
   ]);
-  await expect(cluster.run(admin.groupHistory("g"))).rejects.toThrow("The broker runs an older version, which cannot tell the history");
+  await expect(cluster.run(admin.groupHistory("g"))).rejects.toThrow("The broker runs an older version, which cannot report the history");
 });
 
 test("groups are described by the names of Kafka's tools, and one that is not there is named", async () => {

@@ -147,7 +147,7 @@ describe("the members of a group", () => {
     const other = member(cluster);
     await cluster.clock.advance(30_000);
     expect(events).toEqual(["lost 2"]);
-    expect(errors).toContainEqual(expect.stringMatching(/^group "g" took 2 partitions from this consumer, which joins again: /));
+    expect(errors).toContainEqual(expect.stringMatching(/^group "g" took 2 partitions from this consumer, which will rejoin: /));
     await cluster.run(stuck.close());
     await cluster.run(running);
     await cluster.clock.advance(5_000);
@@ -238,7 +238,7 @@ describe("the members of a group", () => {
     const consumer = client.consumer({ group: "g", topics: ["t"], instanceId: "a" });
     expect(await cluster.run(consumer.assignment())).toEqual([{ topic: "t", partition: 0 }]);
     expect(errors).toEqual([
-      'the consumer waits to join group "g", because another process has instanceId "a": if that was killed, until its session has ended; else give each process its own',
+      'the consumer waits to join group "g", because another process has instanceId "a": if that process was killed, the wait ends when its session expires; otherwise give each process its own instanceId',
     ]);
   });
 
@@ -320,10 +320,10 @@ describe("a member of a group", () => {
     cluster.membership.expel("g", cluster.membership.memberIds("g")[0] ?? "");
     await cluster.clock.advance(10_000);
     expect((await failure(cluster, consumer.commit())).message).toMatch(
-      /^Cannot commit t-0 for group "g": the group took it from this consumer/,
+      /^Cannot commit t-0 for group "g": the group reassigned the partition/,
     );
     expect(committed(cluster)).toEqual([]);
-    expect(errors).toEqual([expect.stringMatching(/^group "g" took 1 partition from this consumer, which joins again: /)]);
+    expect(errors).toEqual([expect.stringMatching(/^group "g" took 1 partition from this consumer, which will rejoin: /)]);
     expect(await cluster.run(iterator.next())).toMatchObject({ value: { offset: 0 } });
   });
 
@@ -341,7 +341,7 @@ describe("a member of a group", () => {
     await cluster.clock.advance(60_000);
     expect(other.processed).toEqual(["0:1", "0:2", "0:3", "0:4", "0:5"]);
     expect(errors).toEqual([
-      'no loop or run has read from this consumer for 60000 ms (rebalanceTimeoutMs): it leaves group "g" until one does',
+      'no loop or run has read from this consumer for 60000 ms (rebalanceTimeoutMs): it leaves group "g" until reading resumes',
     ]);
     await cluster.run(other.consumer.close());
     await fill(cluster, "t", ["6"]);
@@ -402,7 +402,7 @@ describe("a member of a group", () => {
     const consumer = client.consumer({ group: "g", topics: ["t"], rebalanceTimeoutMs: 20_000 });
     void consumer.run({ eachRecord: ({ offset }) => (offset === 1 ? new Promise<void>(() => {}) : undefined) });
     await cluster.clock.advance(120_000);
-    expect(errors).toEqual(["the record of t-0 at offset 1 has been in progress for more than 20000 ms: does its callback ever end?"]);
+    expect(errors).toEqual(["the record of t-0 at offset 1 has been in progress for more than 20000 ms: its callback may be stuck"]);
   });
 
   test("reads to the end of its partitions with until: end", async () => {
@@ -530,7 +530,7 @@ describe("a member of a group", () => {
     [{ group: "g", topics: ["t"], assign: ["t"] }, "Cannot use assign together with topics"],
     [{ group: "g", topics: ["t"], assignor: "sticky" }, 'Cannot use assignor: "sticky": it must be one of "uniform", "range"'],
     [{ group: "g", topics: ["t"], instanceId: "" }, 'Cannot use instanceId: ""'],
-    [{ group: "g", assign: ["t"], onRevoked: () => {} }, "Cannot use onRevoked with assign: it is for members of a group"],
+    [{ group: "g", assign: ["t"], onRevoked: () => {} }, "Cannot use onRevoked with assign: it applies only to members of a group"],
   ])("refuses %o at once", async (options, message) => {
     await using cluster = await FakeCluster.start();
     expect(() => cluster.client().consumer(options as never)).toThrow(OptionError);

@@ -124,7 +124,7 @@ describe("a job that reads a group until the end", () => {
     const run = (topics: string[] | RegExp) =>
       failure(cluster, client.consumer({ group: "g", topics, until: "end" }).run({ eachRecord: () => {} }));
     expect((await run(["t", "oders"])).message).toMatch(/^Cannot consume "oders": there is no topic "oders"; check the name/);
-    expect((await run(/oders/)).message).toBe("Cannot consume /oders/ until the end: no topic has such a name");
+    expect((await run(/oders/)).message).toBe("Cannot consume /oders/ until the end: no topic name matches");
   });
 });
 

@@ -23,7 +23,7 @@ test("a member that gets no partitions says who has them", async () => {
   const said = await newcomer(cluster);
   expect(said).toEqual([
     expect.stringMatching(
-      /^the consumer waits for partitions of group "g": c at client has 1; if that process was killed, they are free within/,
+      /^the consumer waits for partitions of group "g": c at client has 1 of them; if that process was killed, its partitions are reassigned within/,
     ),
   ]);
 });

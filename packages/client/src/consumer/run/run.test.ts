@@ -262,9 +262,9 @@ test.each([
   [{ eachRecord: () => {}, concurrency: 0 }, "Cannot use concurrency: 0: it must be a whole number from 1 to 10000"],
   [{ eachRecord: () => {}, retry: { attempts: 0 } }, "Cannot use attempts: 0"],
   [{ eachRecord: () => {}, deadLeterTopic: "x" }, "did you mean deadLetterTopic?"],
-  [{ eachRecord: () => {}, retry: 3 }, "Cannot use retry: 3: give how often, such as retry: { attempts: 3 }"],
+  [{ eachRecord: () => {}, retry: 3 }, "Cannot use retry: 3: it must be an object, such as retry: { attempts: 3 }"],
   [{ eachRecord: () => {}, eachBatch: () => {} }, "Cannot run with eachRecord and eachBatch together: give one of them"],
-  [{ eachBatch: () => {}, deadLetterTopic: "x" }, "Cannot use deadLetterTopic with eachBatch: it is about single records; use eachRecord"],
+  [{ eachBatch: () => {}, deadLetterTopic: "x" }, "Cannot use deadLetterTopic with eachBatch: it applies only to single records; use eachRecord"],
 ])("run refuses %o", async (options, message) => {
   await using cluster = await FakeCluster.start();
   const consumer = cluster.client().consumer({ group: "g", topics: ["t"] });

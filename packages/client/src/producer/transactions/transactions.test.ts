@@ -76,7 +76,7 @@ test("a producer has one transaction at a time, and none within another", async 
   await cluster.run(Promise.all(both));
   expect(events).toEqual(["+a", "-a", "+b", "-b"]);
   const nested = producer.transaction(() => producer.transaction(() => {}));
-  expect((await failure(cluster, nested)).message).toContain("another one of this producer has been open for 5000 ms");
+  expect((await failure(cluster, nested)).message).toContain("another transaction of this producer has been open for 5000 ms");
   await cluster.run(producer.transaction((tx) => void tx.send("t", { value: "c" })));
   expect(await readAll(cluster)).toEqual(["a", "b", "c"]);
 });
@@ -93,7 +93,7 @@ test("a producer whose id another instance uses is told so, and is closed for go
   const error = await failure(cluster, late);
   expect(error).toBeInstanceOf(TransactionError);
   expect(error).toMatchObject({ error: "PRODUCER_FENCED", outcome: "aborted" });
-  expect(error.message).toContain('another instance has begun with transactionalId "payments"');
+  expect(error.message).toContain('another instance has started with transactionalId "payments"');
   expect(
     await failure(
       cluster,

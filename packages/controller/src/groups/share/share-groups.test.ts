@@ -71,7 +71,7 @@ test("the first member brings settings, which later ones do not change", () => {
   heartbeat("second", { initialConfigs: starting("latest") });
   expect(cluster.state.groupConfigs.of("senders").get("share.auto.offset.reset")).toBe("earliest");
   const wrong = heartbeat("third", { group: "others", initialConfigs: [{ name: "consumer.session.timeout.ms", value: "1" }] });
-  expect(wrong.errorMessage).toContain("only settings that begin with share.");
+  expect(wrong.errorMessage).toContain('only settings that begin with "share."');
 });
 
 test("only the present leader of a partition writes what is done there", () => {

@@ -116,7 +116,7 @@ test("a server whose authority is not trusted is refused", async () => {
 test("when the server refuses the certificate of this side, the error says so", async () => {
   const { listener, accepted } = await listen({ clientCertificate: "required" });
   await expect(dial(listener, { keys: () => ({ ca: authority.cert }) })).rejects.toMatchObject({
-    reason: { code: "TLS_FAILED", message: expect.stringContaining("it refuses the certificate of this side, or wants one") },
+    reason: { code: "TLS_FAILED", message: expect.stringContaining("it refuses the certificate of this side, or requires one") },
   });
   expect(accepted).toEqual([]);
 });

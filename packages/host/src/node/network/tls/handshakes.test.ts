@@ -115,7 +115,7 @@ describe("a client is refused, and the log says why,", () => {
     return server.failure();
   }
 
-  test("when it shows no certificate", async () => expect(await refusal({})).toContain("shows no certificate"));
+  test("when it shows no certificate", async () => expect(await refusal({})).toContain("presents no certificate"));
 
   test("when its certificate has expired", async () =>
     expect(await refusal(await authority.issue({ days: -1 }))).toContain("has expired; renew it"));
@@ -139,8 +139,8 @@ describe("a client is refused, and the log says why,", () => {
       expect(await outcome(server.port, await authority.issue())).toBe("closed");
       return server.failure();
     };
-    expect(await refusalWith(await other.revoke([]))).toContain("has no list of an authority that signed its certificate");
-    expect(await refusalWith(await authority.revoke([], -1))).toContain("has a list of its authority that has ended");
+    expect(await refusalWith(await other.revoke([]))).toContain("has no revocation list from an authority that signed its certificate");
+    expect(await refusalWith(await authority.revoke([], -1))).toContain("has an expired revocation list for its certificate's authority");
   });
 
   test("when another authority has signed its certificate", async () => {
@@ -149,13 +149,13 @@ describe("a client is refused, and the log says why,", () => {
     expect(await refusal(await namesake.issue())).toContain("authority that is not trusted here (ssl.truststore.location)");
     const foreign = await TestAuthority.create("CN=Foreign");
     expect(await refusal(await foreign.issue())).toContain(
-      "authority that is not trusted here (ssl.truststore.location), or it does not send the certificate of one in between",
+      "authority that is not trusted here (ssl.truststore.location), or it does not send the certificate of an intermediate authority",
     );
   });
 
   test("when its certificate is signed by itself", async () => {
     const foreign = await TestAuthority.create();
-    expect(await refusal(foreign.itself)).toContain("signed by itself");
+    expect(await refusal(foreign.itself)).toContain("is self-signed");
   });
 
   test("when only the authority that a PKCS#12 keystore brings along has signed its certificate", async () => {
@@ -172,13 +172,13 @@ describe("a client is refused, and the log says why,", () => {
     const socket = await plain(server.port);
     socket.write(Buffer.from([0, 0, 0, 20, 0, 18, 0, 3]));
     await once(socket, "close");
-    expect(await server.failure()).toBe("it does not speak TLS, which this listener wants");
+    expect(await server.failure()).toBe("it does not speak TLS, which this listener requires");
   });
 
   test("when it speaks only a version that is not allowed", async () => {
     const server = await listen({ keys: () => ({ ...keys, minVersion: "TLSv1.3" }) });
     expect(await outcome(server.port, { maxVersion: "TLSv1.2" })).toBe("closed");
-    expect(await server.failure()).toContain("no version of TLS that is allowed here (ssl.enabled.protocols)");
+    expect(await server.failure()).toContain("none of the TLS versions that are allowed here (ssl.enabled.protocols)");
   });
 
   test("when it does not finish the handshake in time, whether it says nothing or stops half-way", async () => {
@@ -217,7 +217,7 @@ test("when too many handshakes are pending, the oldest is closed, so that stalle
   const closed = once(oldest.resume(), "close");
   for (let others = 0; others < 4; others++) await plain(server.port);
   expect(await greeting(server.port)).toBe("hello");
-  expect(await server.failure()).toContain("had not finished the TLS handshake when 5 others began one");
+  expect(await server.failure()).toContain("had the oldest unfinished TLS handshake when the limit of 5 concurrent handshakes was reached");
   await closed;
 });
 

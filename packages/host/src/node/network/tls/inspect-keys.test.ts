@@ -14,9 +14,9 @@ test("tells when the certificate ends", () => {
 });
 
 test("says what is wrong with keys", async () => {
-  expect(() => inspectKeys({ ...mine, key: authority.itself.key })).toThrow("the private key belongs to another certificate");
+  expect(() => inspectKeys({ ...mine, key: authority.itself.key })).toThrow("the private key does not match the first certificate");
   expect(() => inspectKeys({ cert: "nothing", key: "nothing" })).toThrow("it holds no certificate and private key in PEM");
   expect(inspectKeys({ pfx: serverPkcs12, passphrase: "hunter2" })?.subject).toBe("CN=server");
   expect(() => inspectKeys({ pfx: serverPkcs12, passphrase: "other" })).toThrow("the password is missing or wrong");
-  expect(() => inspectKeys({ pfx: new Uint8Array(10) })).toThrow("it is damaged, or has another format than its type says");
+  expect(() => inspectKeys({ pfx: new Uint8Array(10) })).toThrow("it is damaged, or its format does not match its declared type");
 });
