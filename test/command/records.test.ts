@@ -58,7 +58,9 @@ test("producing records that retention will soon delete gives a warning, with ho
   await ottla(["topic", "create", "short"]);
   const { stderr, code } = await ottla(["produce", "short", "--format", "json"], { input: '{"value":"old","timestamp":978307200000}\n' });
   expect(code).toBe(0);
-  expect(stderr).toContain("Warning: records from 2001-01-01T00:00:00.000Z are older than the retention of topic short (retention.ms=604800000)");
+  expect(stderr).toContain(
+    "Warning: records from 2001-01-01T00:00:00.000Z are older than the retention of topic short (retention.ms=604800000)",
+  );
   expect(stderr).toContain("ottla topic alter short --set retention.ms=-1");
 });
 

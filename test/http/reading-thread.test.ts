@@ -7,7 +7,7 @@ import { type Address, type DialOptions, type Network, nodeHost, silentLogger } 
 import { Node } from "@ottla/node";
 import { expect, test } from "vitest";
 import { copyRecords, type Output } from "../../packages/gateway/src/copy-records.ts";
-import { readingOf } from "../../packages/gateway/src/reading.ts";
+import { planRead } from "../../packages/gateway/src/reading.ts";
 import { ReadingThread } from "../../packages/gateway/src/reading-thread.ts";
 
 /** A node with 3000 records in the topic `orders`, a client, and a thread that reaches the node as that client does. */
@@ -57,10 +57,10 @@ test("a search counts for the quota of its user, where it begins and in the thre
   const output: Output = {
     isFull: false,
     write: async (part) => void (text += Buffer.from(part as string).toString()),
-    worked: async (ms) => void (countedMs += ms),
+    chargeCpuTime: async (ms) => void (countedMs += ms),
   };
   const { signal } = new AbortController();
-  const reading = await readingOf(ottla, wanted, signal);
+  const reading = await planRead(ottla, wanted, signal);
   const rest = await copyRecords({ ottla, reading, isEvents: false, output, signal, maxRecords: 1000 });
   const beforeMs = countedMs;
   expect(beforeMs).toBeGreaterThan(0);
@@ -73,13 +73,13 @@ test("a search counts for the quota of its user, where it begins and in the thre
 test("a search that is given up, at whatever moment, ends no other", async () => {
   await using setup = await Setup.create();
   const { ottla, thread, network } = setup;
-  const reading = await readingOf(ottla, wanted, new AbortController().signal);
+  const reading = await planRead(ottla, wanted, new AbortController().signal);
   const read = async (signal: AbortSignal): Promise<number> => {
     let lines = 0;
     const output: Output = {
       isFull: false,
       write: async (part) => void (lines += String(Buffer.from(part as string)).split("\n").length - 1),
-      worked: async () => {},
+      chargeCpuTime: async () => {},
     };
     await thread.read({ reading, isEvents: false, network, output, signal });
     return lines;

@@ -189,7 +189,9 @@ test("a service has the rights of its user, and no others", async () => {
 });
 
 test("what is wrong with the options is said at once", async () => {
-  await expect(async () => startCluster({ brokers: 10 })).rejects.toThrow("Cannot start a cluster with brokers: 10; the number must be from 1 to 9");
+  await expect(async () => startCluster({ brokers: 10 })).rejects.toThrow(
+    "Cannot start a cluster with brokers: 10; the number must be from 1 to 9",
+  );
   await expect(async () => startCluster({ broker: 1 } as object)).rejects.toThrow("A test cluster has no option broker");
   await using cluster = await startCluster();
   expect(() => cluster.passTime("8 days")).toThrow('"8 days" is not a duration');

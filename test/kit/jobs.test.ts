@@ -73,7 +73,9 @@ test("a job for later keeps its group from catching up", async () => {
     { value: "now", partition: 0 },
   ]);
   const explanation = (): Promise<string | void> => cluster.caughtUp("senders", { timeoutMs: 300 }).catch((error: Error) => error.message);
-  await expect.poll(explanation).toContain("partition 0 of emails has unfinished records (1 in total, 0 locked by workers, 1 scheduled for later)");
+  await expect
+    .poll(explanation)
+    .toContain("partition 0 of emails has unfinished records (1 in total, 0 locked by workers, 1 scheduled for later)");
   expect(worker.done).toEqual(["now"]);
 });
 

@@ -71,7 +71,12 @@ describe("a batch is refused, not appended, with what is wrong and the number th
     ["a batch that is cut", () => batch().slice(0, 40), "CORRUPT_MESSAGE", /40 bytes were received.*61/],
     ["a wrong CRC", () => batch((view) => view.setUint32(17, 1), { crc: false }), "CORRUPT_MESSAGE", /CRC-32C/],
     ["a changed byte", () => batch((_, bytes) => bytes.fill(0xff, -2), { crc: false }), "CORRUPT_MESSAGE", /CRC-32C/],
-    ["a length that is too long", () => batch((view) => view.setInt32(8, 1_000_000)), "CORRUPT_MESSAGE", /1000012 bytes, but \d+ were received/],
+    [
+      "a length that is too long",
+      () => batch((view) => view.setInt32(8, 1_000_000)),
+      "CORRUPT_MESSAGE",
+      /1000012 bytes, but \d+ were received/,
+    ],
     ["a negative length", () => batch((view) => view.setInt32(8, -5)), "CORRUPT_MESSAGE", /7 bytes/],
     ["a second batch behind the first", () => joined(batch(), batch()), "INVALID_RECORD", /exactly one batch/],
     ["an older format", () => batch((view) => view.setInt8(16, 1)), "INVALID_RECORD", /version 1 and only 2/],

@@ -64,7 +64,7 @@ test("a certificate that ends within 30 days is warned of once a day, until it i
 
 test("a certificate that clients will refuse is warned of, and again when it is renewed so", async () => {
   const { clock, certificates, log, renew } = await open(60, await TestAuthority.create("CN=Root"));
-  certificates.announce([
+  certificates.checkAdvertisedHosts([
     { listener: "grpc", host: "localhost" },
     { listener: "grpc", host: "kafka-1.example" },
   ]);
@@ -82,7 +82,7 @@ test("a certificate that clients will refuse is warned of, and again when it is 
 test("a clock that is behind the certificate is worth a warning", async () => {
   const { clock, certificates, log } = await open(60);
   clock.timeline.wallOffsetMs -= 25 * HOUR_MS;
-  certificates.announce([{ listener: "grpc", host: "localhost" }]);
+  certificates.checkAdvertisedHosts([{ listener: "grpc", host: "localhost" }]);
   expect(log).toEqual([
     expect.stringMatching(/^The certificate CN=test becomes valid only in \d+ minutes: correct the clock of this machine, or wait$/),
   ]);

@@ -76,7 +76,7 @@ test("connections are closed, on every listener, once their certificates are rev
     largeFrameBudget: { limit: 1, tryTake: () => 0, take: () => Promise.resolve(0), give() {} },
     describeMalformed: () => "",
     onConnectionLimit() {},
-    ...withTls(security.ofKafka("SSL")),
+    ...withTls(security.forKafkaListener("SSL")),
   });
   const observed = {
     names: [],
@@ -87,11 +87,11 @@ test("connections are closed, on every listener, once their certificates are rev
     samples: () => [],
     failed() {},
   };
-  const http = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, security.ofOwn("http"));
+  const http = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, security.forOttlaListener("http"));
   const grpc = await network.listen({ host: "127.0.0.1", port: 0 }, [{ name: SERVICE, accept: () => ({}) }], {
     maxFrameBytes: 1024,
     maxSessions: 10,
-    ...withTls(security.ofOwn("grpc")),
+    ...withTls(security.forOttlaListener("grpc")),
   });
   onTestFinished(async () => void (await Promise.all([framed.close(0), http.close(), grpc.close(0)])));
   const plain = [framed.address, http.address];
@@ -184,5 +184,7 @@ test("the lists of authorities below the trusted ones count, too", async () => {
 
 test("lists without trusted authorities are refused, because they would have no effect", async () => {
   const crls = [await authority.revoke([])];
-  expect(() => readRevocationLists({ crls })).toThrow("has revocation lists, but no trusted authority is configured (ssl.truststore.location)");
+  expect(() => readRevocationLists({ crls })).toThrow(
+    "has revocation lists, but no trusted authority is configured (ssl.truststore.location)",
+  );
 });

@@ -2,7 +2,7 @@ import type { Metric, Network, Service } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
 import { type Acls, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
-import { type AskBroker, askingBrokers } from "./clients/grpc/ask-broker.ts";
+import { type AskBroker, createAskBroker } from "./clients/grpc/ask-broker.ts";
 import { brokerIdentity } from "./clients/authentication/identity.ts";
 import { Access } from "./access/access.ts";
 import { lockoutWarning } from "./access/explain.ts";
@@ -24,10 +24,10 @@ import { Recompression } from "./operations/records/recompression.ts";
 import { Compactor } from "./partition/cleanup/compactor.ts";
 import type { Partition } from "./partition/partition.ts";
 import { Partitions } from "./partition/partitions.ts";
-import { overruledSettings } from "./partition/settings.ts";
+import { overriddenSettingWarnings } from "./partition/settings.ts";
 import { Retention } from "./partition/cleanup/retention.ts";
 import { Replication } from "./replication/replication.ts";
-import { RecordReading } from "./share-groups/record-reading.ts";
+import { ShareRecordReader } from "./share-groups/record-reading.ts";
 import { ShareGroups } from "./share-groups/share-groups.ts";
 import { shutDown } from "./shutdown.ts";
 import { Timeouts } from "./timeouts.ts";
@@ -125,7 +125,8 @@ export class Broker implements AsyncDisposable {
     this.ready = this.#membership.ready;
     void this.ready.then(() => this.#catchingUp.begin());
     void this.ready.then(() => {
-      for (const text of [...overruledSettings(options.loaded, image), ...lockoutWarning(config, image.acls)]) logger.warn({}, text);
+      for (const text of [...overriddenSettingWarnings(options.loaded, image), ...lockoutWarning(config, image.acls)])
+        logger.warn({}, text);
     });
     this.#groupLag = new GroupLag({ clock, logger, nodeId, image, codecs, partitions: this.#partitions, link: this.#membership.link });
     this.#retention = new Retention(clock, this.#partitions, config.logRetentionCheckIntervalMs, logger);
@@ -140,7 +141,7 @@ export class Broker implements AsyncDisposable {
       readTokenKeys: options.readTokenKeys,
     });
     const brokerAsClient = { identity: brokerIdentity(nodeId), clientId: `broker-${nodeId}`, peer: `${host.network.hostName}:0` };
-    this.#askBroker = askingBrokers(clock, () => this.networkFor(brokerAsClient));
+    this.#askBroker = createAskBroker(clock, () => this.networkFor(brokerAsClient));
     this.#shareGroups = new ShareGroups({
       clock,
       codecs,
@@ -148,7 +149,7 @@ export class Broker implements AsyncDisposable {
       image,
       link: this.#membership.link,
       logger,
-      records: new RecordReading(codecs),
+      records: new ShareRecordReader(codecs),
       askBroker: this.#askBroker,
     });
     this.#clients = new ClientConnections(this.#operationParts(), options.kafka, () =>
@@ -228,7 +229,7 @@ export class Broker implements AsyncDisposable {
     const serving = this.#failed === null && this.#shuttingDown === null && this.#membership.isServing;
     if (low)
       reasons.push(`writes are refused: ${freeBytes} bytes are free at ${this.#directory.path}, log.min.free.bytes requires ${limitBytes}`);
-    const ready = serving && this.#catchingUp.isOver();
+    const ready = serving && this.#catchingUp.isWaitOver();
     const behind = this.#catchingUp.remaining;
     if (serving && behind !== null) reasons.push(behind);
     return { live: this.#failed === null, serving, ready, reasons };

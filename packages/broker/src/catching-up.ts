@@ -51,7 +51,7 @@ export class CatchingUp {
   }
 
   /** Whether the wait is over: everything has caught up, or the rest cannot catch up in time. */
-  isOver(): boolean {
+  isWaitOver(): boolean {
     // The result of the last periodic check may be stale.
     if (!this.#isWaitOver && this.#startedMs !== null) this.#check(this.#startedMs);
     return this.#isWaitOver;

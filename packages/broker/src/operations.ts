@@ -19,7 +19,7 @@ import { listOffsets } from "./operations/records/list-offsets.ts";
 import { describeLogDirs } from "./operations/cluster/log-dirs.ts";
 import { metadata } from "./operations/topics/metadata.ts";
 import { produce } from "./operations/records/produce.ts";
-import { relayed } from "./operations/relay.ts";
+import { relayOperation } from "./operations/relay.ts";
 import { shareAcknowledge } from "./operations/share/acknowledge.ts";
 import { shareFetch } from "./operations/share/fetch.ts";
 import { shareHeartbeat } from "./operations/share/heartbeat.ts";
@@ -83,25 +83,25 @@ const calls = {
 
   describeCluster: { needs: needs.describeCluster, answer: describeCluster },
   describeLogDirs: { needs: needs.describeLogDirs, answer: describeLogDirs },
-  describeQuorum: { needs: needs.describeQuorum, answer: relayed("describeQuorum") },
-  describeEvents: { needs: needs.describeEvents, answer: relayed("describeEvents") },
-  reassignPartitions: { needs: needs.reassignPartitions, answer: relayed("reassignPartitions", checkReassignments) },
-  alterReplicationFactor: { needs: needs.alterReplicationFactor, answer: relayed("alterReplicationFactor", checkReplicationFactor) },
-  electLeaders: { needs: needs.electLeaders, answer: relayed("electLeaders") },
-  drainBroker: { needs: needs.drainBroker, answer: relayed("drainBroker") },
-  removeBroker: { needs: needs.removeBroker, answer: relayed("removeBroker") },
-  changeVoters: { needs: needs.changeVoters, answer: relayed("changeVoters") },
-  updateFeatures: { needs: needs.updateFeatures, answer: relayed("updateFeatures", checkFeature) },
+  describeQuorum: { needs: needs.describeQuorum, answer: relayOperation("describeQuorum") },
+  describeEvents: { needs: needs.describeEvents, answer: relayOperation("describeEvents") },
+  reassignPartitions: { needs: needs.reassignPartitions, answer: relayOperation("reassignPartitions", checkReassignments) },
+  alterReplicationFactor: { needs: needs.alterReplicationFactor, answer: relayOperation("alterReplicationFactor", checkReplicationFactor) },
+  electLeaders: { needs: needs.electLeaders, answer: relayOperation("electLeaders") },
+  drainBroker: { needs: needs.drainBroker, answer: relayOperation("drainBroker") },
+  removeBroker: { needs: needs.removeBroker, answer: relayOperation("removeBroker") },
+  changeVoters: { needs: needs.changeVoters, answer: relayOperation("changeVoters") },
+  updateFeatures: { needs: needs.updateFeatures, answer: relayOperation("updateFeatures", checkFeature) },
 
   describeAcls: { needs: needs.describeAcls, answer: describeAcls },
   // Every client may ask about its own rights.
   explainAccess: { needs: ({ principal }) => (principal === "" ? {} : needs.explainAccess), answer: explainAccess },
-  createAcls: { needs: needs.createAcls, answer: relayed("createAcls") },
-  deleteAcls: { needs: needs.deleteAcls, answer: relayed("deleteAcls") },
+  createAcls: { needs: needs.createAcls, answer: relayOperation("createAcls") },
+  deleteAcls: { needs: needs.deleteAcls, answer: relayOperation("deleteAcls") },
   describeUsers: { needs: needs.describeUsers, answer: describeUsers },
-  alterUsers: { needs: needs.alterUsers, answer: relayed("alterUsers") },
+  alterUsers: { needs: needs.alterUsers, answer: relayOperation("alterUsers") },
   describeQuotas: { needs: needs.describeQuotas, answer: describeQuotas },
-  alterQuotas: { needs: needs.alterQuotas, answer: relayed("alterQuotas") },
+  alterQuotas: { needs: needs.alterQuotas, answer: relayOperation("alterQuotas") },
 } satisfies { readonly [Name in Call]: Operation<CallOf<Name>, AnswerTo<Name> | Promise<AnswerTo<Name>>> };
 
 /** The operations that are not calls: those with their own stream in client.proto, and those that exist only in Kafka's protocol. */
@@ -153,7 +153,8 @@ export class Operations {
   /** As {@link call}, for messages of client.proto.
    * @throws ProtocolError INVALID_REQUEST for a call that a later version has added */
   async answer(context: RequestContext, call: pb.CallRequest["call"]): Promise<pb.CallResponse["answer"]> {
-    if (call.case === undefined) throw new ProtocolError("INVALID_REQUEST", "The request contains no call that this version of Ottla supports");
+    if (call.case === undefined)
+      throw new ProtocolError("INVALID_REQUEST", "The request contains no call that this version of Ottla supports");
     return answerCall(this.#parts, context, call);
   }
 }

@@ -12,7 +12,7 @@ export const exitCodes = {
 } as const;
 
 /** Thrown to make the command exit with the given code and no error message, for example with the exit code of a program that it has run. */
-export class EndedWith extends Error {
+export class ExitWithCode extends Error {
   readonly code: number;
 
   constructor(code: number) {

@@ -26,7 +26,7 @@ import { startCommand } from "./commands/start.ts";
 import { testCommand } from "./commands/test.ts";
 import { topicCommand } from "./commands/topic.ts";
 import { transactionCommand } from "./commands/transaction.ts";
-import { EndedWith, exitCodes, UsageError } from "./exit-codes.ts";
+import { ExitWithCode, exitCodes, UsageError } from "./exit-codes.ts";
 import { InterruptedError, interruptSignal } from "./interrupt.ts";
 import type { CommandContext } from "./invocation.ts";
 import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts";
@@ -48,8 +48,8 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
     await program.parseAsync(argv, { from: "user" });
     return context.signal.aborted ? interruptExitCode : exitCodes.ok;
   } catch (error) {
-    // A command throws `EndedWith` to exit with a given code and no message.
-    if (error instanceof EndedWith) return error.code;
+    // A command throws `ExitWithCode` to exit with a given code and no message.
+    if (error instanceof ExitWithCode) return error.code;
     if (isInterruption(error)) return interruptExitCode;
     return report(error, argv[0], context.terminal);
   }

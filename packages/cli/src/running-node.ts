@@ -44,7 +44,10 @@ async function nodeAt(at: string): Promise<{ readonly at: string; readonly what:
     const node = nodes.find(({ endpoints }) => endpoints.some((each) => each.listener === "GRPC" && each.port === port));
     if (node === undefined) return { at, what: `A node is already running here, listening for clients at ${at}` };
     const data = await directoryOf(ottla, node.nodeId);
-    return { at, what: `Node ${node.nodeId} is already running here, listening for clients at ${at}${data === null ? "" : `, with its data in ${data}`}` };
+    return {
+      at,
+      what: `Node ${node.nodeId} is already running here, listening for clients at ${at}${data === null ? "" : `, with its data in ${data}`}`,
+    };
   } catch {
     return null;
   }

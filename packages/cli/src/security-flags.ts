@@ -79,12 +79,12 @@ export function securityOf(flags: SecurityFlags, env: Environment): SecurityOpti
 }
 
 function tlsOf(flags: SecurityFlags, env: Environment): SecurityOptions {
-  const ca = fileOf("--tls-ca", flags.tlsCa, "OTTLA_TLS_CA", env);
-  const crl = fileOf("--tls-crl", flags.tlsCrl, "OTTLA_TLS_CRL", env);
-  const cert = fileOf("--tls-cert", flags.tlsCert, "OTTLA_TLS_CERT", env);
-  const key = fileOf("--tls-key", flags.tlsKey, "OTTLA_TLS_KEY", env);
+  const ca = fileReaderOf("--tls-ca", flags.tlsCa, "OTTLA_TLS_CA", env);
+  const crl = fileReaderOf("--tls-crl", flags.tlsCrl, "OTTLA_TLS_CRL", env);
+  const cert = fileReaderOf("--tls-cert", flags.tlsCert, "OTTLA_TLS_CERT", env);
+  const key = fileReaderOf("--tls-key", flags.tlsKey, "OTTLA_TLS_KEY", env);
   const passphrase =
-    fileOf("--tls-key-password-file", flags.tlsKeyPasswordFile, "OTTLA_TLS_KEY_PASSWORD_FILE", env)?.() ?? env.OTTLA_TLS_KEY_PASSWORD;
+    fileReaderOf("--tls-key-password-file", flags.tlsKeyPasswordFile, "OTTLA_TLS_KEY_PASSWORD_FILE", env)?.() ?? env.OTTLA_TLS_KEY_PASSWORD;
   const tls: TlsOptions = {
     ...(ca && { ca: ca() }),
     ...(crl && { crl: crl() }),
@@ -99,20 +99,20 @@ function tlsOf(flags: SecurityFlags, env: Environment): SecurityOptions {
 function credentialsOf(flags: SecurityFlags, env: Environment): SecurityOptions {
   const user = flags.user ?? (flags.tokenFile === undefined ? env.OTTLA_USER : undefined);
   if (user !== undefined) {
-    const password = fileOf("--password-file", flags.passwordFile, "OTTLA_PASSWORD_FILE", env)?.() ?? env.OTTLA_PASSWORD;
+    const password = fileReaderOf("--password-file", flags.passwordFile, "OTTLA_PASSWORD_FILE", env)?.() ?? env.OTTLA_PASSWORD;
     if (password === undefined)
       throw new UsageError(`User "${user}" needs a password: name its file with --password-file, or set OTTLA_PASSWORD`);
     return { user, password };
   }
   if (flags.passwordFile !== undefined) throw new UsageError("--password-file needs the name of the user: --user NAME, or OTTLA_USER");
   // The file is read again for each connection, because the token in it may be rotated.
-  const token = fileOf("--token-file", flags.tokenFile, "OTTLA_TOKEN_FILE", env) ?? env.OTTLA_TOKEN;
+  const token = fileReaderOf("--token-file", flags.tokenFile, "OTTLA_TOKEN_FILE", env) ?? env.OTTLA_TOKEN;
   if (typeof token === "function") token();
   return token === undefined ? {} : { token };
 }
 
 /** @returns a function that reads the file named by the flag or the variable, without trailing line breaks; undefined if neither is given */
-export function fileOf(flag: string, path: string | undefined, variable: string, env: Environment): (() => string) | undefined {
+export function fileReaderOf(flag: string, path: string | undefined, variable: string, env: Environment): (() => string) | undefined {
   const file = path ?? env[variable];
   if (file === undefined) return undefined;
   return () => {

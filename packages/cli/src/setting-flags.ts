@@ -19,7 +19,8 @@ export function settingFlags(args: readonly string[]): Record<string, string> {
       at += 1;
     }
     if (value === undefined) throwUnlessBoolean(arg, name);
-    if (flags.has(name)) throw new UsageError(`--${name} is given twice, with "${flags.get(name)}" and "${value ?? "true"}"; pass it only once`);
+    if (flags.has(name))
+      throw new UsageError(`--${name} is given twice, with "${flags.get(name)}" and "${value ?? "true"}"; pass it only once`);
     flags.set(name, value ?? "true");
   }
   return Object.fromEntries(flags);

@@ -26,7 +26,7 @@ export function oneOf<T>(option: string, value: T | undefined, defaultValue: T, 
 
 /** Refuses unknown options, because a misspelt one would otherwise be ignored silently.
  * @throws OptionError with the most similar option */
-export function onlyKnown(what: string, options: object, known: readonly string[]): void {
+export function rejectUnknownOptions(what: string, options: object, known: readonly string[]): void {
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
     const nearest =

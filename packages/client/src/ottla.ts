@@ -9,7 +9,7 @@ import type { Assignable, RecordOf } from "./consumer/api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import { ClosedError, OptionError } from "./errors.ts";
-import { onlyKnown, show, wholeNumber } from "./options.ts";
+import { rejectUnknownOptions, show, wholeNumber } from "./options.ts";
 import type { ProducerOptions } from "./producer/api.ts";
 import { Producer } from "./producer/producer.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
@@ -53,7 +53,7 @@ export class Ottla implements AsyncDisposable {
   #closed: Promise<void> | null = null;
 
   constructor(options: OttlaOptions) {
-    onlyKnown("the client", options, [
+    rejectUnknownOptions("the client", options, [
       "bootstrap",
       "clientId",
       "host",
@@ -77,7 +77,10 @@ export class Ottla implements AsyncDisposable {
     const sendsCredentialsUnencrypted = security.who !== null && security.tls === null;
     const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
     if (remote !== undefined)
-      logger.warn({ broker: formatAddress(remote) }, "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls");
+      logger.warn(
+        { broker: formatAddress(remote) },
+        "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls",
+      );
     this.#ownsHost = options.host === undefined;
     this.#host = options.host ?? nodeHost();
     this.#cluster = new Cluster({

@@ -1,18 +1,18 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answer, ask, messageOf } from "./api.ts";
+import { type AdminResult, callAdmin, messageOf } from "./api.ts";
 import { count } from "./format.ts";
-import { CommandLine, Loading, Problem, Table } from "./parts.tsx";
+import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
 
 interface PageData {
-  readonly rules: Answer<"describeAcls">;
-  readonly users: Answer<"listUsers">;
-  readonly quotas: Answer<"listQuotas">;
+  readonly rules: AdminResult<"describeAcls">;
+  readonly users: AdminResult<"listUsers">;
+  readonly quotas: AdminResult<"listQuotas">;
 }
 
 const load = async (): Promise<PageData> => {
-  const [rules, users, quotas] = await Promise.all([ask("describeAcls"), ask("listUsers"), ask("listQuotas")]);
+  const [rules, users, quotas] = await Promise.all([callAdmin("describeAcls"), callAdmin("listUsers"), callAdmin("listQuotas")]);
   return { rules, users, quotas };
 };
 
@@ -22,7 +22,7 @@ export function AccessView(): JSX.Element {
   return (
     <>
       <h1>Access control</h1>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
         <>
@@ -78,7 +78,7 @@ const resources = { topic: "topic", group: "group", transactionalId: "transactio
 
 /** A form that asks the node whether a user may perform an operation on a resource, and which rule decides that. */
 function AccessCheckForm(): JSX.Element {
-  const [answer, setAnswer] = useState<Answer<"explainAccess"> | string | null>(null);
+  const [answer, setAnswer] = useState<AdminResult<"explainAccess"> | string | null>(null);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -90,7 +90,7 @@ function AccessCheckForm(): JSX.Element {
     const resourceType = (["group", "transactionalId"] as const).find((each) => each === field("type")) ?? "topic";
     try {
       setAnswer(
-        await ask("explainAccess", {
+        await callAdmin("explainAccess", {
           principal: `User:${field("user").replace(/^User:/, "")}`,
           operation,
           resourceType,
@@ -130,7 +130,7 @@ function AccessCheckForm(): JSX.Element {
         <input name="name" required placeholder="orders" />
       </label>
       <button type="submit">Ask</button>
-      {typeof answer === "string" ? <Problem text={answer} /> : null}
+      {typeof answer === "string" ? <ErrorMessage text={answer} /> : null}
       {answer === null || typeof answer === "string" ? null : (
         <p class={answer.allowed ? "health good" : "health bad"} role="status">
           <b>{answer.allowed ? "Yes" : "No"}</b> {answer.reason}

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { ask } from "./api.ts";
+import { callAdmin } from "./api.ts";
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -9,7 +9,7 @@ test.each([
   ["Safari", "Load failed"],
 ])("%s says that the node does not answer", async (_, message) => {
   vi.stubGlobal("fetch", () => Promise.reject(new TypeError(message)));
-  await expect(ask("listTopics")).rejects.toThrow("This node does not answer. Is it running?");
+  await expect(callAdmin("listTopics")).rejects.toThrow("This node does not answer. Is it running?");
 });
 
 test.each([
@@ -18,5 +18,5 @@ test.each([
   ["without words", "", "The node answers with status 404"],
 ])("a refusal %s is shown", async (_, body, message) => {
   vi.stubGlobal("fetch", () => Promise.resolve(new Response(body, { status: 404 })));
-  await expect(ask("listTopics")).rejects.toThrow(new Error(message));
+  await expect(callAdmin("listTopics")).rejects.toThrow(new Error(message));
 });

@@ -5,13 +5,13 @@ type AdminMethod = {
   [M in keyof Admin]: Admin[M] extends (...args: never[]) => Promise<unknown> ? M : never;
 }[keyof Admin];
 /** The result of a method of `Admin`. */
-export type Answer<M extends AdminMethod> = Awaited<ReturnType<Admin[M]>>;
+export type AdminResult<M extends AdminMethod> = Awaited<ReturnType<Admin[M]>>;
 
 /** Calls a method of `Admin` through the HTTP API of the node that serves the console.
  * @throws Error with the message of the node */
-export async function ask<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<Answer<M>> {
+export async function callAdmin<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<AdminResult<M>> {
   const response = await post(`/api/admin/${method}`, JSON.stringify(args));
-  return ((await response.json()) as { result: Answer<M> }).result;
+  return ((await response.json()) as { result: AdminResult<M> }).result;
 }
 
 /** @throws Error with the message of the node */

@@ -1,18 +1,18 @@
 import type { JSX } from "preact";
-import { type Answer, ask } from "./api.ts";
+import { type AdminResult, callAdmin } from "./api.ts";
 import { bytes, count, plural, time } from "./format.ts";
-import { CommandLine, Loading, Problem, Table } from "./parts.tsx";
-import { troublesOf } from "./health.ts";
+import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
+import { clusterProblems } from "./health.ts";
 import { usePolled } from "./use-polled.ts";
-import { placeOf, useRates } from "./use-rates.ts";
+import { partitionKey, useRates } from "./use-rates.ts";
 
 const EVENTS_SHOWN = 30;
 
 interface PageData {
-  readonly cluster: Answer<"describeCluster">;
-  readonly topics: Answer<"describeTopics">;
-  readonly disks: Answer<"describeLogDirs">;
-  readonly events: Answer<"describeEvents">;
+  readonly cluster: AdminResult<"describeCluster">;
+  readonly topics: AdminResult<"describeTopics">;
+  readonly disks: AdminResult<"describeLogDirs">;
+  readonly events: AdminResult<"describeEvents">;
 }
 
 /** Turns an error into an empty list, so that the page leaves out what the user is not authorized to see. */
@@ -20,10 +20,10 @@ const orEmpty = async <T,>(answer: Promise<readonly T[]>): Promise<readonly T[]>
 
 async function load(): Promise<PageData> {
   const [cluster, topics, disks, events] = await Promise.all([
-    ask("describeCluster"),
-    ask("describeTopics"),
-    orEmpty(ask("describeLogDirs")),
-    orEmpty(ask("describeEvents")),
+    callAdmin("describeCluster"),
+    callAdmin("describeTopics"),
+    orEmpty(callAdmin("describeLogDirs")),
+    orEmpty(callAdmin("describeEvents")),
   ]);
   return { cluster, topics, disks: [...disks], events: [...events] };
 }
@@ -34,7 +34,7 @@ export function ClusterView(): JSX.Element {
   return (
     <>
       <h1>Cluster</h1>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
         <div class={error === null ? "" : "stale"}>
@@ -59,7 +59,7 @@ export function ClusterView(): JSX.Element {
 }
 
 function Health({ data: { cluster, topics } }: { data: PageData }): JSX.Element {
-  const troubles = troublesOf(cluster, topics);
+  const troubles = clusterProblems(cluster, topics);
   const partitions = topics.reduce((sum, topic) => sum + topic.partitions.length, 0);
   return (
     <div class={troubles.length === 0 ? "health good" : "health bad"} role="status">
@@ -88,7 +88,7 @@ function addressOf({ broker, endpoints }: PageData["cluster"]["nodes"][number]):
 function Nodes({ data: { cluster, topics, disks } }: { data: PageData }): JSX.Element {
   const rates = useRates(disks);
   const partitions = topics.flatMap(({ name, partitions: topicPartitions }) =>
-    topicPartitions.map((each) => ({ ...each, rateKey: placeOf(name, each.partition) })),
+    topicPartitions.map((each) => ({ ...each, rateKey: partitionKey(name, each.partition) })),
   );
   const columns = [
     { title: "Node" },

@@ -1,6 +1,6 @@
 import { post } from "./api.ts";
 import { count, shellWord } from "./format.ts";
-import type { Content, Shown } from "./record-store.ts";
+import type { Content, DisplayRecord } from "./record-store.ts";
 
 /** A record that the user is about to produce. */
 export interface Draft {
@@ -28,7 +28,7 @@ export interface DeadLetter {
 }
 
 /** Parses the dead-letter headers of a record. Returns null if it has none. */
-export function deadLetterOf({ key, value, valueKind, headers = [] }: Shown): DeadLetter | null {
+export function parseDeadLetter({ key, value, valueKind, headers = [] }: DisplayRecord): DeadLetter | null {
   // A dead letter that has failed again can have both kinds of headers. The later ones name the topic that it came from last.
   const last = headers.findLast(([name]) => name === `${PREFIX}topic` || name === `${KAFKA_PREFIX}topic`);
   const prefix = last?.[0] === `${KAFKA_PREFIX}topic` ? KAFKA_PREFIX : PREFIX;
@@ -68,20 +68,20 @@ function isEmbeddableObject(value: Content): value is string {
 }
 
 /** The shell command that produces these records. */
-export function commandOf(topic: string, drafts: readonly Draft[]): string {
+export function produceCommand(topic: string, drafts: readonly Draft[]): string {
   return `printf '%s\\n' ${drafts.map((draft) => shellWord(lineOf(draft))).join(" \\\n  ")} |\n  npx ottla produce ${topic} --format json`;
 }
 
 /** Produces records through the HTTP API.
  * @returns a message for the user
  * @throws Error with the message of the node */
-export async function write(topic: string, drafts: readonly Draft[]): Promise<string> {
+export async function produceRecords(topic: string, drafts: readonly Draft[]): Promise<string> {
   const path = `/api/topics/${encodeURIComponent(topic)}/records?format=json`;
-  return outcomeOf(topic, await post(path, drafts.map((draft) => `${lineOf(draft)}\n`).join("")));
+  return produceResultMessage(topic, await post(path, drafts.map((draft) => `${lineOf(draft)}\n`).join("")));
 }
 
 /** Turns the response to a produce request into a message: the number of records written, and the node's hints about the input. */
-export async function outcomeOf(topic: string, response: Response): Promise<string> {
+export async function produceResultMessage(topic: string, response: Response): Promise<string> {
   const { written, hints = [] } = (await response.json()) as { written: number; hints?: readonly string[] };
   return [`Written to ${topic}: ${count(written)}`, ...hints].join(". ");
 }

@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { ask } from "./api.ts";
+import { callAdmin } from "./api.ts";
 import { CommandLine, ConnectionContext } from "./parts.tsx";
-import { type Addresses, addressesOf, reading, writing } from "./snippets.ts";
+import { type Addresses, addressesOf, consumerSnippets, producerSnippets } from "./snippets.ts";
 
 /** Sample code for an empty page: how to write or read a first record, with the addresses of this cluster. */
 export function FirstSteps({ task, topic = "orders" }: { task: "write" | "read"; topic?: string }): JSX.Element {
@@ -10,19 +10,25 @@ export function FirstSteps({ task, topic = "orders" }: { task: "write" | "read";
   const [chosenLanguage, setChosenLanguage] = useState("Shell");
   useEffect(
     () =>
-      void ask("describeCluster").then(
+      void callAdmin("describeCluster").then(
         ({ nodes }) => setAddresses(addressesOf(nodes)),
         () => {},
       ),
     [],
   );
   const isSecured = useContext(ConnectionContext).login.grpcSecurityProtocol !== "PLAINTEXT";
-  const snippets = task === "write" ? writing(topic, addresses) : reading(topic, addresses);
+  const snippets = task === "write" ? producerSnippets(topic, addresses) : consumerSnippets(topic, addresses);
   return (
     <>
       <div class="buttons left">
         {Object.keys(snippets).map((language) => (
-          <button key={language} type="button" class="small" aria-pressed={language === chosenLanguage} onClick={() => setChosenLanguage(language)}>
+          <button
+            key={language}
+            type="button"
+            class="small"
+            aria-pressed={language === chosenLanguage}
+            onClick={() => setChosenLanguage(language)}
+          >
             {language}
           </button>
         ))}

@@ -25,7 +25,7 @@ export function duration(ms: number): string {
 }
 
 /** Formats a `.ms` or `.bytes` setting in a larger unit, such as "7 days". Returns "" for other settings, and for values below 10,000. */
-export function inWords({ name, value }: { name: string; value: string | null }): string {
+export function readableSetting({ name, value }: { name: string; value: string | null }): string {
   const number = Number(value);
   if (!/\.(ms|bytes)$/.test(name) || number < 10_000) return "";
   // Long.MAX_VALUE, which Kafka's settings use for no limit.
@@ -47,7 +47,7 @@ function dayOf(date: Date): string {
 
 /** Converts an offset or time that the user entered to the `from` parameter of the HTTP API. A time without a zone is converted here, because the page shows
  * all times in the browser's zone and the node may run in another. */
-export function positionOf(text: string): string {
+export function toFromParameter(text: string): string {
   // The record list shows no date for today's records, so a time without a date means today.
   const withDate = /^\d{2}:\d{2}/.test(text) ? `${dayOf(new Date())}T${text}` : text;
   // Matches a date with an optional time and no zone. Anything else, such as an offset or a time with a zone, goes to the node unchanged.

@@ -1,8 +1,8 @@
-import type { Answer } from "./api.ts";
+import type { AdminResult } from "./api.ts";
 import { count, duration, plural } from "./format.ts";
 
 /** Describes one event of a group's history as a sentence. */
-export function sentence({
+export function describeGroupEvent({
   kind,
   instanceId,
   clientId,
@@ -11,7 +11,7 @@ export function sentence({
   members,
   moved,
   idleMs,
-}: Answer<"groupHistory">[number]): string {
+}: AdminResult<"groupHistory">[number]): string {
   const who = `${instanceId ?? clientId} at ${clientHost}`;
   const why = reason === "" ? "" : `: ${reason}`;
   switch (kind) {

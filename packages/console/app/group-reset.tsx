@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answer, ask, messageOf } from "./api.ts";
+import { type AdminResult, callAdmin, messageOf } from "./api.ts";
 import { count, plural, shellWord } from "./format.ts";
-import { Choice, Dialog, Problem } from "./parts.tsx";
+import { Choice, Dialog, ErrorMessage } from "./parts.tsx";
 
 /** The maximum number of partitions in the preview. */
 const SHOWN_MAX = 100;
@@ -15,10 +15,10 @@ const targets = [
   ["shift", "the current offset, shifted"],
 ] as const;
 type Target = (typeof targets)[number][0];
-type ResetPosition = Parameters<typeof ask<"planGroupReset">>[3];
+type ResetPosition = Parameters<typeof callAdmin<"planGroupReset">>[3];
 
 /** The dialog that resets the offsets of a group, with a preview of the changes. */
-export function Reset({
+export function ResetOffsetsDialog({
   group,
   isShared,
   partitions,
@@ -39,7 +39,7 @@ export function Reset({
   const [offset, setOffset] = useState("");
   // "" for all topics, a topic name, or "topic/partition".
   const [selection, setSelection] = useState("");
-  const [plan, setPlan] = useState<Answer<"planGroupReset"> | null>(null);
+  const [plan, setPlan] = useState<AdminResult<"planGroupReset"> | null>(null);
   const [error, setError] = useState<string | null>(null);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const [topic = "", partition] = selection.split("/");
@@ -59,15 +59,19 @@ export function Reset({
   };
   const run = async (): Promise<void> => {
     if (to === null) throw new Error("Choose the position to reset to");
-    if (isShared) await ask("resetShareGroup", group, await ask("planGroupReset", group, chosen, to));
-    else await ask("resetGroupOffsets", group, chosen, to);
+    if (isShared) await callAdmin("resetShareGroup", group, await callAdmin("planGroupReset", group, chosen, to));
+    else await callAdmin("resetGroupOffsets", group, chosen, to);
     done();
   };
   const preview = async (): Promise<void> => {
-    if (to !== null) setPlan(await ask("planGroupReset", group, chosen, to));
+    if (to !== null) setPlan(await callAdmin("planGroupReset", group, chosen, to));
   };
   const scope = selection === "" ? "--all-topics" : `--topic ${shellWord(selection.replace("/", ":"))}`;
-  const options = [["", "all"], ...topics.map((each) => [each, each]), ...partitions.map((each) => nameOf(each)).map((each) => [each, each])];
+  const options = [
+    ["", "all"],
+    ...topics.map((each) => [each, each]),
+    ...partitions.map((each) => nameOf(each)).map((each) => [each, each]),
+  ];
   return (
     <Dialog
       title={`Reset the offsets of ${group}`}
@@ -110,7 +114,7 @@ export function Reset({
       <button type="button" disabled={to === null} onClick={() => void preview().catch((cause: unknown) => setError(messageOf(cause)))}>
         Show what would change
       </button>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       {plan === null ? null : (
         <ul class="plan">
           {plan.slice(0, SHOWN_MAX).map((each) => (

@@ -1,38 +1,38 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { type Answer, ask } from "./api.ts";
+import { type AdminResult, callAdmin } from "./api.ts";
 import { count, duration, plural, shellWord, time } from "./format.ts";
-import { sentence } from "./group-history.ts";
-import { Reset } from "./group-reset.tsx";
-import { CommandLine, Curve, CURVE_POINTS, Dialog, Loading, Problem, Table } from "./parts.tsx";
+import { describeGroupEvent } from "./group-history.ts";
+import { ResetOffsetsDialog } from "./group-reset.tsx";
+import { CommandLine, Sparkline, SPARKLINE_POINTS, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { ShareGroup } from "./share-group.tsx";
 import { usePolled } from "./use-polled.ts";
 
 const SHOWN_MAX = 500;
 /** Chosen so that a curve covers the last two minutes. */
-const RELOAD_EVERY_MS = 120_000 / CURVE_POINTS;
+const RELOAD_EVERY_MS = 120_000 / SPARKLINE_POINTS;
 
 interface PageData {
-  readonly described: Answer<"describeGroups">[number] | undefined;
-  readonly lags: Answer<"groupLag">;
+  readonly described: AdminResult<"describeGroups">[number] | undefined;
+  readonly lags: AdminResult<"groupLag">;
   /** Null unless the group is a share group. */
-  readonly progress: Answer<"shareProgress"> | null;
-  readonly history: Answer<"groupHistory">;
+  readonly progress: AdminResult<"shareProgress"> | null;
+  readonly history: AdminResult<"groupHistory">;
 }
 
 /** The page of one consumer group or share group: its lag, members and rebalance history. */
 export function GroupView({ group }: { group: string }): JSX.Element {
   const load = async (): Promise<PageData> => {
-    const [described] = await ask("describeGroups", [group]);
-    if (described?.type === "share") return { described, lags: [], progress: await ask("shareProgress", group), history: [] };
-    const [lags, history] = await Promise.all([ask("groupLag", group), ask("groupHistory", group)]);
+    const [described] = await callAdmin("describeGroups", [group]);
+    if (described?.type === "share") return { described, lags: [], progress: await callAdmin("shareProgress", group), history: [] };
+    const [lags, history] = await Promise.all([callAdmin("groupLag", group), callAdmin("groupHistory", group)]);
     return { described, lags, progress: null, history };
   };
   const { value, error, reload } = usePolled(load, RELOAD_EVERY_MS, `group ${group}`);
   const [isResetting, setResetting] = useState(false);
   const [isDeleting, setDeleting] = useState(false);
   const remove = async (): Promise<void> => {
-    await ask("deleteGroups", [group]);
+    await callAdmin("deleteGroups", [group]);
     location.hash = "#/groups";
   };
   const curves = useLagHistory(value);
@@ -51,7 +51,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
           </button>
         </div>
       </div>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
         <>
@@ -61,7 +61,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
                 <p>
                   <b>{count(lag)}</b> {lag === 1 ? "record" : "records"} behind
                 </p>
-                <Curve
+                <Sparkline
                   values={curves.get("") ?? []}
                   label={`How far the group was behind in the last two minutes; now ${count(lag)} records`}
                 />
@@ -80,7 +80,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
               .toReversed()
               .map((event) => (
                 <li key={event.number}>
-                  <time>{time(event.timeMs)}</time> {sentence(event)}
+                  <time>{time(event.timeMs)}</time> {describeGroupEvent(event)}
                 </li>
               ))}
           </ul>
@@ -100,7 +100,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
         </Dialog>
       ) : null}
       {isResetting && value !== undefined ? (
-        <Reset
+        <ResetOffsetsDialog
           group={group}
           isShared={value.progress !== null}
           partitions={value.progress ?? value.lags}
@@ -123,7 +123,7 @@ function useLagHistory(data: PageData | undefined): ReadonlyMap<string, readonly
       ["", totalLag(data)] as const,
       ...data.lags.map(({ topic, partition, lag }) => [`${topic}/${partition}`, lag ?? 0] as const),
     ];
-    curves.current = new Map(points.map(([key, lag]) => [key, [...(before.get(key) ?? []), lag].slice(-CURVE_POINTS)]));
+    curves.current = new Map(points.map(([key, lag]) => [key, [...(before.get(key) ?? []), lag].slice(-SPARKLINE_POINTS)]));
   }
   return curves.current;
 }
@@ -160,7 +160,7 @@ function Lags({ lags, curves }: { lags: PageData["lags"]; curves: ReadonlyMap<st
                 <th scope="row">{name}</th>
                 <td class="number">{lag === null ? "unknown" : count(lag)}</td>
                 <td class="trend">
-                  <Curve values={curves.get(name) ?? []} label={`How far ${name} was behind`} />
+                  <Sparkline values={curves.get(name) ?? []} label={`How far ${name} was behind`} />
                 </td>
                 <td class="number">{lagMs === null ? "" : lagMs === 0 ? "–" : duration(lagMs)}</td>
                 <td class="number">{committed === null ? "nothing" : count(committed)}</td>

@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { ask } from "./api.ts";
+import { callAdmin } from "./api.ts";
 import { FirstSteps } from "./first-steps.tsx";
 import { count, plural, time } from "./format.ts";
-import { Loading, Problem, Table } from "./parts.tsx";
+import { Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
 
 const SHOWN_MAX = 500;
@@ -13,7 +13,7 @@ const LAG_EVERY_MS = 10_000;
 
 /** The page that lists all groups. */
 export function GroupsView(): JSX.Element {
-  const { value, error } = usePolled(() => ask("listGroups"), 3000, "groups");
+  const { value, error } = usePolled(() => callAdmin("listGroups"), 3000, "groups");
   const [filter, setFilter] = useState("");
   const found = (value ?? []).filter(({ group }) => group.toLowerCase().includes(filter.toLowerCase()));
   const columns = [
@@ -36,7 +36,7 @@ export function GroupsView(): JSX.Element {
           onInput={(event) => setFilter(event.currentTarget.value)}
         />
       </div>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
         <div class="empty">
@@ -71,8 +71,8 @@ export function GroupsView(): JSX.Element {
 function Lag({ group, isShared }: { group: string; isShared: boolean }): JSX.Element {
   const load = async (): Promise<number> => {
     const lags = isShared
-      ? (await ask("shareProgress", group)).map(({ left }) => left)
-      : (await ask("groupLag", group)).map(({ lag }) => lag);
+      ? (await callAdmin("shareProgress", group)).map(({ left }) => left)
+      : (await callAdmin("groupLag", group)).map(({ lag }) => lag);
     return lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0);
   };
   const { value } = usePolled(load, LAG_EVERY_MS, `lag of ${group}`);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { headersOf, linesOf } from "./header-lines.ts";
+import { parseHeaderLines, formatHeaderLines } from "./header-lines.ts";
 
 test("headers that were not edited stay as they were, beside those that were", () => {
   const before = [
@@ -8,9 +8,9 @@ test("headers that were not edited stay as they were, beside those that were", (
     ["note", "two\nlines"],
     ["empty", null],
   ] as const;
-  const lines = linesOf(before);
-  expect(headersOf(lines, before)).toEqual(before);
-  expect(headersOf(`${lines.replace("web", "shop")}\n\nurl = a=b\n`, before)).toEqual([
+  const lines = formatHeaderLines(before);
+  expect(parseHeaderLines(lines, before)).toEqual(before);
+  expect(parseHeaderLines(`${lines.replace("web", "shop")}\n\nurl = a=b\n`, before)).toEqual([
     ["source", "shop"],
     ...before.slice(1),
     ["url", "a=b"],

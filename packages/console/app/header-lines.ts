@@ -8,12 +8,12 @@ function formatLine([name, content]: Header): string {
 }
 
 /** Formats headers for a text area: one `name=value` on each line. */
-export function linesOf(headers: readonly Header[]): string {
+export function formatHeaderLines(headers: readonly Header[]): string {
   return headers.map(formatLine).join("\n");
 }
 
 /** Parses the edited lines. An unchanged line keeps its original header, including bytes and line breaks. A line without `=` is a header with a null value. */
-export function headersOf(lines: string, original: readonly Header[]): readonly Header[] {
+export function parseHeaderLines(lines: string, original: readonly Header[]): readonly Header[] {
   const unmatched = [...original];
   return lines
     .split("\n")

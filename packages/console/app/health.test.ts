@@ -1,11 +1,11 @@
 import type { ClusterDescription, PartitionDescription } from "@ottla/client";
 import { expect, test } from "vitest";
-import { troublesOf } from "./health.ts";
+import { clusterProblems } from "./health.ts";
 
 const node = { nodeId: 1, broker: true, fenced: false } as ClusterDescription["nodes"][number];
 const partition = { partition: 0, leader: 1, replicas: [1, 2, 3], inSyncReplicas: [1, 2, 3], adding: [], minInSync: 2 };
 const troubles = (change: Partial<PartitionDescription>, fenced = false): string[] =>
-  troublesOf({ controllerId: 1, nodes: [{ ...node, fenced }] }, [
+  clusterProblems({ controllerId: 1, nodes: [{ ...node, fenced }] }, [
     { name: "orders", id: "", partitions: [{ ...partition, ...change } as PartitionDescription] },
   ]);
 

@@ -2,7 +2,7 @@ import type { ClusterDescription, TopicDescription } from "@ottla/client";
 import { plural } from "./format.ts";
 
 /** Describes the problems of the cluster, the worst first, with advice on what to do. */
-export function troublesOf(
+export function clusterProblems(
   { controllerId, nodes }: Pick<ClusterDescription, "controllerId" | "nodes">,
   topics: readonly TopicDescription[],
 ): string[] {

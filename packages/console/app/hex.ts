@@ -3,9 +3,9 @@ import type { Content } from "./record-store.ts";
 const MAX_DUMP_BYTES = 4096;
 
 /** Formats a key or a header value for display. Binary content becomes a hex dump. */
-export function textOf(content: Content): string {
+export function displayText(content: Content): string {
   if (content === null) return "none";
-  return typeof content === "string" ? content : hexOf(bytesOfBase64(content.base64));
+  return typeof content === "string" ? content : hexDump(bytesOfBase64(content.base64));
 }
 
 export function bytesOfBase64(text: string): Uint8Array {
@@ -13,7 +13,7 @@ export function bytesOfBase64(text: string): Uint8Array {
 }
 
 /** A hex dump: each row has the offset, 16 bytes, and their printable ASCII characters. */
-export function hexOf(bytes: Uint8Array): string {
+export function hexDump(bytes: Uint8Array): string {
   const rows = [];
   for (let at = 0; at < Math.min(bytes.length, MAX_DUMP_BYTES); at += 16) {
     const row = [...bytes.subarray(at, at + 16)];

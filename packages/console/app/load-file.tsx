@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { request } from "./api.ts";
-import { outcomeOf } from "./draft.ts";
+import { produceResultMessage } from "./draft.ts";
 import { shellWord } from "./format.ts";
 import { Choice, Dialog } from "./parts.tsx";
 
@@ -57,7 +57,9 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
   const run = async (): Promise<void> => {
     const query = new URLSearchParams(options.map(([name, value]) => [name, value])).toString();
     const path = `/api/topics/${encodeURIComponent(topic)}/records?${query}`;
-    written(await outcomeOf(topic, await request(path, { method: "POST", headers: { "content-type": kinds[kind].type }, body: file })));
+    written(
+      await produceResultMessage(topic, await request(path, { method: "POST", headers: { "content-type": kinds[kind].type }, body: file })),
+    );
   };
   const flags = [kinds[kind].flag, ...options.map(([name, value]) => ` --${name}${value === "" ? "" : ` ${shellWord(value)}`}`)].join("");
   return (

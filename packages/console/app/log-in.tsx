@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { messageOf, post } from "./api.ts";
 import { shellWord } from "./format.ts";
-import { CommandLine, Problem } from "./parts.tsx";
+import { CommandLine, ErrorMessage } from "./parts.tsx";
 
 /** The authentication state of this browser, as the node reports it. */
 export interface Visitor {
@@ -89,7 +89,7 @@ export function LogIn(): JSX.Element {
           onInput={(event) => setSecret(event.currentTarget.value)}
         />
       </label>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <div class="buttons">
         <button type="button" onClick={toggleMethod}>
           {hasToken ? "Use a password" : "Use a token"}

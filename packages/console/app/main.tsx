@@ -1,12 +1,12 @@
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { AccessView } from "./access.tsx";
-import { ask, request } from "./api.ts";
+import { callAdmin, request } from "./api.ts";
 import { ClusterView } from "./cluster.tsx";
 import { GroupView } from "./group.tsx";
 import { GroupsView } from "./groups.tsx";
 import { LogIn, VisitorStatus, whoAmI } from "./log-in.tsx";
-import { ConnectionContext, Problem } from "./parts.tsx";
+import { ConnectionContext, ErrorMessage } from "./parts.tsx";
 import { ProgramView } from "./program.tsx";
 import { ProgramsView } from "./programs.tsx";
 import { addressesOf, DEFAULT_CONNECTION, type Login } from "./snippets.ts";
@@ -52,7 +52,7 @@ function Console(): JSX.Element {
   useEffect(() => {
     if (!hasAccess) return;
     // If these requests fail, the commands that the pages show lack the flags for the address or the login.
-    void ask("describeCluster").then(
+    void callAdmin("describeCluster").then(
       ({ nodes }) => setAddress(addressesOf(nodes).ottla),
       () => {},
     );
@@ -75,7 +75,7 @@ function Console(): JSX.Element {
         </nav>
         {visitor === undefined ? null : <VisitorStatus visitor={visitor} />}
       </header>
-      <main>{visitor === undefined ? <Problem text={error} /> : visitor.mustLogIn ? <LogIn /> : viewOf(section, name, view)}</main>
+      <main>{visitor === undefined ? <ErrorMessage text={error} /> : visitor.mustLogIn ? <LogIn /> : viewOf(section, name, view)}</main>
     </ConnectionContext.Provider>
   );
 }

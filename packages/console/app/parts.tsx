@@ -2,13 +2,13 @@
 import { type ComponentChildren, createContext, type JSX } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "./api.ts";
-import { DEFAULT_CONNECTION, reaching } from "./snippets.ts";
+import { DEFAULT_CONNECTION, withConnectionFlags } from "./snippets.ts";
 
 /** The address and login that are added to the `ottla` commands that the pages show. */
 export const ConnectionContext = createContext(DEFAULT_CONNECTION);
 
 /** An error message, shown in place of a result. */
-export function Problem({ text }: { text: string | null }): JSX.Element | null {
+export function ErrorMessage({ text }: { text: string | null }): JSX.Element | null {
   return text === null ? null : (
     <p class="problem" role="alert">
       {text}
@@ -87,16 +87,16 @@ export function Table({
 
 /** Shows the shell command that is equivalent to a dialog or a view, with a button to copy it. */
 export function CommandLine({ text }: { text: string }): JSX.Element {
-  const command = reaching(text, useContext(ConnectionContext));
+  const command = withConnectionFlags(text, useContext(ConnectionContext));
   return (
     <div class="command">
       <code>{command}</code>
-      <Copy text={command} label="Copy" />
+      <CopyButton text={command} label="Copy" />
     </div>
   );
 }
 
-export function Copy({ text, label }: { text: string; label: string }): JSX.Element {
+export function CopyButton({ text, label }: { text: string; label: string }): JSX.Element {
   const [done, setDone] = useState(false);
   const copy = async (): Promise<void> => {
     await navigator.clipboard.writeText(text);
@@ -153,7 +153,7 @@ export function Dialog({ title, action, command, confirm, children, run, close }
           </label>
         )}
         {command === undefined ? null : <CommandLine text={command} />}
-        <Problem text={error} />
+        <ErrorMessage text={error} />
         <div class="buttons">
           <button type="button" onClick={() => element.current?.close()}>
             Cancel
@@ -172,14 +172,14 @@ export function Dialog({ title, action, command, confirm, children, run, close }
 }
 
 /** How many values a sparkline shows. */
-export const CURVE_POINTS = 60;
+export const SPARKLINE_POINTS = 60;
 
 /** A small line chart of the latest values, with the newest at the right edge. */
-export function Curve({ values, label }: { values: readonly number[]; label: string }): JSX.Element {
+export function Sparkline({ values, label }: { values: readonly number[]; label: string }): JSX.Element {
   const highest = Math.max(1, ...values);
-  const emptySlots = CURVE_POINTS - values.length;
+  const emptySlots = SPARKLINE_POINTS - values.length;
   // The view box is 240 by 50. A value of 0 is drawn at y = 48, and the highest value at y = 4.
-  const x = (at: number): string => (((emptySlots + at) / (CURVE_POINTS - 1)) * 240).toFixed(1);
+  const x = (at: number): string => (((emptySlots + at) / (SPARKLINE_POINTS - 1)) * 240).toFixed(1);
   const points = values.map((value, at) => `${x(at)},${(48 - (value / highest) * 44).toFixed(1)}`).join(" ");
   return (
     <svg class="curve" viewBox="0 0 240 50" role="img" aria-label={label} preserveAspectRatio="none">

@@ -39,14 +39,18 @@ export interface ProgramFacts {
   /** The processes that run the program. */
   readonly members: readonly GroupMember[];
   /** How many of the processes run another version of the program, whose steps are not shown. */
-  readonly others: number;
+  readonly otherVersionCount: number;
 }
 
 type Notes<T> = ReadonlyMap<string, Note<T>>;
 
 /** Merges the notes of all processes of a program. During an upgrade, the version that was started last is shown.
  * @returns null if no process has written a note */
-export function factsOf(members: readonly GroupMember[], programs: Notes<ProcessNote>, work: Notes<WorkNote>): ProgramFacts | null {
+export function mergeProcessNotes(
+  members: readonly GroupMember[],
+  programs: Notes<ProcessNote>,
+  work: Notes<WorkNote>,
+): ProgramFacts | null {
   // Notes are keyed by the name of their process, which is its instanceId in the group. If no process runs, the notes of stopped ones are used.
   const running = [...programs].filter(([name]) => members.some(({ instanceId }) => instanceId === name));
   const candidates = running.length > 0 ? running : [...programs];
@@ -62,12 +66,17 @@ export function factsOf(members: readonly GroupMember[], programs: Notes<Process
   return {
     steps: steps.map((step, at) => ({ ...step, ...statisticsOf(step, at, workNotes, running.length > 0) })),
     members,
-    others: running.length > 0 ? running.length - sameVersion.length : 0,
+    otherVersionCount: running.length > 0 ? running.length - sameVersion.length : 0,
   };
 }
 
 /** Sums the statistics of the step with the index `at` over all processes. */
-function statisticsOf({ stores = [] }: Step, at: number, notes: readonly Note<WorkNote>[], isRunning: boolean): Omit<StepFacts, keyof Step> {
+function statisticsOf(
+  { stores = [] }: Step,
+  at: number,
+  notes: readonly Note<WorkNote>[],
+  isRunning: boolean,
+): Omit<StepFacts, keyof Step> {
   const dropped: Record<string, number> = {};
   for (const { value } of notes)
     for (const [why, count] of Object.entries(value.steps[at]?.dropped ?? {})) dropped[why] = (dropped[why] ?? 0) + count;

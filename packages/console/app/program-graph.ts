@@ -61,7 +61,7 @@ export function graphOf(steps: readonly Step[]): Graph {
 }
 
 /** Splits a graph into its connected components. */
-export function partsOf({ boxes, arrows }: Graph): Graph[] {
+export function connectedComponents({ boxes, arrows }: Graph): Graph[] {
   const parts: Graph[] = [];
   const visited = new Set<number>();
   for (const first of boxes.keys()) {

@@ -15,7 +15,7 @@ export interface Layers {
   /** From the top down, each from left to right. */
   readonly layers: readonly Node[][];
   /** The nodes on the path of each arrow, from the top down. */
-  readonly ways: readonly (readonly Node[])[];
+  readonly paths: readonly (readonly Node[])[];
   /** Whether each arrow points up, because it closes a loop. */
   readonly pointsUp: readonly boolean[];
 }
@@ -46,7 +46,7 @@ export function layersOf(boxCount: number, arrows: readonly Arrow[]): Layers {
     }
     return path;
   });
-  return { layers: minimizeCrossings(layers), ways: arrowPaths, pointsUp };
+  return { layers: minimizeCrossings(layers), paths: arrowPaths, pointsUp };
 }
 
 /** Sorts the boxes topologically with a depth-first search. Arrows that close a loop are ignored, and marked in `pointsUp`. */

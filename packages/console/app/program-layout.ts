@@ -29,7 +29,7 @@ const ROUNDS = 8;
 
 /** Computes the coordinates of the boxes and arrows of a stream program's diagram, in layers, so that arrows point down. */
 export function layOut(sizes: readonly Size[], arrows: readonly Arrow[], gaps: Gaps): Layout {
-  const { layers, ways: arrowPaths, pointsUp } = layersOf(sizes.length, arrows);
+  const { layers, paths: arrowPaths, pointsUp } = layersOf(sizes.length, arrows);
   const sizeOf = ({ box }: Node): Size => (box === null ? undefined : sizes[box]) ?? { width: 0, height: 0 };
   const heights = layers.map((layer) => Math.max(...layer.map((node) => sizeOf(node).height)));
   const tops = heights.map((_, at) => heights.slice(0, at).reduce((sum, height) => sum + height + gaps.below, 0));

@@ -2,10 +2,10 @@ import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useEffect, useId, useMemo, useState } from "preact/hooks";
 import { type StepFacts, sum } from "./program-facts.ts";
-import { type Box, type Graph, graphOf, partsOf } from "./program-graph.ts";
+import { type Box, type Graph, graphOf, connectedComponents } from "./program-graph.ts";
 import { layOut, type Point, type Size } from "./program-layout.ts";
 import { lagOf } from "./program-stages.ts";
-import { behind, droppedText, nameOf, notesOn, rate } from "./program-words.ts";
+import { formatLag, droppedText, stepLabel, stepDetails, formatRate } from "./program-words.ts";
 
 /** Lengths in rem, as in programs.css. */
 const LINE = 1.4;
@@ -27,7 +27,7 @@ interface PictureProps {
 export function ProgramPicture(props: PictureProps): JSX.Element {
   // Each poll brings new step objects. With this key the graph is rebuilt only when its structure changes.
   const shape = JSON.stringify(props.steps.map(({ from, reads, looksIn, writes, stores }) => [from, reads, looksIn, writes, stores]));
-  const parts = useMemo(() => partsOf(graphOf(props.steps)), [shape]);
+  const parts = useMemo(() => connectedComponents(graphOf(props.steps)), [shape]);
   const width = useIsNarrowScreen() ? NARROW : WIDE;
   return (
     <div class="scrolls program" tabIndex={0} role="region" aria-label={`The steps of ${props.id} as a picture`}>
@@ -90,8 +90,8 @@ function TopicBox({ id, topic, steps, lags }: PictureProps & { topic: string }):
         {isInternal ? topic.slice(id.length + 1) : topic}
       </a>
       <p>
-        {rates.length === 0 ? null : <span>{rate(sum(rates))}</span>}
-        {readers.length === 0 ? null : <span class={(lag.lagMs ?? 0) > LAG_WARNING_MS ? "late" : ""}>{behind(lag)}</span>}
+        {rates.length === 0 ? null : <span>{formatRate(sum(rates))}</span>}
+        {readers.length === 0 ? null : <span class={(lag.lagMs ?? 0) > LAG_WARNING_MS ? "late" : ""}>{formatLag(lag)}</span>}
         {dropped === undefined ? null : <span class="late">{dropped}</span>}
       </p>
     </>
@@ -103,13 +103,13 @@ function StepsBox({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
     <ol>
       {steps.map((step, at) => (
         <li key={at}>
-          <p title={nameOf(step)}>
-            <b>{nameOf(step)}</b>
-            {step.perSecond === null ? null : <span>{rate(step.perSecond)}</span>}
+          <p title={stepLabel(step)}>
+            <b>{stepLabel(step)}</b>
+            {step.perSecond === null ? null : <span>{formatRate(step.perSecond)}</span>}
           </p>
           {hasDetailLine(step) ? (
             <p>
-              {notesOn(step).map((text) => (
+              {stepDetails(step).map((text) => (
                 <span key={text} class={text === droppedText(step.dropped) ? "late" : ""}>
                   {text}
                 </span>
@@ -124,7 +124,7 @@ function StepsBox({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
 
 /** Whether a step needs a second line. A step with a state store always gets one, so that the layout does not jump when its size arrives. */
 function hasDetailLine(step: StepFacts): boolean {
-  return step.stores !== undefined || notesOn(step).length > 0;
+  return step.stores !== undefined || stepDetails(step).length > 0;
 }
 
 function sizeOf(box: Box, steps: readonly StepFacts[], width: number): Size {

@@ -3,18 +3,18 @@ import type { Dropped, StepFacts } from "./program-facts.ts";
 import type { Step } from "./program-graph.ts";
 
 /** The label of a step in the diagram of an `@ottla/streams` program: its kind, and the name of its state store if it has one. */
-export function nameOf({ kind, reads, writes, stores = [] }: Step): string {
+export function stepLabel({ kind, reads, writes, stores = [] }: Step): string {
   // The store with the shortest name labels the step, because auxiliary stores add a suffix. A stream join has NAME-left and NAME-right.
   const [store] = (reads ?? writes) === undefined ? stores.toSorted((one, other) => one.length - other.length) : [];
   return store === undefined ? kind : `${kind} ${store.replace(/-(left|right)$/, "")}`;
 }
 
-export function rate(perSecond: number): string {
+export function formatRate(perSecond: number): string {
   return `${perSecond > 0 && perSecond < 10 ? perSecond.toFixed(1) : count(Math.round(perSecond))}/s`;
 }
 
 /** Formats the lag of a topic's readers. */
-export function behind({ lag, lagMs }: { readonly lag: number | null; readonly lagMs: number | null }): string {
+export function formatLag({ lag, lagMs }: { readonly lag: number | null; readonly lagMs: number | null }): string {
   if (lag === null) return "not read yet";
   return lag === 0 ? "up to date" : `${count(lag)} behind${lagMs === null ? "" : `, ${duration(lagMs)}`}`;
 }
@@ -30,6 +30,6 @@ export function droppedText(dropped: Dropped): string {
 }
 
 /** The texts below a step's label: the size of its state, and its dropped records. */
-export function notesOn({ stateBytes, dropped }: StepFacts): readonly string[] {
+export function stepDetails({ stateBytes, dropped }: StepFacts): readonly string[] {
   return [...(stateBytes === null ? [] : [bytes(stateBytes)]), droppedText(dropped)].filter((text) => text !== "");
 }

@@ -1,14 +1,14 @@
 import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { ask } from "./api.ts";
+import { callAdmin } from "./api.ts";
 import { bytes, count, duration, plural, shellWord } from "./format.ts";
-import { CommandLine, Loading, Problem, Table } from "./parts.tsx";
-import { factsOf, type ProcessNote, type ProgramFacts, type StepFacts, type WorkNote } from "./program-facts.ts";
+import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
+import { mergeProcessNotes, type ProcessNote, type ProgramFacts, type StepFacts, type WorkNote } from "./program-facts.ts";
 import { Notes } from "./program-notes.ts";
 import { ProgramPicture } from "./program-picture.tsx";
 import { type StageFacts, stagesOf } from "./program-stages.ts";
-import { droppedText, nameOf, rate } from "./program-words.ts";
+import { droppedText, stepLabel, formatRate } from "./program-words.ts";
 import { usePolled } from "./use-polled.ts";
 
 interface PageData {
@@ -23,12 +23,12 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
   const [work] = useState(() => new Notes<WorkNote>(`${id}-task-times`, "@work/"));
   const load = async (): Promise<PageData> => {
     const [[group], lags] = await Promise.all([
-      ask("describeGroups", [id]),
-      ask("groupLag", id),
+      callAdmin("describeGroups", [id]),
+      callAdmin("groupLag", id),
       programs.read(),
       work.read().catch(() => {}), // earlier versions of @ottla/streams write no statistics
     ]);
-    return { facts: factsOf(group?.members ?? [], programs.latest, work.latest), lags };
+    return { facts: mergeProcessNotes(group?.members ?? [], programs.latest, work.latest), lags };
   };
   const { value, error } = usePolled(load, 2000, `program ${id}`);
   const facts = value?.facts ?? null;
@@ -38,7 +38,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
         <h1>{id}</h1>
         <a href={`#/groups/${encodeURIComponent(id)}`}>Its group, with offsets and history</a>
       </div>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value !== undefined && facts === null ? <p class="empty">No process has reported the steps of this program yet.</p> : null}
       {value === undefined || facts === null ? null : (
@@ -56,7 +56,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
   );
 }
 
-function State({ members, others }: ProgramFacts): JSX.Element {
+function State({ members, otherVersionCount }: ProgramFacts): JSX.Element {
   if (members.length === 0)
     return (
       <p class="health bad">
@@ -66,7 +66,7 @@ function State({ members, others }: ProgramFacts): JSX.Element {
   return (
     <p class="health good">
       <b>Running</b> in {plural(members.length, "process", "processes")}
-      {others === 0 ? null : `, ${count(others)} with another version of the program`}
+      {otherVersionCount === 0 ? null : `, ${count(otherVersionCount)} with another version of the program`}
     </p>
   );
 }
@@ -128,11 +128,11 @@ function Steps({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
         return (
           <tr key={at}>
             <th scope="row">
-              {at + 1} {nameOf(step)}
+              {at + 1} {stepLabel(step)}
             </th>
             <td>{topic === undefined ? null : <a href={`#/topics/${encodeURIComponent(topic)}`}>{topic}</a>}</td>
             <td>{step.from?.map((from) => from + 1).join(", ")}</td>
-            <td class="number">{step.perSecond === null ? "" : rate(step.perSecond)}</td>
+            <td class="number">{step.perSecond === null ? "" : formatRate(step.perSecond)}</td>
             <td class="number">{step.stateBytes === null ? "" : bytes(step.stateBytes)}</td>
             <td>{droppedText(step.dropped)}</td>
           </tr>

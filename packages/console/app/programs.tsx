@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { ask } from "./api.ts";
+import { callAdmin } from "./api.ts";
 import { count, time } from "./format.ts";
-import { CommandLine, Loading, Problem, Table } from "./parts.tsx";
+import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
 
 /** The suffix of the internal topic in which a program describes itself. */
@@ -17,7 +17,7 @@ interface Row {
 
 /** Finds the `@ottla/streams` programs: a consumer group belongs to a program if a topic named `GROUP-program` exists. */
 async function load(): Promise<Row[]> {
-  const [groups, topics] = await Promise.all([ask("listGroups"), ask("listTopics")]);
+  const [groups, topics] = await Promise.all([callAdmin("listGroups"), callAdmin("listTopics")]);
   const programIds = new Set(
     topics.flatMap((topic) => (topic.endsWith(PROGRAM_TOPIC_SUFFIX) ? [topic.slice(0, -PROGRAM_TOPIC_SUFFIX.length)] : [])),
   );
@@ -25,7 +25,7 @@ async function load(): Promise<Row[]> {
   const lags =
     programs.length === 0
       ? []
-      : await ask(
+      : await callAdmin(
           "groupLag",
           programs.map(({ group }) => group),
           { ages: false },
@@ -59,7 +59,7 @@ export function ProgramsView(): JSX.Element {
           onInput={(event) => setFilter(event.currentTarget.value)}
         />
       </div>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
         <div class="empty">

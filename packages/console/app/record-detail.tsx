@@ -1,18 +1,18 @@
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import { type DeadLetter, type Draft, deadLetterOf } from "./draft.ts";
-import { bytesOfBase64, hexOf, textOf } from "./hex.ts";
+import { type DeadLetter, type Draft, parseDeadLetter } from "./draft.ts";
+import { bytesOfBase64, hexDump, displayText } from "./hex.ts";
 import { JsonTree } from "./json-tree.tsx";
 import { plural, shellWord } from "./format.ts";
-import { CommandLine, ConnectionContext, Copy } from "./parts.tsx";
-import type { Shown } from "./record-store.ts";
-import { reaching } from "./snippets.ts";
+import { CommandLine, ConnectionContext, CopyButton } from "./parts.tsx";
+import type { DisplayRecord } from "./record-store.ts";
+import { withConnectionFlags } from "./snippets.ts";
 
 const titles = { tree: "Tree", text: "Text", hex: "Hex" } as const;
 
 /** One record in full: its value as a tree, as text and as bytes. */
-export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(draft: Draft): void }): JSX.Element {
-  const deadLetter = deadLetterOf(record);
+export function RecordDetail({ record, sendBack }: { record: DisplayRecord; sendBack(draft: Draft): void }): JSX.Element {
+  const deadLetter = parseDeadLetter(record);
   const { topic, partition, offset, timestamp, key, value, valueKind, headers = [] } = record;
   const kinds: readonly (keyof typeof titles)[] = [
     ...(valueKind === "json" ? ["tree" as const] : []),
@@ -32,11 +32,11 @@ export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(dra
         <dt>Time</dt>
         <dd>{timestamp < 0 ? "none" : new Date(timestamp).toISOString()}</dd>
         <dt>Key</dt>
-        <dd>{textOf(key)}</dd>
+        <dd>{displayText(key)}</dd>
         {(deadLetter?.draft?.headers ?? headers).map(([name, content], at) => (
           <>
             <dt key={`${name} ${at}`}>{name}</dt>
-            <dd>{textOf(content)}</dd>
+            <dd>{displayText(content)}</dd>
           </>
         ))}
       </dl>
@@ -48,17 +48,20 @@ export function RecordDetail({ record, sendBack }: { record: Shown; sendBack(dra
             </button>
           ))}
         </div>
-        <Copy text={value ?? ""} label="Copy value" />
-        <Copy text={record.line} label="Copy record as JSON" />
-        <Copy
-          text={reaching(`npx ottla consume ${shellWord(topic)} --partition ${partition} --from ${offset} --count 1 --json`, connection)}
+        <CopyButton text={value ?? ""} label="Copy value" />
+        <CopyButton text={record.line} label="Copy record as JSON" />
+        <CopyButton
+          text={withConnectionFlags(
+            `npx ottla consume ${shellWord(topic)} --partition ${partition} --from ${offset} --count 1 --json`,
+            connection,
+          )}
           label="Copy command"
         />
       </div>
       {valueKind === "none" ? <p class="quiet">A tombstone: on a compacted topic it deletes the key</p> : null}
       {chosen === "tree" ? <JsonTree text={value ?? ""} /> : null}
       {chosen === "text" ? <pre>{value}</pre> : null}
-      {chosen === "hex" ? <pre>{hexOf(bytesOf(record))}</pre> : null}
+      {chosen === "hex" ? <pre>{hexDump(bytesOf(record))}</pre> : null}
     </div>
   );
 }
@@ -93,7 +96,7 @@ function DeadLetterReason({
   );
 }
 
-function bytesOf({ value, valueKind }: Shown): Uint8Array {
+function bytesOf({ value, valueKind }: DisplayRecord): Uint8Array {
   if (valueKind === "bytes") return bytesOfBase64(value ?? "");
   return new TextEncoder().encode(value ?? "");
 }

@@ -1,11 +1,11 @@
 import { messageOf, request } from "./api.ts";
-import { idOf, positionsOf } from "./event-id.ts";
+import { formatEventId, parseEventId } from "./event-id.ts";
 import { type Sample, samplesOf } from "./record-samples.ts";
-import { parseLine, type Shown } from "./record-store.ts";
+import { parseLine, type DisplayRecord } from "./record-store.ts";
 
 /** The callbacks of a live view of a topic. */
 interface Follower {
-  receive(record: Shown): void;
+  receive(record: DisplayRecord): void;
   /** Called instead of `receive` while records arrive too fast and the topic is only sampled. */
   sampled(sample: Sample): void;
   /** Called with true when the connection breaks, and with false when it is open again. */
@@ -19,7 +19,7 @@ interface Follower {
  * @param path the URL path of the topic's records
  * @param query the query string that selects the records
  * @returns a function that switches to sampling (polling only the newest records); the EventSource resumes once a sample skips no record */
-export function follow(path: string, query: string, follower: Follower, signal: AbortSignal): () => void {
+export function followTopic(path: string, query: string, follower: Follower, signal: AbortSignal): () => void {
   let source: EventSource | null = null;
   let isSampling = false;
   /** The id of the last event. It encodes the next offset of each partition, so the stream can resume from it. */
@@ -42,14 +42,14 @@ export function follow(path: string, query: string, follower: Follower, signal: 
   const sample = async (): Promise<void> => {
     isSampling = true;
     source?.close();
-    const positions = positionsOf(lastId);
+    const positions = parseEventId(lastId);
     try {
       for await (const each of samplesOf(path, positions, signal)) follower.sampled(each);
     } catch {
       // The EventSource, which is opened again below, detects whether the node is down, and retries.
     }
     if (signal.aborted) return;
-    lastId = idOf(positions);
+    lastId = formatEventId(positions);
     isSampling = false;
     if (!document.hidden) open();
   };

@@ -1,12 +1,12 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { type Draft, deadLetterOf } from "./draft.ts";
+import { type Draft, parseDeadLetter } from "./draft.ts";
 import { time } from "./format.ts";
 import { RecordDetail } from "./record-detail.tsx";
-import type { Shown } from "./record-store.ts";
+import type { DisplayRecord } from "./record-store.ts";
 
 /** A list with one line for each record. One record at a time can be expanded. */
-export function RecordList({ records, sendBack }: { records: readonly Shown[]; sendBack(draft: Draft): void }): JSX.Element {
+export function RecordList({ records, sendBack }: { records: readonly DisplayRecord[]; sendBack(draft: Draft): void }): JSX.Element {
   const [open, setOpen] = useState<string | null>(null);
   // While a record is expanded the list is frozen, so that new records do not push it out of view.
   const shown = useRef(records);
@@ -32,7 +32,7 @@ export function RecordList({ records, sendBack }: { records: readonly Shown[]; s
                 <span class="place">{id}</span>
                 <span class="key">{typeof record.key === "string" ? record.key.slice(0, 60) : record.key === null ? "" : "(bytes)"}</span>
                 <span class="value">
-                  {deadLetterOf(record) === null ? null : <span class="reason">{deadLetterOf(record)?.origin["error"]}</span>}
+                  {parseDeadLetter(record) === null ? null : <span class="reason">{parseDeadLetter(record)?.origin["error"]}</span>}
                   {record.valueKind === "none" ? "(deleted)" : (record.value ?? "").slice(0, 300)}
                 </span>
               </button>

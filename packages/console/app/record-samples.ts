@@ -1,4 +1,4 @@
-import { readRecords, type Shown } from "./record-store.ts";
+import { readRecords, type DisplayRecord } from "./record-store.ts";
 
 const SAMPLE_EVERY_MS = 1000;
 /** How many records a sample has, from all partitions together. */
@@ -6,9 +6,9 @@ const SAMPLE_SIZE = 100;
 
 /** The newest records of a topic that receives records faster than the page can show them. */
 export interface Sample {
-  readonly records: readonly Shown[];
+  readonly records: readonly DisplayRecord[];
   /** How many records were written since the previous sample, including the skipped ones. */
-  readonly passed: number;
+  readonly writtenCount: number;
   /** Whether no record was skipped. */
   readonly isComplete: boolean;
 }
@@ -23,19 +23,19 @@ export async function* samplesOf(path: string, positions: Map<number, number>, s
     await new Promise((resolve) => setTimeout(resolve, SAMPLE_EVERY_MS));
     signal.throwIfAborted();
     if (document.hidden) continue;
-    const newest: Shown[] = [];
+    const newest: DisplayRecord[] = [];
     // from=-N reads the last N records of each partition.
     for await (const chunk of readRecords(`${path}?from=-${maxPerPartition}`, signal)) newest.push(...chunk);
     const records = newest.filter(({ partition, offset }) => offset >= (positions.get(partition) ?? 0));
     const writtenPerPartition = advance(positions, records);
     isComplete = writtenPerPartition.every((each) => each <= maxPerPartition);
-    yield { records, passed: writtenPerPartition.reduce((sum, each) => sum + each, 0), isComplete };
+    yield { records, writtenCount: writtenPerPartition.reduce((sum, each) => sum + each, 0), isComplete };
   }
 }
 
 /** Advances the positions past the records.
  * @returns the number of offsets advanced, for each partition that has moved */
-export function advance(positions: Map<number, number>, records: readonly Pick<Shown, "partition" | "offset">[]): number[] {
+export function advance(positions: Map<number, number>, records: readonly Pick<DisplayRecord, "partition" | "offset">[]): number[] {
   const before = new Map(positions);
   for (const { partition, offset } of records) positions.set(partition, Math.max(positions.get(partition) ?? 0, offset + 1));
   return [...positions].map(([partition, offset]) => offset - (before.get(partition) ?? 0)).filter((moved) => moved > 0);

@@ -1,13 +1,13 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "./api.ts";
-import { follow } from "./record-follow.ts";
+import { followTopic } from "./record-follow.ts";
 import type { Sample } from "./record-samples.ts";
-import { newestFirst, type Progress, readRecords, type Shown, SHOWN_MAX } from "./record-store.ts";
-import { NEWEST, searchBack } from "./search-back.ts";
-import { termsOf } from "./search-terms.ts";
+import { newestFirst, type Progress, readRecords, type DisplayRecord, SHOWN_MAX } from "./record-store.ts";
+import { NEWEST_COUNT, searchBack } from "./search-back.ts";
+import { searchParameters } from "./search-terms.ts";
 
 /** The value of `from` for a search that starts at the newest records and goes backwards. */
-export const FROM_NEWEST = `-${NEWEST}`;
+export const FROM_NEWEST = `-${NEWEST_COUNT}`;
 
 export interface Search {
   /** Where to begin, in the syntax of `ottla consume --from`. */
@@ -18,7 +18,7 @@ export interface Search {
 
 export interface SearchResult {
   /** The newest of the records that were found. */
-  readonly records: readonly Shown[];
+  readonly records: readonly DisplayRecord[];
   /** How many were found; at most `SHOWN_MAX` of them are kept. */
   readonly found: number;
   /** Null until the node has reported its progress. */
@@ -58,11 +58,11 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     setResult(initialResult);
     const ended = new AbortController();
     let shown = initialResult;
-    let arrived: Shown[] = [];
+    let arrived: DisplayRecord[] = [];
     let startSampling = (): void => {};
     const change = (fields: Partial<SearchResult>): void => void (shown = { ...shown, ...fields });
     // `foundCount` is how many records count as found. For a sample it includes the skipped ones.
-    const receive = (chunk: readonly Shown[], foundCount = chunk.length): void => {
+    const receive = (chunk: readonly DisplayRecord[], foundCount = chunk.length): void => {
       change({ found: shown.found + foundCount });
       arrived.push(...chunk.slice(-SHOWN_MAX));
       if (arrived.length > 4 * SHOWN_MAX) arrived = newestFirst(arrived).slice(0, SHOWN_MAX);
@@ -87,11 +87,11 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     };
     stop.current = () => finish(null, true);
     const path = `/api/topics/${encodeURIComponent(topic)}/records`;
-    const terms = termsOf(search.text);
+    const terms = searchParameters(search.text);
     const query = new URLSearchParams([["from", search.from], ...terms]).toString();
     const follower = {
-      receive: (record: Shown) => receive([record]),
-      sampled: ({ records, passed: written, isComplete }: Sample) => {
+      receive: (record: DisplayRecord) => receive([record]),
+      sampled: ({ records, writtenCount: written, isComplete }: Sample) => {
         change({ isSampling: !isComplete });
         receive(records, written);
       },
@@ -106,7 +106,7 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
           : readRecords(`${path}?${query}&progress`, ended.signal, progressed);
       for await (const records of found) receive(records);
     };
-    if (isLive) startSampling = follow(path, query, follower, ended.signal);
+    if (isLive) startSampling = followTopic(path, query, follower, ended.signal);
     else
       void read().then(
         () => finish(),

@@ -5,7 +5,7 @@ import { request } from "./api.ts";
 export type Content = string | null | { readonly base64: string };
 
 /** A record as the HTTP API shows it. */
-export interface Shown {
+export interface DisplayRecord {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
@@ -24,8 +24,8 @@ export const SHOWN_MAX = 500;
 
 /** Parses one line of the HTTP API. A JSON value is cut out of the line as text, because JSON.parse would round its long numbers. The value is the last member
  * of the line, or the last before `headers`. */
-export function parseLine(line: string): Shown {
-  const { value, ...rest } = JSON.parse(line) as Omit<Shown, "value" | "valueKind" | "line"> & { value: unknown };
+export function parseLine(line: string): DisplayRecord {
+  const { value, ...rest } = JSON.parse(line) as Omit<DisplayRecord, "value" | "valueKind" | "line"> & { value: unknown };
   if (value === null) return { ...rest, line, value: null, valueKind: "none" };
   if (typeof value === "string") return { ...rest, line, value, valueKind: "text" };
   if (typeof value === "object" && "base64" in value) return { ...rest, line, value: String(value.base64), valueKind: "bytes" };
@@ -51,7 +51,7 @@ export async function* readRecords(
   address: string,
   signal: AbortSignal,
   progressed: (progress: Progress) => void = () => {},
-): AsyncGenerator<Shown[]> {
+): AsyncGenerator<DisplayRecord[]> {
   const { body } = await request(address, { signal });
   if (body === null) return;
   const reader = body.getReader();
@@ -72,6 +72,6 @@ export async function* readRecords(
 }
 
 /** Sorts by timestamp, the newest first; ties by partition and offset. */
-export function newestFirst(records: readonly Shown[]): Shown[] {
+export function newestFirst(records: readonly DisplayRecord[]): DisplayRecord[] {
   return records.toSorted((a, b) => b.timestamp - a.timestamp || b.partition - a.partition || b.offset - a.offset);
 }

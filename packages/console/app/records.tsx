@@ -1,17 +1,17 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { deadLetterOf, type Draft } from "./draft.ts";
+import { parseDeadLetter, type Draft } from "./draft.ts";
 import { FirstSteps } from "./first-steps.tsx";
 import { count, plural } from "./format.ts";
 import { LoadFile } from "./load-file.tsx";
-import { Problem } from "./parts.tsx";
+import { ErrorMessage } from "./parts.tsx";
 import { RecordList } from "./record-list.tsx";
 import { FROM_NEWEST, type Search, type SearchResult, useSearch } from "./record-search.ts";
-import type { Shown } from "./record-store.ts";
-import { NEWEST } from "./search-back.ts";
+import type { DisplayRecord } from "./record-store.ts";
+import { NEWEST_COUNT } from "./search-back.ts";
 import { SearchForm } from "./search-form.tsx";
-import { seemsCondition, termsOf } from "./search-terms.ts";
-import { ReturnAll, WriteRecord } from "./write-record.tsx";
+import { looksLikeCondition, searchParameters } from "./search-terms.ts";
+import { SendBackDialog, WriteRecord } from "./write-record.tsx";
 
 /** The records of a topic: a search or a live view, each record in full, and dialogs for producing records. */
 export function RecordsView({ topic }: { topic: string }): JSX.Element {
@@ -23,7 +23,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   const [draft, setDraft] = useState<Draft | null>(null);
   const [dialog, setDialog] = useState<"return" | "load" | null>(null);
   const { records, found, isRunning, isStopped, error } = result;
-  const deadLetters = records.flatMap((record) => deadLetterOf(record)?.draft ?? []);
+  const deadLetters = records.flatMap((record) => parseDeadLetter(record)?.draft ?? []);
   const [outcome, setOutcome] = useState<string | null>(null);
   const written = (message: string): void => {
     setOutcome(message);
@@ -37,7 +37,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   return (
     <>
       <SearchForm isLive={isLive} setLive={setLive} search={find} />
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       {outcome === null ? null : (
         <p class="health good" role="status">
           {outcome}
@@ -67,17 +67,17 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
       {found === 0 && !isRunning && !isStopped && error === null ? <NothingFound topic={topic} search={search} /> : null}
       <RecordList key={`${JSON.stringify(search)} ${isLive} ${round}`} records={records} sendBack={setDraft} />
       {draft === null ? null : <WriteRecord draft={draft} close={() => setDraft(null)} written={written} />}
-      {dialog === "return" ? <ReturnAll letters={deadLetters} close={() => setDialog(null)} written={written} /> : null}
+      {dialog === "return" ? <SendBackDialog letters={deadLetters} close={() => setDialog(null)} written={written} /> : null}
       {dialog === "load" ? <LoadFile topic={topic} close={() => setDialog(null)} written={written} /> : null}
     </>
   );
 }
 
 /** Whether a partition may have more records than the newest ones that are shown. */
-function hasMore(records: readonly Shown[]): boolean {
+function hasMore(records: readonly DisplayRecord[]): boolean {
   const counts = new Map<number, number>();
   for (const { partition } of records) counts.set(partition, (counts.get(partition) ?? 0) + 1);
-  return [...counts.values()].some((each) => each >= NEWEST);
+  return [...counts.values()].some((each) => each >= NEWEST_COUNT);
 }
 
 /** Downloads the lines as a file, which `ottla produce --format json` can read. */
@@ -130,17 +130,18 @@ function liveState({ found, isDisconnected, isSampling }: SearchResult, summary:
 }
 
 function NothingFound({ topic, search: { from, text } }: { topic: string; search: Search }): JSX.Element {
-  const scopeText = from === FROM_NEWEST || from === "beginning" ? "in the whole topic" : "in this range; choose an earlier start under “From”";
+  const scopeText =
+    from === FROM_NEWEST || from === "beginning" ? "in the whole topic" : "in this range; choose an earlier start under “From”";
   return (
     <div class="empty">
       {text !== "" ? (
         <p>
-          {seemsCondition(text) ? (
+          {looksLikeCondition(text) ? (
             <>
               No record has this text. A condition begins with value, key or headers: <code>value.{text}</code>
             </>
           ) : (
-            `No record matches ${scopeText}.${termsOf(text).has("where") ? " Conditions are case-sensitive." : ""}`
+            `No record matches ${scopeText}.${searchParameters(text).has("where") ? " Conditions are case-sensitive." : ""}`
           )}
         </p>
       ) : (

@@ -1,7 +1,7 @@
-import { type Progress, readRecords, type Shown } from "./record-store.ts";
+import { type Progress, readRecords, type DisplayRecord } from "./record-store.ts";
 
 /** How many of the newest records of each partition are shown, and searched first. */
-export const NEWEST = 50;
+export const NEWEST_COUNT = 50;
 
 /** Searches a topic from its newest records back to its first: the last 50 of each partition, then ten times as many, and so on.
  * @param path the URL path of the topic's records
@@ -12,12 +12,12 @@ export async function* searchBack(
   conditions: URLSearchParams,
   signal: AbortSignal,
   progressed: (progress: Progress) => void,
-): AsyncGenerator<Shown[]> {
+): AsyncGenerator<DisplayRecord[]> {
   /** The lowest offset of a match in each partition. */
   const lowestOffsets = new Map<number, number>();
   let searched = 0;
   // `from` and `until` count back from the end of each partition: the ranges are 50 to 0, 500 to 50, and so on, until one is empty.
-  for (let [until, from] = [0, NEWEST]; ; [until, from] = [from, from * 10]) {
+  for (let [until, from] = [0, NEWEST_COUNT]; ; [until, from] = [from, from * 10]) {
     const range = new URLSearchParams({ from: `-${from}`, ...(until === 0 ? {} : { until: `-${until}` }), progress: "true" });
     let rangeSize = 0;
     const onRangeProgress = (part: Progress): void => {

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { positionOf } from "./format.ts";
+import { toFromParameter } from "./format.ts";
 import { FROM_NEWEST, type Search } from "./record-search.ts";
 
 const starts = [
@@ -25,7 +25,7 @@ export function SearchForm({ isLive, setLive, search }: SearchFormProps): JSX.El
       const text = form.get(name);
       return typeof text === "string" ? text.trim() : "";
     };
-    search({ from: positionOf(field("at")) || field("from"), text: field("text") });
+    search({ from: toFromParameter(field("at")) || field("from"), text: field("text") });
   };
   return (
     <form class="search" role="search" onSubmit={submit}>

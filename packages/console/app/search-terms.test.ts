@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seemsCondition, termsOf } from "./search-terms.ts";
+import { looksLikeCondition, searchParameters } from "./search-terms.ts";
 
 test.each([
   ["tea", { contains: "tea" }],
@@ -10,9 +10,9 @@ test.each([
   ["salt and pepper", { contains: "salt and pepper" }],
   ["", {}],
 ])("%j searches for %j", (text, terms) => {
-  expect(Object.fromEntries(termsOf(text))).toEqual(terms);
+  expect(Object.fromEntries(searchParameters(text))).toEqual(terms);
 });
 
 test("a condition without its field is recognized, to say what is missing", () => {
-  expect(["total>100", "item = tea", "tea", "value.total>100", "a=b c"].map(seemsCondition)).toEqual([true, true, false, false, true]);
+  expect(["total>100", "item = tea", "tea", "value.total>100", "a=b c"].map(looksLikeCondition)).toEqual([true, true, false, false, true]);
 });

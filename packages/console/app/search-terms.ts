@@ -3,7 +3,7 @@ const FIELD = "(?:value|key|headers|timestamp|partition|offset)";
 const CONDITION = new RegExp(String.raw`^(?:(.*?)\s*(?:\band\b|&&)\s*)??(${FIELD}(?:\.[^\s=!<>~.]+)*\s*(?:!=|[=<>~]).*)$`, "is");
 
 /** Converts the text of the search box to the parameters `contains` and `where` of the HTTP API. */
-export function termsOf(text: string): URLSearchParams {
+export function searchParameters(text: string): URLSearchParams {
   // `before` is the text in front of "and" or "&&", and is undefined if the input begins with the condition.
   const [, before, condition] = CONDITION.exec(text.trim()) ?? [];
   const contained = condition === undefined ? text.trim() : (before ?? "");
@@ -14,6 +14,6 @@ export function termsOf(text: string): URLSearchParams {
 }
 
 /** Whether a text that is searched for literally was probably meant as a condition, such as `total>100` without `value.`. */
-export function seemsCondition(text: string): boolean {
-  return !termsOf(text).has("where") && /^[\w.]+\s*(?:==?|!=|[<>]=?|~)\s*\S/.test(text);
+export function looksLikeCondition(text: string): boolean {
+  return !searchParameters(text).has("where") && /^[\w.]+\s*(?:==?|!=|[<>]=?|~)\s*\S/.test(text);
 }

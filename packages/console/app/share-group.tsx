@@ -1,11 +1,11 @@
 import type { JSX } from "preact";
-import type { Answer } from "./api.ts";
+import type { AdminResult } from "./api.ts";
 import { count, duration, plural } from "./format.ts";
-import { Curve, Table } from "./parts.tsx";
+import { Sparkline, Table } from "./parts.tsx";
 
 const SHOWN_MAX = 500;
 
-type Progress = Answer<"shareProgress">;
+type Progress = AdminResult<"shareProgress">;
 
 interface ShareGroupProps {
   readonly progress: Progress;
@@ -35,7 +35,7 @@ export function ShareGroup({ progress, left }: ShareGroupProps): JSX.Element {
           <b>{count(total("left"))}</b> {total("left") === 1 ? "record" : "records"} unfinished: {count(total("taken"))} in progress,{" "}
           {count(total("waiting"))} delayed
         </p>
-        <Curve values={left} label={`How many records were unfinished in the last two minutes; now ${count(total("left"))}`} />
+        <Sparkline values={left} label={`How many records were unfinished in the last two minutes; now ${count(total("left"))}`} />
       </div>
       {progress.length > SHOWN_MAX ? (
         <p class="quiet">

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Login, reaching } from "./snippets.ts";
+import { type Login, withConnectionFlags } from "./snippets.ts";
 
 test.each<[string, Login["proof"], string]>([
   ["PLAINTEXT", "password", ""],
@@ -9,7 +9,7 @@ test.each<[string, Login["proof"], string]>([
   ["SASL_SSL", "token", " --tls"],
 ])("with %s and a %s, a command gets the flags '%s'", (grpcSecurityProtocol, proof, flags) => {
   const login = { grpcSecurityProtocol, user: "User:ann lee", proof };
-  expect(reaching("echo tea |\n  npx ottla produce orders", { address: "ottla-1:9093", login })).toBe(
+  expect(withConnectionFlags("echo tea |\n  npx ottla produce orders", { address: "ottla-1:9093", login })).toBe(
     `echo tea |\n  npx ottla produce orders -b ottla-1:9093${flags}`,
   );
 });
@@ -17,5 +17,5 @@ test.each<[string, Login["proof"], string]>([
 test("a record that names the command gets no flags", () => {
   const login = { grpcSecurityProtocol: "PLAINTEXT", user: null, proof: null };
   const command = "printf '%s\\n' 'run npx ottla start' |\n  npx ottla produce notes";
-  expect(reaching(command, { address: "ottla-1:9093", login })).toBe(`${command} -b ottla-1:9093`);
+  expect(withConnectionFlags(command, { address: "ottla-1:9093", login })).toBe(`${command} -b ottla-1:9093`);
 });

@@ -58,7 +58,7 @@ function loginFlags({ grpcSecurityProtocol, user, proof }: Login): string {
 }
 
 /** Appends the flags for this cluster's address and login to each line that runs `npx ottla`. */
-export function reaching(command: string, { address, login }: Connection): string {
+export function withConnectionFlags(command: string, { address, login }: Connection): string {
   // A line that ends in a pipe or a backslash contains record data, which may happen to include `npx ottla`.
   const isCommand = (line: string): boolean => /\bnpx ottla /.test(line) && !/[|\\]$/.test(line);
   const lines = command.split("\n");
@@ -66,7 +66,7 @@ export function reaching(command: string, { address, login }: Connection): strin
 }
 
 /** Sample code that produces a record to a topic, by language. */
-export function writing(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
+export function producerSnippets(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
     Shell: `echo '${RECORD}' | npx ottla produce ${shellWord(topic)}`,
@@ -93,7 +93,7 @@ producer.flush()`,
 }
 
 /** Sample code that consumes a topic as a member of a group, by language. */
-export function reading(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
+export function consumerSnippets(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
     Shell: `npx ottla consume ${shellWord(topic)} --follow --group billing`,

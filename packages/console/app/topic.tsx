@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answer, ask } from "./api.ts";
-import { bytes, count, inWords, shellWord } from "./format.ts";
-import { CommandLine, Dialog, Loading, Problem, Table } from "./parts.tsx";
+import { type AdminResult, callAdmin } from "./api.ts";
+import { bytes, count, readableSetting, shellWord } from "./format.ts";
+import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { RecordsView } from "./records.tsx";
 import { usePolled } from "./use-polled.ts";
 
@@ -16,7 +16,7 @@ const views = [
 export function TopicView({ topic, view }: { topic: string; view: string }): JSX.Element {
   const [isDeleting, setDeleting] = useState(false);
   const remove = async (): Promise<void> => {
-    await ask("deleteTopics", [topic]);
+    await callAdmin("deleteTopics", [topic]);
     location.hash = "#/topics";
   };
   return (
@@ -49,27 +49,27 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
 }
 
 interface PartitionsData {
-  readonly partitions: Answer<"describeTopics">[number]["partitions"];
-  readonly starts: Answer<"listOffsets">;
-  readonly ends: Answer<"listOffsets">;
-  readonly disks: Answer<"describeLogDirs">;
+  readonly partitions: AdminResult<"describeTopics">[number]["partitions"];
+  readonly starts: AdminResult<"listOffsets">;
+  readonly ends: AdminResult<"listOffsets">;
+  readonly disks: AdminResult<"describeLogDirs">;
 }
 
 function Partitions({ topic }: { topic: string }): JSX.Element {
   const load = async (): Promise<PartitionsData> => {
-    const [described] = await ask("describeTopics", [topic]);
+    const [described] = await callAdmin("describeTopics", [topic]);
     const partitions = described?.partitions ?? [];
     const queries = partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition }));
     const [starts, ends, disks] = await Promise.all([
-      ask(
+      callAdmin(
         "listOffsets",
         queries.map((entry) => ({ ...entry, at: "earliest" as const })),
       ),
-      ask(
+      callAdmin(
         "listOffsets",
         queries.map((entry) => ({ ...entry, at: "latest" as const })),
       ),
-      ask("describeLogDirs").catch(() => []),
+      callAdmin("describeLogDirs").catch(() => []),
     ]);
     return { partitions, starts, ends, disks };
   };
@@ -84,7 +84,7 @@ function Partitions({ topic }: { topic: string }): JSX.Element {
   ];
   return (
     <>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
         <Table label="Partitions" columns={columns}>
@@ -114,15 +114,15 @@ function Partitions({ topic }: { topic: string }): JSX.Element {
   );
 }
 
-type Setting = Answer<"describeConfigs">[number]["configs"][number];
+type Setting = AdminResult<"describeConfigs">[number]["configs"][number];
 
 function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Element {
-  const load = async (): Promise<readonly Setting[]> => (await ask("describeConfigs", [{ topic }]))[0]?.configs ?? [];
+  const load = async (): Promise<readonly Setting[]> => (await callAdmin("describeConfigs", [{ topic }]))[0]?.configs ?? [];
   const { value, error, reload } = usePolled(load, 10_000, `settings of ${topic}`);
   const [editedSetting, setEditedSetting] = useState<Setting | null>(null);
   return (
     <>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
         <Table stacks label="Settings" columns={[{ title: "Setting" }, { title: "Value" }, { title: "Set by" }, { title: "Action" }]}>
@@ -137,11 +137,16 @@ function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Ele
                 </th>
                 <td class="value">
                   {setting.value}
-                  <p class="explains">{inWords(setting)}</p>
+                  <p class="explains">{readableSetting(setting)}</p>
                 </td>
                 <td>{setting.source === "topic" ? <b>this topic</b> : setting.source}</td>
                 <td>
-                  <button type="button" class="small changes" onClick={() => setEditedSetting(setting)} aria-label={`Change ${setting.name}`}>
+                  <button
+                    type="button"
+                    class="small changes"
+                    onClick={() => setEditedSetting(setting)}
+                    aria-label={`Change ${setting.name}`}
+                  >
                     Change
                   </button>
                 </td>
@@ -154,7 +159,9 @@ function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Ele
           Delete topic…
         </button>
       </p>
-      {editedSetting === null ? null : <ChangeSetting topic={topic} setting={editedSetting} changed={reload} close={() => setEditedSetting(null)} />}
+      {editedSetting === null ? null : (
+        <ChangeSetting topic={topic} setting={editedSetting} changed={reload} close={() => setEditedSetting(null)} />
+      )}
     </>
   );
 }
@@ -172,7 +179,7 @@ function ChangeSetting({
 }): JSX.Element {
   const [text, setText] = useState(setting.value ?? "");
   const run = async (): Promise<void> => {
-    await ask("alterConfigs", [{ resource: { topic }, set: { [setting.name]: text === "" ? null : text } }]);
+    await callAdmin("alterConfigs", [{ resource: { topic }, set: { [setting.name]: text === "" ? null : text } }]);
     changed();
   };
   return (

@@ -1,11 +1,11 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answer, ask } from "./api.ts";
+import { type AdminResult, callAdmin } from "./api.ts";
 import { FirstSteps } from "./first-steps.tsx";
 import { bytes, count, plural } from "./format.ts";
-import { Dialog, Loading, Problem, Table } from "./parts.tsx";
+import { Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
-import { placeOf, useRates } from "./use-rates.ts";
+import { partitionKey, useRates } from "./use-rates.ts";
 
 /** More rows than this are slow to render, and too many to read. */
 const SHOWN_MAX = 500;
@@ -20,12 +20,12 @@ interface Row {
 }
 
 interface PageData {
-  readonly topics: Answer<"describeTopics">;
-  readonly disks: Answer<"describeLogDirs">;
+  readonly topics: AdminResult<"describeTopics">;
+  readonly disks: AdminResult<"describeLogDirs">;
 }
 
 const load = async (): Promise<PageData> => {
-  const [topics, disks] = await Promise.all([ask("describeTopics"), ask("describeLogDirs").catch(() => [])]);
+  const [topics, disks] = await Promise.all([callAdmin("describeTopics"), callAdmin("describeLogDirs").catch(() => [])]);
   return { topics, disks };
 };
 
@@ -39,7 +39,7 @@ function rowsOf({ topics, disks }: PageData, rates: ReadonlyMap<string, number> 
       partitions: partitions.length,
       replicas: partitions[0]?.replicas.length ?? 0,
       bytes: sizes.get(name) ?? null,
-      perSecond: rates && partitions.reduce((sum, { partition }) => sum + (rates.get(placeOf(name, partition)) ?? 0), 0),
+      perSecond: rates && partitions.reduce((sum, { partition }) => sum + (rates.get(partitionKey(name, partition)) ?? 0), 0),
     }))
     .sort((a, b) => a.name.localeCompare(b.name));
 }
@@ -74,7 +74,7 @@ export function TopicsView(): JSX.Element {
           Create topic
         </button>
       </div>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value?.topics.length === 0 ? (
         <div class="empty">
@@ -109,7 +109,7 @@ function CreateTopic({ close, created }: { close(): void; created(): void }): JS
   const [name, setName] = useState("");
   const [partitions, setPartitions] = useState("");
   const run = async (): Promise<void> => {
-    await ask("createTopic", { name, ...(partitions === "" ? {} : { partitions: Number(partitions) }) });
+    await callAdmin("createTopic", { name, ...(partitions === "" ? {} : { partitions: Number(partitions) }) });
     created();
   };
   return (

@@ -1,15 +1,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answer, ask } from "./api.ts";
+import { type AdminResult, callAdmin } from "./api.ts";
 import { duration, shellWord } from "./format.ts";
-import { CommandLine, Dialog, Loading, Problem, Table } from "./parts.tsx";
+import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
 
-type Transaction = Answer<"listTransactions">[number];
+type Transaction = AdminResult<"listTransactions">[number];
 
 /** The page that lists open transactions and can abort them. They matter because `read_committed` consumers wait for them. */
 export function TransactionsView(): JSX.Element {
-  const { value, error, reload } = usePolled(() => ask("listTransactions", { unfinished: true }), 2000, "transactions");
+  const { value, error, reload } = usePolled(() => callAdmin("listTransactions", { unfinished: true }), 2000, "transactions");
   const [toAbort, setToAbort] = useState<Transaction | null>(null);
   const columns = [
     { title: "Transactional id" },
@@ -21,7 +21,7 @@ export function TransactionsView(): JSX.Element {
   return (
     <>
       <h1>Open transactions</h1>
-      <Problem text={error} />
+      <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? <p class="empty">No transaction is open, so no read_committed consumer is blocked.</p> : null}
       {value !== undefined && value.length > 0 ? (
@@ -56,7 +56,7 @@ export function TransactionsView(): JSX.Element {
           confirm={toAbort.transactionalId}
           command={`npx ottla transaction abort ${shellWord(toAbort.transactionalId)}`}
           run={async () => {
-            await ask("abortTransaction", toAbort.transactionalId);
+            await callAdmin("abortTransaction", toAbort.transactionalId);
             reload();
           }}
           close={() => setToAbort(null)}

@@ -1,10 +1,10 @@
 import { useRef } from "preact/hooks";
-import type { Answer } from "./api.ts";
+import type { AdminResult } from "./api.ts";
 
-type Disks = Answer<"describeLogDirs">;
+type Disks = AdminResult<"describeLogDirs">;
 
 /** The key of a partition in the result of `useRates`. */
-export function placeOf(topic: string, partition: number): string {
+export function partitionKey(topic: string, partition: number): string {
   return `${topic}/${partition}`;
 }
 
@@ -13,7 +13,7 @@ function highWatermarksOf(disks: Disks): Map<string, number> {
   const ends = new Map<string, number>();
   for (const { topic, partition, highWatermark } of disks.flatMap((disk) => disk.partitions)) {
     if (topic === null) continue;
-    const key = placeOf(topic, partition);
+    const key = partitionKey(topic, partition);
     ends.set(key, Math.max(ends.get(key) ?? 0, highWatermark));
   }
   return ends;

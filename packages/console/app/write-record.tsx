@@ -1,27 +1,27 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { messageOf } from "./api.ts";
-import { commandOf, type Draft, write } from "./draft.ts";
+import { produceCommand, type Draft, produceRecords } from "./draft.ts";
 import { plural } from "./format.ts";
-import { headersOf, linesOf } from "./header-lines.ts";
+import { parseHeaderLines, formatHeaderLines } from "./header-lines.ts";
 import { Dialog } from "./parts.tsx";
 
 /** The dialog that produces a record: a new one, or a dead letter, which can be edited before it is sent back. */
 export function WriteRecord({ draft, close, written }: { draft: Draft; close(): void; written(message: string): void }): JSX.Element {
   const [key, setKey] = useState(draft.key);
   const [value, setValue] = useState(draft.value);
-  const [headers, setHeaders] = useState(linesOf(draft.headers));
+  const [headers, setHeaders] = useState(formatHeaderLines(draft.headers));
   const [isTombstone, setTombstone] = useState(false);
   const edited = {
     ...draft,
     key: key === "" ? null : key,
     value: isTombstone ? null : value,
-    headers: headersOf(headers, draft.headers),
+    headers: parseHeaderLines(headers, draft.headers),
   };
-  const run = async (): Promise<void> => written(await write(draft.topic, [edited]));
+  const run = async (): Promise<void> => written(await produceRecords(draft.topic, [edited]));
   const jsonError = typeof value === "string" && !isTombstone ? jsonErrorOf(value) : null;
   return (
-    <Dialog title={`Write to ${draft.topic}`} action="Write record" command={commandOf(draft.topic, [edited])} run={run} close={close}>
+    <Dialog title={`Write to ${draft.topic}`} action="Write record" command={produceCommand(draft.topic, [edited])} run={run} close={close}>
       {draft.isReturned === true ? <DuplicateWarning /> : null}
       {typeof key === "string" || key === null ? (
         <label>
@@ -53,8 +53,8 @@ export function WriteRecord({ draft, close, written }: { draft: Draft; close(): 
       </label>
       {typeof value === "string" ? (
         <label class="check">
-          <input type="checkbox" checked={isTombstone} onChange={(event) => setTombstone(event.currentTarget.checked)} /> Tombstone: a delete
-          marker for compacted topics, without content
+          <input type="checkbox" checked={isTombstone} onChange={(event) => setTombstone(event.currentTarget.checked)} /> Tombstone: a
+          delete marker for compacted topics, without content
         </label>
       ) : null}
     </Dialog>
@@ -73,7 +73,7 @@ function jsonErrorOf(text: string): string | null {
 }
 
 /** The dialog that sends dead letters back to the topics that they came from. */
-export function ReturnAll({
+export function SendBackDialog({
   letters,
   close,
   written,
@@ -87,14 +87,14 @@ export function ReturnAll({
   const lettersOf = (topic: string): Draft[] => letters.filter((letter) => letter.topic === topic).toReversed();
   const run = async (): Promise<void> => {
     const outcomes: string[] = [];
-    for (const topic of topics) outcomes.push(await write(topic, lettersOf(topic)));
+    for (const topic of topics) outcomes.push(await produceRecords(topic, lettersOf(topic)));
     written(outcomes.join("; "));
   };
   return (
     <Dialog
       title={`Send ${plural(letters.length, "record")} back to ${topics.join(", ")}`}
       action="Send back"
-      command={topics.map((topic) => commandOf(topic, lettersOf(topic))).join("\n")}
+      command={topics.map((topic) => produceCommand(topic, lettersOf(topic))).join("\n")}
       run={run}
       close={close}
     >

@@ -29,7 +29,7 @@ const STORES = ["checkpoint-a", "checkpoint-b", "checkpoint-received", "checkpoi
 
 /** Moves the content of a controller's directory to a new directory beside it, whose name ends with the time, and leaves the old one empty.
  * @returns the path of the new directory */
-export async function setAside({ disk, stores, clock }: Host, directory: string): Promise<string> {
+export async function moveDirectoryAside({ disk, stores, clock }: Host, directory: string): Promise<string> {
   const movedTo = `${directory}.damaged-${clock.wallMs()}`;
   await disk.makeDirectory(movedTo);
   for (const name of STORES) {

@@ -66,7 +66,7 @@ export async function openParts(
       },
       leadershipGained: () => parts().server.leadershipGained(),
       leadershipLost: () => parts().server.leadershipLost(),
-      otherLeads: () => parts().server.otherLeads(),
+      otherLeads: () => parts().server.redirectToLeader(),
       digestMismatch: (error) => listener.digestMismatch(error, parts().replica.restoredFrom),
       outdated: (suspension) => listener.outdated(suspension),
       snapshotReceived: (index) => listener.snapshotReceived(index),

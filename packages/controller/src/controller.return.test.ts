@@ -140,7 +140,8 @@ test("the only voter does not start under another directory id, and says which i
     () => "",
     (error: unknown) => String(error),
   );
-  const id = /with directory id (\S+), but .*directory-id says \S+; write the voter's directory id into that file$/.exec(refusal)?.[1] ?? "";
+  const id =
+    /with directory id (\S+), but .*directory-id says \S+; write the voter's directory id into that file$/.exec(refusal)?.[1] ?? "";
   await cluster.clock.run(replaceFile(host.disk, DIRECTORY, "directory-id", new TextEncoder().encode(`${id}\n`)));
   await cluster.start(1, { host });
   await cluster.leader();

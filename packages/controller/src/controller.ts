@@ -4,7 +4,7 @@ import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
 import { installReceived } from "./checkpoint/received.ts";
 import type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
 import { closeParts, hasOtherControllers, openParts, clusterMismatch, type Parts } from "./controller-parts.ts";
-import { setAside } from "./controller-directory.ts";
+import { moveDirectoryAside } from "./controller-directory.ts";
 import { DamagedControllerError, type Suspension } from "@ottla/quorum";
 import type { Replica } from "./replica.ts";
 import { stateMetrics } from "./metrics.ts";
@@ -211,7 +211,7 @@ export class Controller implements AsyncDisposable {
 
   async #moveAside(error: DamagedControllerError): Promise<void> {
     const { host, directory, logger, nodeId } = this.#options;
-    const aside = await setAside(host, directory);
+    const aside = await moveDirectoryAside(host, directory);
     logger.error(
       { error, nodeId, aside },
       `The directory of controller ${nodeId} is damaged or outdated and was moved to ${aside}. The controller gets its state from the other controllers, and becomes a voter again once it has caught up`,

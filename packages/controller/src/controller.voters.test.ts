@@ -79,7 +79,9 @@ test("a voter is not removed when the majority would depend on one that has just
   const [alive = 0, silent = 0] = [1, 2, 3].filter((nodeId) => nodeId !== leader.nodeId);
   for (const { host } of cluster.alive) host.network.setFault({ stalled: true }, `node${silent}`);
   cluster.node(silent).host.network.setFault({ stalled: true });
-  expect(await change(broker, REMOVE, alive)).toMatch(/only 1 of the remaining voters \(.*\) can be reached, but a majority needs 2; bring the unreachable voters back first/);
+  expect(await change(broker, REMOVE, alive)).toMatch(
+    /only 1 of the remaining voters \(.*\) can be reached, but a majority needs 2; bring the unreachable voters back first/,
+  );
   await membersAre(cluster, [1, 2, 3]);
   await cluster.close();
 });

@@ -4,7 +4,7 @@ import type { Address, Host, Logger } from "@ottla/host";
 import { pb, uuidToBytes } from "@ottla/protocol";
 import { CheckpointDirectory } from "./checkpoint/directory.ts";
 import { Checkpoints } from "./checkpoint/checkpoints.ts";
-import { directoryIdOf, setAside } from "./controller-directory.ts";
+import { directoryIdOf, moveDirectoryAside } from "./controller-directory.ts";
 import { type LogPosition, salvageEntries, VoteFile } from "@ottla/quorum";
 import { checkState } from "./cluster/metadata-version.ts";
 import { sameDigest } from "./state/digest.ts";
@@ -56,7 +56,7 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
     throw new Error(
       `Cannot recover the controller in ${directory} without loss: ${[unreadableText, otherVotersText].filter((why) => why !== null).join("; ")}. Pass --accept-loss to continue with the state up to entry ${last.index}`,
     );
-  const aside = await setAside(host, directory);
+  const aside = await moveDirectoryAside(host, directory);
   const directoryId = await directoryIdOf(host, directory);
   const voter: pb.Voter = { nodeId, directoryId: uuidToBytes(directoryId), host: address.host, port: address.port };
   state.replay({ record: { case: "voters", value: { voters: [voter], replacing: [] } } }, []);

@@ -9,7 +9,7 @@ export const adminMethods = Object.getOwnPropertyNames(Admin.prototype).filter((
  * @param args the arguments: an array of them, or a single argument that is not an array
  * @returns undefined for a method that returns nothing
  * @throws ProtocolError, OptionError */
-export async function administer(admin: Admin, method: string, args: unknown): Promise<unknown> {
+export async function callAdminMethod(admin: Admin, method: string, args: unknown): Promise<unknown> {
   if (!adminMethods.includes(method))
     throw new ProtocolError("UNSUPPORTED_VERSION", `There is no method ${JSON.stringify(method)}; there are ${adminMethods.join(", ")}`);
   // An empty request body arrives as `{}`, which stands for no arguments.

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { createServer, IncomingMessage, request as httpRequest, type ServerResponse } from "node:http";
 import { type AddressInfo, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { bodyOf, endSilent, jsonOf } from "./body.ts";
+import { bodyOf, closeIfBodyStalls, readJsonBody } from "./body.ts";
 
 test("a body is not waited for when its sender has gone before anybody reads it", async () => {
   const request = new IncomingMessage(new Socket());
-  await expect(jsonOf(request, AbortSignal.abort(new Error("the client has gone")))).rejects.toThrow("the client has gone");
+  await expect(readJsonBody(request, AbortSignal.abort(new Error("the client has gone")))).rejects.toThrow("the client has gone");
 });
 
 const SILENCE_MS = 3_600_000;
@@ -20,7 +20,7 @@ async function post(bytes: number) {
   sender.on("error", () => {});
   sender.write("x".repeat(bytes));
   const [request, response] = (await once(server, "request")) as [IncomingMessage, ServerResponse];
-  endSilent(request, response, SILENCE_MS);
+  closeIfBodyStalls(request, response, SILENCE_MS);
   return { sender, request, response, body: bodyOf(request, new AbortController().signal) };
 }
 

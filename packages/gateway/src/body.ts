@@ -43,7 +43,7 @@ export function bodyOf(request: IncomingMessage, signal: AbortSignal): Readable 
 }
 
 /** Destroys the connection if the request body stalls for `silenceMs`. The timeout does not apply while this node has paused the body (backpressure). */
-export function endSilent(request: IncomingMessage, response: ServerResponse, silenceMs: number): void {
+export function closeIfBodyStalls(request: IncomingMessage, response: ServerResponse, silenceMs: number): void {
   const restart = (): void => void response.setTimeout(silenceMs);
   response.setTimeout(silenceMs, () => {
     if (!request.isPaused()) response.destroy();
@@ -58,7 +58,7 @@ export function endSilent(request: IncomingMessage, response: ServerResponse, si
 
 /** Reads the body of a request as JSON. An empty body stands for `{}`.
  * @throws ProtocolError INVALID_REQUEST */
-export async function jsonOf(request: IncomingMessage, signal: AbortSignal, maxBytes = MAX_JSON_BYTES): Promise<unknown> {
+export async function readJsonBody(request: IncomingMessage, signal: AbortSignal, maxBytes = MAX_JSON_BYTES): Promise<unknown> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of bodyOf(request, signal) as AsyncIterable<Buffer>) {

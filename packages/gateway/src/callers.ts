@@ -39,7 +39,7 @@ interface Entry {
 }
 
 /** Keeps one client of the cluster for each caller, and closes it once the caller has sent no request for a while. */
-export class Callers {
+export class ClientPool {
   readonly #host: Host;
   readonly #entries = new Map<string, Entry>();
 

@@ -1,7 +1,7 @@
 import type { ConsumerRecord, Ottla } from "@ottla/client";
 import { recordJson } from "@ottla/records";
 import { EventPosition } from "./event-position.ts";
-import { type Progress, readBatches, type Reading } from "./reading.ts";
+import { type Progress, readBatches, type ReadPlan } from "./reading.ts";
 
 /** The heartbeat interval: an EventSource gets its position this often even without records, so that no proxy closes the connection as idle. */
 const POSITION_EVERY_MS = 15_000;
@@ -17,13 +17,13 @@ export interface Output {
   /** Resolves when there is room for more. */
   write(text: string | Uint8Array): Promise<void>;
   /** Charges CPU time to the user's quota. Resolves once the user is no longer throttled. */
-  worked(ms: number): Promise<void>;
+  chargeCpuTime(ms: number): Promise<void>;
 }
 
 export interface CopyOptions {
   readonly ottla: Ottla;
   /** The partitions, offsets and filter to read with. */
-  readonly reading: Reading;
+  readonly reading: ReadPlan;
   /** Whether the response is for an EventSource. */
   readonly isEvents: boolean;
   readonly output: Output;
@@ -34,7 +34,7 @@ export interface CopyOptions {
 
 /** Reads records from a topic and writes the matching ones to an HTTP response as JSON: one line or one server-sent event for each.
  * @returns the part that is left to read after `maxRecords`; null if nothing is left */
-export async function copyRecords({ ottla, reading, isEvents, output, signal, maxRecords }: CopyOptions): Promise<Reading | null> {
+export async function copyRecords({ ottla, reading, isEvents, output, signal, maxRecords }: CopyOptions): Promise<ReadPlan | null> {
   const position = new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit);
   const format = (record: ConsumerRecord): string => (isEvents ? position.eventOf(record, recordJson(record)) : `${recordJson(record)}\n`);
   const writeUnlessFull = (text: string): void => {
@@ -49,7 +49,7 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
   const chargeCpuTime = async (): Promise<void> => {
     const ms = usedMs;
     usedMs = 0;
-    if (ms > 0) await output.worked(ms);
+    if (ms > 0) await output.chargeCpuTime(ms);
   };
   try {
     for await (const { partition, records, count: searched, next, workMs } of readBatches(ottla, reading, signal, progressed)) {
@@ -87,7 +87,7 @@ function formatNextPiece(records: ArrayIterator<ConsumerRecord>, format: (record
 }
 
 /** What is left to read from `offsets` on, after `found` matching records; null if the limit or the end of every partition is reached. */
-function remainingPlan(reading: Reading, offsets: ReadonlyMap<number, number>, found: number): Reading | null {
+function remainingPlan(reading: ReadPlan, offsets: ReadonlyMap<number, number>, found: number): ReadPlan | null {
   const limit = reading.limit - found;
   // The starts are rebuilt from `offsets`, because a topic that is followed may have gained partitions.
   const topic = reading.starts[0]?.topic ?? "";

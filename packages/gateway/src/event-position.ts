@@ -52,7 +52,11 @@ export class EventPosition {
     if (this.#shortIdCache?.partition !== partition) {
       const all: string[] = [];
       for (const [at, offset] of this.#offsets) all[at] = shortOffset(offset);
-      this.#shortIdCache = { partition, before: [...all.slice(0, partition), ""].join("."), after: ["", ...all.slice(partition + 1)].join(".") };
+      this.#shortIdCache = {
+        partition,
+        before: [...all.slice(0, partition), ""].join("."),
+        after: ["", ...all.slice(partition + 1)].join("."),
+      };
     }
     return `all:${this.#shortIdCache.before}${shortOffset(this.#offsets.get(partition) ?? 0)}${this.#shortIdCache.after}${left}`;
   }
@@ -93,5 +97,7 @@ export function resumedFrom(id: string): Resumed {
 
 function invalidIdError(id: string): UsageError {
   const shown = JSON.stringify(id.length > 60 ? `${id.slice(0, 60)}…` : id);
-  return new UsageError(`${shown} is not the id of an event; the "after" parameter and the Last-Event-ID header need an id exactly as the node sent it, such as 0:15,1:22`);
+  return new UsageError(
+    `${shown} is not the id of an event; the "after" parameter and the Last-Event-ID header need an id exactly as the node sent it, such as 0:15,1:22`,
+  );
 }

@@ -13,7 +13,7 @@ export interface Filter {
 
 /** Compiles a filter into a predicate on records.
  * @throws UsageError for a condition that cannot be parsed */
-export function matching({ key, contains, where }: Filter): Condition {
+export function compileFilter({ key, contains, where }: Filter): Condition {
   const conditions = where.map(parseCondition);
   if (contains !== undefined) conditions.push(containing(contains));
   if (key !== undefined) conditions.push(hasKey(key));

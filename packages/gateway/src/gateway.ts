@@ -2,17 +2,17 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { pageFiles } from "@ottla/console";
 import type { Attributes, Host, Session } from "@ottla/host";
 import { callNames, ProtocolError } from "@ottla/protocol";
-import { adminMethods, administer } from "./administer.ts";
-import { endSilent, jsonOf } from "./body.ts";
+import { adminMethods, callAdminMethod } from "./administer.ts";
+import { closeIfBodyStalls, readJsonBody } from "./body.ts";
 import { callByName } from "./calls.ts";
-import { type Caller, Callers, type ConnectedClient } from "./callers.ts";
-import { answerLogIn, type BrowserSession, opensDialog } from "./log-in.ts";
-import { crossOriginHeaders, foreignPage } from "./origin.ts";
+import { type Caller, ClientPool, type ConnectedClient } from "./callers.ts";
+import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./log-in.ts";
+import { crossOriginHeaders, crossOriginError } from "./origin.ts";
 import { sendPageFile } from "./page.ts";
 import { Parameters } from "./parameters.ts";
 import { readRecords } from "./read-records.ts";
 import { ReadingThread } from "./reading-thread.ts";
-import { requireRead } from "./read-only.ts";
+import { requireReadOnly } from "./read-only.ts";
 import { answerRecordCall } from "./record-services.ts";
 import { fail, type Failure, failureOf, refuseMethod, reply, unexpectedFailure } from "./reply.ts";
 import { writeRecords } from "./write-records.ts";
@@ -62,7 +62,7 @@ const RECORDS_PATH = /^\/api\/topics\/([^/]+)\/records$/;
 /** Serves the web console and the HTTP API of a node: records as JSON, text or CSV, and every call of client.proto by its name. */
 export class Gateway {
   readonly #options: GatewayOptions;
-  readonly #callers: Callers;
+  readonly #callers: ClientPool;
   readonly #thread: ReadingThread;
   readonly #closed = new AbortController();
   /** The HTTP requests and gRPC calls in flight, which `close` waits for. The gRPC listener limits the number of calls. */
@@ -72,7 +72,7 @@ export class Gateway {
 
   constructor(options: GatewayOptions) {
     this.#options = options;
-    this.#callers = new Callers(options.host);
+    this.#callers = new ClientPool(options.host);
     this.#thread = new ReadingThread(options.host.clock, options.failed);
   }
 
@@ -84,7 +84,7 @@ export class Gateway {
     const file = isRead ? pageFiles.get(url.pathname) : undefined;
     // Any page may link to the console, because a page cannot read what its links open.
     const isLink = file !== undefined && request.headers["sec-fetch-mode"] === "navigate";
-    const originError = isLink ? null : foreignPage(request.method ?? "", request.headers, origins);
+    const originError = isLink ? null : crossOriginError(request.method ?? "", request.headers, origins);
     if (originError !== null) return fail(response, { status: 403, error: "CLUSTER_AUTHORIZATION_FAILED", message: originError });
     for (const [name, value] of Object.entries(crossOriginHeaders(request.headers, origins))) response.setHeader(name, value);
     if (file !== undefined) return sendPageFile(request, response, file);
@@ -135,7 +135,7 @@ export class Gateway {
     const caller = await received.authenticate();
     using client = this.#callers.connect(caller);
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.
-    if (request.method === "POST") endSilent(request, response, BODY_TIMEOUT_MS);
+    if (request.method === "POST") closeIfBodyStalls(request, response, BODY_TIMEOUT_MS);
     else request.resume();
     const signal = AbortSignal.any(caller.signal === undefined ? abortSignals : [...abortSignals, caller.signal]);
     await this.#route({ request, response, url, caller, client, signal });
@@ -179,7 +179,7 @@ export class Gateway {
       return await (mayTail(request, query) ? this.#follow(read) : read());
     }
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
-    if (this.#options.isReadOnly) requireRead("Writing records");
+    if (this.#options.isReadOnly) requireReadOnly("Writing records");
     const { written, failure } = await writeRecords(client, topic, request, query, signal);
     if (failure === null) reply(response, 200, written);
     else fail(response, failure, written);
@@ -201,19 +201,20 @@ export class Gateway {
 
   async #answerAdmin(method: string, { request, response, url, client, signal }: Exchange): Promise<void> {
     if (request.method !== "POST") return refuseMethod(response, url.pathname, "POST");
-    if (this.#options.isReadOnly) requireRead(method);
-    reply(response, 200, { result: await administer(client.ottla.admin(), method, await jsonOf(request, signal)) });
+    if (this.#options.isReadOnly) requireReadOnly(method);
+    reply(response, 200, { result: await callAdminMethod(client.ottla.admin(), method, await readJsonBody(request, signal)) });
   }
 
   async #answerCall(name: string, { request, response, url, client, signal }: Exchange): Promise<void> {
     const { host, isReadOnly } = this.#options;
-    const node = new Parameters(url.searchParams, ["node"]).whole("node", 0) ?? null;
+    const node = new Parameters(url.searchParams, ["node"]).integer("node", 0) ?? null;
     const isCall = callNames.includes(name);
     if (isCall && request.method !== "POST") return refuseMethod(response, `/api/${name}`, "POST");
     // An unknown name without a slash may be a misspelt call: `callByName` then suggests the right name.
-    if (!isCall && (request.method !== "POST" || name.includes("/") || adminMethods.includes(name))) throw notFoundError(url.pathname, name);
-    const call = await jsonOf(request, signal);
-    if (isReadOnly) requireRead(name, call);
+    if (!isCall && (request.method !== "POST" || name.includes("/") || adminMethods.includes(name)))
+      throw notFoundError(url.pathname, name);
+    const call = await readJsonBody(request, signal);
+    if (isReadOnly) requireReadOnly(name, call);
     reply(response, 200, await callByName(client.network, host.clock, name, call, { node, signal }));
   }
 }
@@ -246,6 +247,7 @@ function refuse(received: GatewayRequest, failure: Failure): void {
   // An EventSource gives up at an error status, but connects again when its connection breaks.
   const reconnects = (failure.status === 503 || failure.status === 504) && request.headers.accept?.includes("text/event-stream") === true;
   if (response.headersSent || reconnects) return void response.destroy();
-  if (failure.status === 401 && opensDialog(received)) response.setHeader("www-authenticate", 'Basic realm="ottla", charset="UTF-8"');
+  if (failure.status === 401 && shouldOpenPasswordDialog(received))
+    response.setHeader("www-authenticate", 'Basic realm="ottla", charset="UTF-8"');
   fail(response, failure);
 }

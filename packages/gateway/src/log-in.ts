@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, deadline } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
-import { jsonOf } from "./body.ts";
+import { readJsonBody } from "./body.ts";
 import { reply } from "./reply.ts";
 
 /** The sender of a login request is not authenticated yet, so its body is limited in size and time. */
@@ -39,7 +39,7 @@ interface LogInRequest extends BrowserSession {
 export async function answerLogIn(received: LogInRequest, clock: Clock, signal: AbortSignal): Promise<void> {
   const { request, response, url } = received;
   const limit = deadline(clock, BODY_TIMEOUT_MS, "Sending the request", signal);
-  const sent = await jsonOf(request, limit.signal, MAX_BODY_BYTES).finally(() => limit.cancel());
+  const sent = await readJsonBody(request, limit.signal, MAX_BODY_BYTES).finally(() => limit.cancel());
   if (url.pathname === "/api/logout") {
     response.setHeader("set-cookie", received.logOut());
     return reply(response, 200, {});
@@ -51,7 +51,7 @@ export async function answerLogIn(received: LogInRequest, clock: Clock, signal: 
 
 /** Whether a 401 response should open the browser's own password dialog (`WWW-Authenticate`). The dialog must not cover the console's login form, so it
  * stays closed when the console asks who the user is, submits the form, or sends the cookie of an ended session. */
-export function opensDialog({ request, url, hasSessionCookie }: LogInRequest): boolean {
+export function shouldOpenPasswordDialog({ request, url, hasSessionCookie }: LogInRequest): boolean {
   const { method, headers } = request;
   if (url.pathname === "/api/login") return method !== "POST";
   // Browsers send Sec-Fetch-Mode only to localhost and over TLS, so the console marks its requests with X-Requested-With.

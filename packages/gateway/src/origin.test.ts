@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { expect, test } from "vitest";
-import { crossOriginHeaders, foreignPage } from "./origin.ts";
+import { crossOriginHeaders, crossOriginError } from "./origin.ts";
 
 const origins = { permitted: ["https://dashboard.example"], isEncrypted: false };
 const host = "localhost:9094";
@@ -14,7 +14,7 @@ test.each<[string, string, IncomingHttpHeaders]>([
   ["a page of the node in an older browser", "POST", { origin: `http://${host}`, ...json }],
   ["a page that a setting permits", "POST", { "sec-fetch-site": "cross-site", origin: "https://dashboard.example", ...json }],
 ])("%s is answered", (_, method, headers) => {
-  expect(foreignPage(method, { host, ...headers }, origins)).toBe(null);
+  expect(crossOriginError(method, { host, ...headers }, origins)).toBe(null);
 });
 
 test.each<[string, string, IncomingHttpHeaders]>([
@@ -26,7 +26,7 @@ test.each<[string, string, IncomingHttpHeaders]>([
   ["a form of the node's own page", "POST", { "sec-fetch-site": "same-origin", "content-type": "text/plain" }],
   ["a form that was sent by typing its address", "POST", { "sec-fetch-site": "none" }],
 ])("%s gets nothing", (_, method, headers) => {
-  expect(foreignPage(method, { host, ...headers }, origins)).toEqual(expect.any(String));
+  expect(crossOriginError(method, { host, ...headers }, origins)).toEqual(expect.any(String));
 });
 
 test("only a permitted page may read the answer", () => {

@@ -13,7 +13,7 @@ interface Origins {
 /** Checks for requests from web pages of other origins, which must not read or change anything. Browsers say where a page comes from in the headers Origin
  * and Sec-Fetch-Site; programs send neither.
  * @returns why the request is refused; null if it is allowed */
-export function foreignPage(method: string, headers: IncomingHttpHeaders, { permitted, isEncrypted }: Origins): string | null {
+export function crossOriginError(method: string, headers: IncomingHttpHeaders, { permitted, isEncrypted }: Origins): string | null {
   const { origin, host = "", "sec-fetch-site": site } = headers;
   if (origin === undefined && site === undefined) return null;
   if (origin !== undefined && permitted.includes(origin)) return null;

@@ -31,7 +31,7 @@ export class Parameters {
     throw new UsageError(`${name} is ${JSON.stringify(text)}; it must be true or false`);
   }
 
-  whole(name: string, min: number): number | undefined {
+  integer(name: string, min: number): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const number = Number(text);

@@ -5,7 +5,7 @@ import type { ConnectedClient } from "./callers.ts";
 import { copyRecords, type Output } from "./copy-records.ts";
 import { EventPosition, lastEvent, resumedFrom } from "./event-position.ts";
 import { Parameters } from "./parameters.ts";
-import { readingOf } from "./reading.ts";
+import { planRead } from "./reading.ts";
 import { ReadingThread } from "./reading-thread.ts";
 
 /** The most records that a request searches in the main thread, which takes some milliseconds. The rest is read in a worker thread. */
@@ -41,13 +41,13 @@ export async function readRecords(
     from: given.text("from") ?? "beginning",
     until,
     follow: given.flag("follow") ?? (isEvents && until === undefined),
-    partition: given.whole("partition", 0),
+    partition: given.integer("partition", 0),
     filter: { key: given.text("key"), contains: given.text("contains"), where: given.texts("where") },
-    limit: resumed.left ?? given.whole("limit", 1) ?? Infinity,
+    limit: resumed.left ?? given.integer("limit", 1) ?? Infinity,
     progress: given.flag("progress"),
     resumed: resumed.offsets,
   };
-  const reading = await readingOf(client.ottla, wanted, signal);
+  const reading = await planRead(client.ottla, wanted, signal);
   const type = isEvents ? "text/event-stream" : "application/x-ndjson";
   // Without `x-accel-buffering: no`, nginx holds records back until its buffer is full.
   response.writeHead(200, { "content-type": type, "cache-control": "no-store", "x-accel-buffering": "no" });
@@ -63,7 +63,7 @@ export async function readRecords(
     async write(text) {
       if (!response.write(text)) await once(response, "drain", { signal });
     },
-    async worked(ms) {
+    async chargeCpuTime(ms) {
       const pauseMs = client.countWork(ms);
       if (pauseMs > 0) await delay(clock, pauseMs, signal);
     },

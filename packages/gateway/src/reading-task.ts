@@ -1,9 +1,9 @@
-import type { Reading } from "./reading.ts";
+import type { ReadPlan } from "./reading.ts";
 
 /** A read request that the main thread hands to the worker of ReadingThread. */
 export interface ReadingTask {
   /** The partitions, offsets and filter to read with. */
-  readonly reading: Reading;
+  readonly reading: ReadPlan;
   /** Whether the response is for an EventSource. */
   readonly isEvents: boolean;
 }

@@ -99,7 +99,7 @@ async function copy(session: Session, output: Output): Promise<void> {
 /** Charges each CPU time that the worker reports to the user's quota, and responds once the user is no longer throttled. */
 async function chargeWork(session: Session, output: Output): Promise<void> {
   for await (const ms of session.frames) {
-    await output.worked(Number(Buffer.from(ms).toString()));
+    await output.chargeCpuTime(Number(Buffer.from(ms).toString()));
     await session.send([ms]).catch(ignoreSessionClosed);
   }
 }

@@ -54,7 +54,7 @@ function outputTo(text: Session, work: Session): Output {
       pendingWrites++;
       await text.send([Buffer.from(part)]).finally(() => pendingWrites--);
     },
-    async worked(ms) {
+    async chargeCpuTime(ms) {
       await work.send([Buffer.from(String(ms))]);
       await acknowledgements.next();
     },

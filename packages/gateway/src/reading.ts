@@ -2,7 +2,7 @@ import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Consumer, ConsumerRecord, Ottla, TopicPartition } from "@ottla/client";
 import { partitionOfKey } from "@ottla/protocol";
 import { Ends, endsOf, parsePosition, startsOf, UsageError } from "@ottla/records";
-import { type Filter, matching } from "./filter.ts";
+import { type Filter, compileFilter } from "./filter.ts";
 
 const ISOLATION = "read_committed";
 const PROGRESS_EVERY_MS = 500;
@@ -30,7 +30,7 @@ export interface RecordSelection {
 type Offset = TopicPartition & { readonly offset: number };
 
 /** A {@link RecordSelection} resolved to partitions and offsets. */
-export interface Reading {
+export interface ReadPlan {
   /** The name of the topic if all its partitions are followed, including those added later; null otherwise. */
   readonly whole: string | null;
   /** The partitions that are read, each with its first offset. */
@@ -64,10 +64,10 @@ export interface ReadBatch {
 
 /** Resolves a selection to the partitions to read, with their start and end offsets.
  * @throws UsageError, ProtocolError */
-export async function readingOf(ottla: Ottla, wanted: RecordSelection, signal: AbortSignal): Promise<Reading> {
+export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: AbortSignal): Promise<ReadPlan> {
   const { topic, partition, from, until, follow, limit, filter, resumed, progress = false } = wanted;
   // The filter is compiled here only so that an invalid condition throws before anything is read.
-  matching(filter);
+  compileFilter(filter);
   const [first, end] = [parsePosition("from", from), parsePosition("until", until ?? "end")];
   if (follow && until !== undefined)
     throw new UsageError("follow and until cannot be combined, because follow never stops reading; leave one of them out");
@@ -78,7 +78,7 @@ export async function readingOf(ottla: Ottla, wanted: RecordSelection, signal: A
   const offsets = isResumed ? [] : await startsOf(ottla, partitions, first, options, () => {});
   // A partition that was added since the earlier request is read from offset 0, as that request would have read it.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumed?.get(each.partition) ?? offsets[at] ?? 0 }));
-  const measured = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.ends.of(start) ?? 0) }));
+  const measured = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.ends.endOffsetOf(start) ?? 0) }));
   return {
     whole: follow && partition === undefined && filter.key === undefined ? topic : null,
     starts,
@@ -107,7 +107,7 @@ async function partitionsOf(
  * @param progressed called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { whole: followedTopic, starts, ends: endOffsets, filter, limit, measured }: Reading,
+  { whole: followedTopic, starts, ends: endOffsets, filter, limit, measured }: ReadPlan,
   signal: AbortSignal,
   progressed: (progress: Progress) => void = () => {},
 ): AsyncGenerator<ReadBatch> {
@@ -115,7 +115,7 @@ export async function* readBatches(
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.reached(start, start.offset);
   if (ends?.finished === true) return;
-  const isWanted = matching(filter);
+  const isWanted = compileFilter(filter);
   const until = ends === null ? {} : { until: "end" as const };
   await using consumer = ottla.consumer({
     // Assigning the topic by name makes the consumer also read partitions that are created later.
@@ -130,7 +130,7 @@ export async function* readBatches(
   let remaining = limit;
   for await (const { topic, partition, records: all } of consumer.batches()) {
     const beganMs = performance.now();
-    const end = ends?.of({ topic, partition }) ?? Infinity;
+    const end = ends?.endOffsetOf({ topic, partition }) ?? Infinity;
     const records = all.filter((record) => record.offset < end && isWanted(record)).slice(0, remaining);
     const next = (all.at(-1)?.offset ?? -1) + 1;
     yield { partition, records, count: all.length, next, workMs: performance.now() - beganMs };
@@ -146,8 +146,8 @@ export async function* readBatches(
 
 function watchProgress(
   consumer: Pick<Consumer<unknown>, "position">,
-  starts: Reading["starts"],
-  measured: NonNullable<Reading["measured"]>,
+  starts: ReadPlan["starts"],
+  measured: NonNullable<ReadPlan["measured"]>,
   progressed: (progress: Progress) => void,
 ): Disposable {
   const total = measured.reduce((sum, { offset, end }) => sum + end - offset, 0);

@@ -3,7 +3,7 @@ import { type ConsumerRecord, type OutgoingRecord, SendAllError } from "@ottla/c
 import { pb, ProtocolError, services } from "@ottla/protocol";
 import type { ConnectedClient } from "./callers.ts";
 import { failureOf, unexpectedFailure } from "./reply.ts";
-import { readBatches, readingOf } from "./reading.ts";
+import { readBatches, planRead } from "./reading.ts";
 
 /** Stays well below 4 MiB, the default message limit of gRPC clients. */
 const MAX_MESSAGE_BYTES = 1 << 20;
@@ -43,7 +43,7 @@ async function write({ producer }: ConnectedClient, bytes: Uint8Array, session: 
 
 async function read({ ottla }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
   const { topic, from, follow, partition, limit } = pb.ReadRequest.decode(bytes);
-  const reading = await readingOf(
+  const reading = await planRead(
     ottla,
     { topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
     signal,

@@ -66,7 +66,7 @@ export async function writeRecords(
     for await (const { line, record } of inputRecords([source], format, AbortSignal.any([signal, failed.signal]), (text) => {
       if (hints.length < MAX_HINTS) hints.push(asParameters(text.trim()));
     })) {
-      await inFlight.room();
+      await inFlight.waitForRoom();
       if (failed.signal.aborted || signal.aborted) break;
       const size = (record.key?.length ?? 0) + (record.value?.length ?? 0);
       inFlight.add(size);
@@ -87,7 +87,7 @@ export async function writeRecords(
   } catch (error) {
     failed.abort(error);
   }
-  await inFlight.none();
+  await inFlight.waitUntilEmpty();
   const result = { ...written.result, ...(hints.length === 0 ? {} : { hints }) };
   if (!failed.signal.aborted) return { written: result, failure: null };
   const failure = failureOf(failed.signal.reason);
@@ -179,7 +179,8 @@ function formatOf(query: URLSearchParams, type: string): InputFormat {
   const formats = ["json", "json-values", "line", "csv"] as const;
   const byType = type.startsWith("text/csv") ? "csv" : type.startsWith("text/plain") ? "line" : "json";
   const format = formats.find((each) => each === (given.text("format") ?? byType));
-  if (format === undefined) throw new UsageError(`format is ${JSON.stringify(given.text("format"))}; it must be one of ${formats.join(", ")}`);
+  if (format === undefined)
+    throw new UsageError(`format is ${JSON.stringify(given.text("format"))}; it must be one of ${formats.join(", ")}`);
   const [separator, delimiter, lines] = [given.text("key-separator"), given.text("delimiter"), given.text("lines")];
   // `charset=utf-8` is ignored: without an explicit encoding, the body may also contain bytes that are not valid text.
   const charset = /^text\/.*;\s*charset="?(?!utf-?8\b)([^\s;"]+)/.exec(type)?.[1];
@@ -199,7 +200,7 @@ function formatOf(query: URLSearchParams, type: string): InputFormat {
       if (at < 1) throw new UsageError(`header is ${JSON.stringify(text)}; it must have the form name=value`);
       return [text.slice(0, at), text.slice(at + 1)] as const;
     }),
-    partition: given.whole("partition", 0),
+    partition: given.integer("partition", 0),
     encoding: encoding === undefined ? undefined : checkedEncoding("--encoding", encoding),
     lines: lines === undefined ? new LineRanges() : LineRanges.parse("--lines", lines),
   };

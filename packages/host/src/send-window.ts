@@ -27,7 +27,7 @@ export class SendWindow {
   }
 
   /** Resolves once the message is within the window and its sender may change its buffers again. */
-  whenWithin(sending: SentMessage): Promise<void> {
+  waitUntilInWindow(sending: SentMessage): Promise<void> {
     if (this.#canResolve(sending)) return Promise.resolve();
     return new Promise((resolve, reject) => this.#waiting.push(Object.assign(sending, { resolve, reject })));
   }

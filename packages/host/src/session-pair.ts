@@ -77,21 +77,21 @@ export class PairedSession extends WindowedSession {
   }
 
   protected transmit(frame: Frame): Promise<void> {
-    const copy = joinCopied(frame);
+    const copy = concatParts(frame);
     const sending = this.window.add(copy.byteLength, false);
     this.#wire(() => this.other?.received(copy));
-    return this.window.whenWithin(sending);
+    return this.window.waitUntilInWindow(sending);
   }
 
   /** As in HTTP/2, consumed bytes are reported in large steps. Less than a quarter of the window can stay unreported, so a sender never blocks forever. */
-  protected taken(bytes: number): void {
+  protected onConsumed(bytes: number): void {
     const reported = (this.#unreported += bytes);
     if (reported < WINDOW_BYTES / 4) return;
     this.#unreported = 0;
     this.#wire(() => this.other?.consumed(reported));
   }
 
-  protected tellPeer(reason: { code: string; message: string } | undefined): void {
+  protected sendClose(reason: { code: string; message: string } | undefined): void {
     this.#wire(() => {
       const other = this.other;
       if (other === null) return;
@@ -101,7 +101,7 @@ export class PairedSession extends WindowedSession {
 }
 
 /** Copies the parts of a frame into one new array. */
-export function joinCopied(frame: Frame): Uint8Array<ArrayBuffer> {
+export function concatParts(frame: Frame): Uint8Array<ArrayBuffer> {
   let length = 0;
   for (const part of frame) length += part.byteLength;
   const joined = new Uint8Array(length);

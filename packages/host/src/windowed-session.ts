@@ -10,7 +10,7 @@ export abstract class WindowedSession implements Session {
   abstract readonly attributes: Attributes;
   abstract readonly certificate: PeerCertificate | null;
   readonly closed: Promise<Reason>;
-  protected readonly inbox = new FrameQueue((bytes) => this.taken(bytes));
+  protected readonly inbox = new FrameQueue((bytes) => this.onConsumed(bytes));
   protected readonly window = new SendWindow();
   /** Why the session has ended; null while it is open. */
   protected ended: Reason | null = null;
@@ -39,7 +39,7 @@ export abstract class WindowedSession implements Session {
     if (reason === undefined) this.window.finish();
     this.inbox.discard();
     this.end({ kind: "closed-here", message: `the session with ${this.peer} was closed here` });
-    this.tellPeer(reason);
+    this.sendClose(reason);
   }
 
   /** Ends this side of the session; only the first call has an effect. Frames that have arrived can still be read. */
@@ -55,9 +55,9 @@ export abstract class WindowedSession implements Session {
   protected abstract transmit(frame: Frame): Promise<void>;
 
   /** Called when the reader has taken `bytes` out of the inbox. */
-  protected abstract taken(bytes: number): void;
+  protected abstract onConsumed(bytes: number): void;
 
   /** Tells the other side that this one has closed the session.
    * @param reason undefined for a graceful close */
-  protected abstract tellPeer(reason: { code: string; message: string } | undefined): void;
+  protected abstract sendClose(reason: { code: string; message: string } | undefined): void;
 }

@@ -1,4 +1,4 @@
-export { aclKey, Acls, principalsOf, coversOperation, type AccessQuestion } from "./access/acls.ts";
+export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest } from "./access/acls.ts";
 export { type Needs, needs } from "./access/needs.ts";
 export { hasAdministrator } from "./access/administrator.ts";
 export { accessPolicy, decide, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";

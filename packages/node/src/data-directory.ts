@@ -118,7 +118,8 @@ async function lockDirectory(disk: Disk, path: string): Promise<DirectoryLock> {
 
 function unusable(path: string, error: DiskError): Error {
   // EIO is not in `remedies`, so that `explain` leaves such errors unchanged: they name the file that failed.
-  const otherwise = error.code === "EIO" ? "its disk has failed: check the system log and repair the disk" : "make it writable for this user";
+  const otherwise =
+    error.code === "EIO" ? "its disk has failed: check the system log and repair the disk" : "make it writable for this user";
   return new Error(`Cannot use data directory ${path}: ${error.code}; ${remedies.get(error.code) ?? otherwise} or set another data.dir`, {
     cause: error,
   });

@@ -36,7 +36,9 @@ test("Kafka's tools change the voters of the controllers, unregister brokers, an
   expect(await voters()).toEqual([1, 2, 3]);
 
   expect(errorName((await ask(client, 1, unregisterBroker, 0, { brokerId: 9 })).errorCode)).toBe("BROKER_ID_NOT_REGISTERED");
-  expect(await ask(client, 1, unregisterBroker, 0, { brokerId: lost })).toMatchObject({ errorMessage: expect.stringContaining("it is still running") });
+  expect(await ask(client, 1, unregisterBroker, 0, { brokerId: lost })).toMatchObject({
+    errorMessage: expect.stringContaining("it is still running"),
+  });
 
   const update = (feature: string, maxVersionLevel: number) =>
     ask(client, 1, updateFeatures, 2, { featureUpdates: [{ feature, maxVersionLevel }], validateOnly: false });

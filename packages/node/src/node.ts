@@ -166,10 +166,7 @@ async function warnOfExposedSecrets({ secretFiles }: LoadedConfig, logger: Logge
   for (const { path, newOwner } of await exposedFiles(secretFiles)) {
     const file = shellWord(path);
     const command = newOwner === null ? `chmod 600 ${file}` : `sudo chown ${newOwner} ${file} && sudo chmod 600 ${file}`;
-    logger.warn(
-      { path },
-      `Every user of this machine may read ${path}, which contains a password or private key; fix it with: ${command}`,
-    );
+    logger.warn({ path }, `Every user of this machine may read ${path}, which contains a password or private key; fix it with: ${command}`);
   }
 }
 

@@ -166,18 +166,18 @@ export class Parts {
         failed: this.#requestErrorLogger("http"),
         api: this.#api,
       },
-      this.#security.ofOwn("http"),
+      this.#security.forOttlaListener("http"),
     );
     this.#http = http;
     if (http) this.#cleanups.push(() => http.close());
     // The other listeners open while the controller starts: they load the gRPC library, and the controller waits for the disk.
-    const nodeListenersOpen = this.#registerCleanup(this.#nodes, this.#nodes.open(this.#security.ofOwn("node")));
+    const nodeListenersOpen = this.#registerCleanup(this.#nodes, this.#nodes.open(this.#security.forOttlaListener("node")));
     const clientListenersOpen = processRoles.includes("broker")
       ? Promise.all([
-          this.#registerCleanup(this.clients, this.clients.open(this.#security.ofOwn("grpc"))),
+          this.#registerCleanup(this.clients, this.clients.open(this.#security.forOttlaListener("grpc"))),
           this.#registerCleanup(
             this.kafka,
-            this.kafka.open((name) => this.#security.ofKafka(name)),
+            this.kafka.open((name) => this.#security.forKafkaListener(name)),
           ),
         ])
       : Promise.resolve();
@@ -196,7 +196,7 @@ export class Parts {
       joined.catch(() => {});
     }
     await Promise.all([nodeListenersOpen, clientListenersOpen]);
-    this.#certificates.announce(this.#advertisedHosts());
+    this.#certificates.checkAdvertisedHosts(this.#advertisedHosts());
     if (processRoles.includes("broker")) {
       const listeners = { clients: this.clients, kafka: this.kafka, nodes: this.#nodes, http };
       const broker = await startBroker(this.#environment, listeners, this.#controller, this.#security.betweenNodes, this.#certificates);

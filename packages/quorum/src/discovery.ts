@@ -4,7 +4,7 @@ import type { Voters } from "./raft/index.ts";
 import type { Engine } from "./engine.ts";
 import { checkFounding } from "./founding.ts";
 import { lostMajority, mayLackMajority } from "./lost-majority.ts";
-import { listText, type Handshake } from "./handshake.ts";
+import { voterListText, type Handshake } from "./handshake.ts";
 import type { Inbound } from "./inbound.ts";
 import type { QuorumOptions } from "./options.ts";
 import type { Outbound } from "./outbound.ts";
@@ -122,7 +122,7 @@ export class Discovery {
   #reportReached(): void {
     for (const [nodeId, link] of this.#outbound.links) {
       const out = link.handshake;
-      const incoming = this.#inbound.of(nodeId);
+      const incoming = this.#inbound.handshakeOf(nodeId);
       if (out === null || incoming === null) {
         this.#reached.delete(nodeId);
         continue;
@@ -136,7 +136,7 @@ export class Discovery {
 
   #tryFounding(): void {
     const { nodeId, directoryId, listed, bootstrap, metadataVersions, logger, host } = this.#options;
-    const duplicateId = this.#duplicateIdError.update(this.#outbound.duplicateId);
+    const duplicateId = this.#duplicateIdError.update(this.#outbound.duplicateIdError);
     if (duplicateId !== null) return this.#engine.fail(new Error(`The controllers refuse this node: ${duplicateId}`));
     const state = checkFounding(
       { nodeId, directoryId, listed, joins: bootstrap.length > 0, metadataVersions, links: () => this.#outbound.links },
@@ -146,14 +146,15 @@ export class Discovery {
       this.#waitingFor = [];
       // In any other role this node has begun the founding already and is campaigning.
       if (this.#engine.raft.role !== "follower") return;
-      logger.info({ controller: nodeId, voters: listText(listed) }, "All listed voters are connected and empty: founding the cluster");
+      logger.info({ controller: nodeId, voters: voterListText(listed) }, "All listed voters are connected and empty: founding the cluster");
       const { voters, term, level } = state;
       return this.#engine.step({ kind: "found", voters, data: this.#options.founding(voters, level), term });
     }
     const connected = [...this.#outbound.links].flatMap(([peer, { handshake }]) => (handshake === null ? [] : [{ peer, handshake }]));
     // If a peer that this node can reach does not connect back, the address that this node advertises may be wrong.
-    const withoutInboundStream = connected.filter(({ peer }) => this.#inbound.of(peer) === null).map(({ peer }) => peer);
-    const ownAddressProblem = withoutInboundStream.length === 0 ? null : addressProblem(nodeId, this.#options.nodeAddress(), withoutInboundStream);
+    const withoutInboundStream = connected.filter(({ peer }) => this.#inbound.handshakeOf(peer) === null).map(({ peer }) => peer);
+    const ownAddressProblem =
+      withoutInboundStream.length === 0 ? null : addressProblem(nodeId, this.#options.nodeAddress(), withoutInboundStream);
     const handshakes = new Map(connected.map(({ peer, handshake }) => [peer, handshake]));
     const problem = this.#problem.update(ownAddressProblem ?? mayLackMajority(nodeId, listed, handshakes));
     const waitingFor = problem === null ? state.waitingFor : [...state.waitingFor, problem];

@@ -107,7 +107,7 @@ export class Engine {
     // Raft checks a change of the voters against its log. So earlier proposals are flushed to Raft first, and the change is flushed right after.
     if (voters !== null) {
       this.proposals.flush();
-      const why = raft.whyNotVoters(voters);
+      const why = raft.voterChangeProblem(voters);
       if (why !== null) throw new VoterChangeError(why);
     }
     const index = this.proposals.add({ data, voters }, raft.term, raft.lastIndex);

@@ -1,7 +1,7 @@
 import type { MetadataVersions } from "@ottla/metadata";
 import type { Uuid } from "@ottla/protocol";
 import type { Voters } from "./raft/index.ts";
-import { listText, type Handshake } from "./handshake.ts";
+import { voterListText, type Handshake } from "./handshake.ts";
 import type { Link } from "./link.ts";
 import type { Peer } from "./options.ts";
 import { listsDiffer } from "./voter-list-problems.ts";
@@ -30,14 +30,16 @@ export interface FoundingOptions {
 export function checkFounding(options: FoundingOptions, clusterId: string | null): FoundingState {
   const { nodeId, directoryId, listed, joins, metadataVersions, links } = options;
   if (clusterId !== null)
-    return wait([`this node belongs to cluster ${clusterId}, but its controller is empty: it waits to receive the state from the other controllers`]);
+    return wait([
+      `this node belongs to cluster ${clusterId}, but its controller is empty: it waits to receive the state from the other controllers`,
+    ]);
   if (!listed.some((peer) => peer.nodeId === nodeId))
     return wait([
       joins
         ? "this controller joins an existing cluster: it waits to receive the state from the controllers in controller.quorum.bootstrap.servers"
-        : `controller.quorum.voters (${listText(listed)}) does not name this node: it waits to receive the state from those voters`,
+        : `controller.quorum.voters (${voterListText(listed)}) does not name this node: it waits to receive the state from those voters`,
     ]);
-  const ownList = listText(listed);
+  const ownList = voterListText(listed);
   const voters = [{ nodeId, directoryId: directoryId as string }];
   const waitingFor: string[] = [];
   let term = 0;
@@ -79,7 +81,7 @@ function unreachableReason({ nodeId, address: { host, port } }: Peer, failure: s
 function alreadyInClusterReason(theirs: Handshake, ownList: readonly Peer[]): string {
   const { nodeId, clusterId, listed } = theirs;
   const lists = listsDiffer(theirs, ownList)
-    ? `; its controller.quorum.voters is ${listed}, this one's is ${listText(ownList)}: correct the one that is wrong`
+    ? `; its controller.quorum.voters is ${listed}, this one's is ${voterListText(ownList)}: correct the one that is wrong`
     : "";
   return `controller ${nodeId} belongs to a cluster already${clusterId === null ? "" : ` (${clusterId})`}: this controller is empty and waits to receive the state of that cluster instead of founding a new one${lists}`;
 }

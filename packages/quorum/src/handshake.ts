@@ -19,7 +19,7 @@ export interface Handshake {
 }
 
 /** Formats a list of voters so that equal lists give equal texts. */
-export function listText(peers: readonly Peer[]): string {
+export function voterListText(peers: readonly Peer[]): string {
   return peers
     .toSorted((one, other) => one.nodeId - other.nodeId)
     .map(({ nodeId, address: { host, port } }) => `${nodeId}@${host}:${port}`)

@@ -17,7 +17,7 @@ export interface InboundOptions {
   own(): Handshake;
   readonly logger: Logger;
   /** The peer's handshake on the outgoing stream to `nodeId`; null while that stream is not connected. */
-  reached(nodeId: number): Handshake | null;
+  outboundHandshake(nodeId: number): Handshake | null;
   /** @throws ProtocolError for an invalid message */
   receive(from: Handshake, message: pb.RaftMessage): void;
   /** The stream from the controller `nodeId` was opened, replaced or closed. */
@@ -40,7 +40,7 @@ export class Inbound {
   }
 
   /** The handshake on the stream from controller `nodeId`; null without such a stream. */
-  of(nodeId: number): Handshake | null {
+  handshakeOf(nodeId: number): Handshake | null {
     return this.#sessions.get(nodeId)?.from ?? null;
   }
 
@@ -76,7 +76,7 @@ export class Inbound {
    * directories at the same time mean two nodes.
    * @throws NetworkError */
   #rejectDuplicateNodeId({ nodeId, directoryId }: Handshake, previous: Incoming | undefined): void {
-    const reached = this.#options.reached(nodeId);
+    const reached = this.#options.outboundHandshake(nodeId);
     // Of two processes with the same node id, the one at the address that this node connects to is kept.
     if (reached?.directoryId === directoryId) return;
     const other = [previous?.from, reached].find((each) => each != null && each.directoryId !== directoryId);

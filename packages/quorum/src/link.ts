@@ -67,7 +67,7 @@ export class Link {
   }
 
   /** The peer's error when it refuses this node because another process has the same node id; null otherwise. */
-  get duplicateId(): string | null {
+  get duplicateIdError(): string | null {
     return this.#duplicateId;
   }
 

@@ -68,5 +68,7 @@ test.each([
   const entries = positions.map((position) => ({ ...position, data: new Uint8Array(1), voters: undefined }));
   const value = { previousIndex: 5, previousTerm: 2, commitIndex: 0, round: 0, entries };
   const bytes = pb.RaftMessage.encode({ term: 4, message: { case: "appendRequest", value } });
-  expect(() => decodeMessage(pb.RaftMessage.decode(bytes))).toThrow(/indexes must increase by one, and terms must neither decrease nor exceed/);
+  expect(() => decodeMessage(pb.RaftMessage.decode(bytes))).toThrow(
+    /indexes must increase by one, and terms must neither decrease nor exceed/,
+  );
 });

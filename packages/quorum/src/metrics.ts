@@ -47,13 +47,21 @@ export function raftMetrics(samples: RaftSamples): Metric[] {
       samples.slowestWriteMs / 1000,
     ),
     counter("ottla_raft_elections_total", "Elections in which this controller was a candidate", samples.elections),
-    gauge("ottla_raft_suspended_voters", "Voters that this leader excludes from majorities because they lost entries that they had acknowledged", samples.suspended),
+    gauge(
+      "ottla_raft_suspended_voters",
+      "Voters that this leader excludes from majorities because they lost entries that they had acknowledged",
+      samples.suspended,
+    ),
     counter(
       "ottla_raft_suspensions_total",
       "Times that a voter, this one included, was found to have lost entries that it had acknowledged",
       samples.suspensions,
     ),
-    counter("ottla_raft_snapshots_sent_total", "Snapshots sent to controllers that needed entries which were trimmed from the log", samples.snapshotsSent),
+    counter(
+      "ottla_raft_snapshots_sent_total",
+      "Snapshots sent to controllers that needed entries which were trimmed from the log",
+      samples.snapshotsSent,
+    ),
     counter("ottla_raft_snapshots_received_total", "Snapshots received from the leader", samples.snapshotsReceived),
   ];
   if (status.role === "leader" && samples.members.length > 1) {

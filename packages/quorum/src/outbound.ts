@@ -48,9 +48,11 @@ export class Outbound {
   }
 
   /** The error of peers that refuse this node because another process has the same node id; null while at least one peer accepts it. */
-  get duplicateId(): string | null {
+  get duplicateIdError(): string | null {
     const all = [...this.#links.values(), ...this.#bootstrap.values()];
-    return all.some(({ connected }) => connected) ? null : (all.find(({ duplicateId }) => duplicateId !== null)?.duplicateId ?? null);
+    return all.some(({ connected }) => connected)
+      ? null
+      : (all.find(({ duplicateIdError }) => duplicateIdError !== null)?.duplicateIdError ?? null);
   }
 
   /** Opens links to the controllers that this node should be connected to, and closes all others. */

@@ -72,7 +72,7 @@ export class Quorum {
       send,
       onEnded: (peer) => this.#engine.step({ kind: "snapshotEnded", peer }),
       onComplete: (last) => {
-        if (!this.#engine.ended && raft.needs(last)) listener.snapshot(last.index);
+        if (!this.#engine.ended && raft.needsSnapshot(last)) listener.snapshot(last.index);
       },
     });
     this.#electionLog = new ElectionLog(nodeId, logger, raft);
@@ -193,8 +193,13 @@ export class Quorum {
    * is being sent and, while the log is small, entries that another controller lacks. */
   async trim(beforeIndex: number): Promise<void> {
     const { raft, log, deliveredIndex } = this.#engine;
-    const replicatedToAll = log.sizeBytes > MAX_LOG_BYTES ? null : raft.heldByAll;
-    const until = Math.min(beforeIndex, deliveredIndex, replicatedToAll ?? Number.MAX_SAFE_INTEGER, this.#snapshots.lowestSending + 1);
+    const replicatedToAll = log.sizeBytes > MAX_LOG_BYTES ? null : raft.lowestMatchIndex;
+    const until = Math.min(
+      beforeIndex,
+      deliveredIndex,
+      replicatedToAll ?? Number.MAX_SAFE_INTEGER,
+      this.#snapshots.lowestIndexBeingSent + 1,
+    );
     if (until <= raft.firstIndex || this.#engine.ended) return;
     raft.trimmed(until);
     await log.trim(until);
@@ -271,7 +276,7 @@ export class Quorum {
       members: this.members(),
       commitIndex: raft.commitIndex,
       electionTimeoutMs: this.#options.electionTimeoutMs,
-      whyNot: (voters) => raft.whyNotVoters(voters),
+      whyNot: (voters) => raft.voterChangeProblem(voters),
     };
   }
 }

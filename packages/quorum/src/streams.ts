@@ -2,7 +2,7 @@ import type { Attributes, Session } from "@ottla/host";
 import type { MetadataVersions } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { Raft, Voter } from "./raft/index.ts";
-import { checkHandshake, handshakeAttributes, listText, type Handshake } from "./handshake.ts";
+import { checkHandshake, handshakeAttributes, voterListText, type Handshake } from "./handshake.ts";
 import { Inbound } from "./inbound.ts";
 import { membersOf } from "./members.ts";
 import type { Peer, QuorumOptions } from "./options.ts";
@@ -36,7 +36,7 @@ export class Streams {
     this.inbound = new Inbound({
       own: () => this.#handshake(),
       logger,
-      reached: (peer) => this.outbound.links.get(peer)?.handshake ?? null,
+      outboundHandshake: (peer) => this.outbound.links.get(peer)?.handshake ?? null,
       receive: (from, message) => listener.receive(from, message),
       onChange: (peer) => {
         this.outbound.links.get(peer)?.peerStreamChanged();
@@ -99,6 +99,6 @@ export class Streams {
     const { lastIndex, voters, term } = this.#raft;
     const empty = clusterId === null && lastIndex === 0 && voters === null;
     const address = this.#options.nodeAddress();
-    return { nodeId, directoryId, clusterId, empty, listed: listText(listed), term, address, metadataVersions };
+    return { nodeId, directoryId, clusterId, empty, listed: voterListText(listed), term, address, metadataVersions };
   }
 }

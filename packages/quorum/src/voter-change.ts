@@ -22,7 +22,8 @@ export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecor
   const voter = current.voters.find((each) => each.nodeId === nodeId);
   let next: pb.VotersRecord;
   if (call.change === pb.ChangeVotersCall_Change.ADD) {
-    if (voter !== undefined) throw new ProtocolError("DUPLICATE_VOTER", `Cannot add controller ${nodeId} to the voters: it is already a voter`);
+    if (voter !== undefined)
+      throw new ProtocolError("DUPLICATE_VOTER", `Cannot add controller ${nodeId} to the voters: it is already a voter`);
     next = withPromotedLearner(current, requireCaughtUpLearner(`add controller ${nodeId} to the voters`, nodeId, status));
   } else {
     const replace = call.change === pb.ChangeVotersCall_Change.REPLACE;

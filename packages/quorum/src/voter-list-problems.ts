@@ -1,5 +1,5 @@
 import type { Voters } from "./raft/index.ts";
-import { type Handshake, listText } from "./handshake.ts";
+import { type Handshake, voterListText } from "./handshake.ts";
 import type { Peer } from "./options.ts";
 
 interface ThisNode {
@@ -18,9 +18,12 @@ export function voterListProblem({ nodeId, listed }: ThisNode, voters: Voters, a
   // A single node that founded its own cluster lists only itself, and the cluster may have grown since.
   if (isVoter && listedIds.size === 1 && listedIds.has(nodeId)) return null;
   const voterAddresses = addresses.filter((peer) => voters.some((voter) => voter.nodeId === peer.nodeId));
-  const actualVoters = voterAddresses.length === voters.length ? listText(voterAddresses) : voters.map((voter) => voter.nodeId).join(",");
-  const observerHint = isVoter ? "" : `, and controller ${nodeId} follows them without a vote (ottla controller add ${nodeId} makes it a voter)`;
-  return `controller.quorum.voters of node ${nodeId} is ${listText(listed)}, but the voters of the cluster are ${actualVoters}${observerHint}; correct controller.quorum.voters of node ${nodeId}`;
+  const actualVoters =
+    voterAddresses.length === voters.length ? voterListText(voterAddresses) : voters.map((voter) => voter.nodeId).join(",");
+  const observerHint = isVoter
+    ? ""
+    : `, and controller ${nodeId} follows them without a vote (ottla controller add ${nodeId} makes it a voter)`;
+  return `controller.quorum.voters of node ${nodeId} is ${voterListText(listed)}, but the voters of the cluster are ${actualVoters}${observerHint}; correct controller.quorum.voters of node ${nodeId}`;
 }
 
 /** Describes the problem that other controllers accept streams from this node but open none to it, probably because it advertises a wrong address.
@@ -31,5 +34,5 @@ export function addressProblem(nodeId: number, { host, port }: Peer["address"], 
 
 /** Whether another controller has a different controller.quorum.voters. An empty list does not count as different. */
 export function listsDiffer({ listed }: Handshake, own: readonly Peer[]): boolean {
-  return listed !== "" && own.length > 0 && listed !== listText(own);
+  return listed !== "" && own.length > 0 && listed !== voterListText(own);
 }

@@ -18,6 +18,6 @@ export function markedEncoding(bytes: Uint8Array): Encoding | null {
 }
 
 /** Whether `bytes` may be the first part of a byte-order mark. */
-export function beginsMark(bytes: Uint8Array): boolean {
+export function mayBeIncompleteBom(bytes: Uint8Array): boolean {
   return bytes.length < 3 && marks.some(([mark]) => bytes.every((byte, at) => mark[at] === byte));
 }

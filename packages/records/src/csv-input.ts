@@ -1,9 +1,9 @@
 import { isUtf8 } from "node:buffer";
 import { InputError } from "./errors.ts";
-import { isFirstRowOpen, layoutOf } from "./csv-layout.ts";
+import { isFirstRowIncomplete, layoutOf } from "./csv-layout.ts";
 import { type CsvRow, csvRows } from "./csv-rows.ts";
 import type { Entry } from "./input.ts";
-import { type Line, placeOf } from "./lines.ts";
+import { type Line, lineLocation } from "./lines.ts";
 import { peek } from "./peek.ts";
 import { nameOf } from "./source.ts";
 import { asCsv } from "./tab-quotes.ts";
@@ -43,11 +43,11 @@ export function csvReader(
     return true;
   };
   return async function* read(source, text) {
-    const [beginning, all] = await peek(text, isFirstRowOpen);
+    const [beginning, all] = await peek(text, isFirstRowIncomplete);
     const layout = layoutOf(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
     const warnOfQuotes = (line: number): void =>
       warn(
-        `Warning: ${placeOf({ source, number: line })} has a quoted cell, whose quotes are removed; if quotes are part of the data in this file, add --no-quotes\n`,
+        `Warning: ${lineLocation({ source, number: line })} has a quoted cell, whose quotes are removed; if quotes are part of the data in this file, add --no-quotes\n`,
       );
     // In tab-separated text a quote may be an ordinary character. `asCsv` escapes such quotes for the CSV parser.
     const csv = hasQuotes && layout.delimiter === "\t" ? asCsv(beginning, all, columns?.length, warnOfQuotes) : all;
@@ -60,7 +60,7 @@ export function csvReader(
     let parseRow = columns === undefined ? null : parserOf(columns, 0);
     for await (const row of csvRows(source, csv, layout)) {
       const { line, cells } = row;
-      const place = placeOf({ source, number: line });
+      const place = lineLocation({ source, number: line });
       const texts = (): string[] => cells.map((cell) => textOf(cell, place));
       if (parseRow === null) parseRow = parserOf(texts(), line);
       else {

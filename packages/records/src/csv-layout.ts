@@ -1,5 +1,5 @@
 import { InputError, UsageError } from "./errors.ts";
-import { placeOf } from "./lines.ts";
+import { lineLocation } from "./lines.ts";
 
 /** How a CSV file is written. */
 export interface CsvLayout {
@@ -23,7 +23,7 @@ export function checkedDelimiter(text: string): string {
 }
 
 /** Whether more bytes are needed to see the whole first row. */
-export function isFirstRowOpen(beginning: Buffer): boolean {
+export function isFirstRowIncomplete(beginning: Buffer): boolean {
   if (beginning.length >= MAX_FIRST_ROW_BYTES) return false;
   return unquotedRows(beginning).length < 2;
 }
@@ -48,13 +48,13 @@ export function layoutOf(beginning: Buffer, source: string, { delimiter: given, 
   const delimitedRow = given === undefined ? rows.find((row) => delimitersIn(row).length > 0) : undefined;
   if (delimitedRow !== undefined && delimitedRow !== first && !hasNames)
     throw new InputError(
-      `${placeOf({ source, number: 1 })} has one column, but a later row has several: ${shorten(delimitedRow)}; if that row is the header, remove the rows above it. If the file has only one column, add --delimiter ,`,
+      `${lineLocation({ source, number: 1 })} has one column, but a later row has several: ${shorten(delimitedRow)}; if that row is the header, remove the rows above it. If the file has only one column, add --delimiter ,`,
     );
   const row = delimitedRow ?? first;
   const found = given === undefined ? delimitersIn(row) : [given];
   if (found.length > 1)
     throw new InputError(
-      `${placeOf({ source, number: 1 })} has ${found.map((one) => JSON.stringify(one)).join(" and ")}; choose the column separator with --delimiter`,
+      `${lineLocation({ source, number: 1 })} has ${found.map((one) => JSON.stringify(one)).join(" and ")}; choose the column separator with --delimiter`,
     );
   const [delimiter = ","] = found;
   const [, ...others] = row.split(delimiter);

@@ -1,7 +1,7 @@
 import { CsvError, type CsvErrorCode, parse } from "csv-parse";
 import { InputError } from "./errors.ts";
 import { type CsvLayout, shorten } from "./csv-layout.ts";
-import { MAX_LINE_BYTES, placeOf } from "./lines.ts";
+import { MAX_LINE_BYTES, lineLocation } from "./lines.ts";
 
 export interface CsvRow {
   /** The line where the row begins, from 1. */
@@ -73,7 +73,7 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
   const throwIfFailed = (error: Error | null): void => {
     if (error === null) return;
     if (!(error instanceof CsvError)) throw error;
-    const place = placeOf({ source, number: nextRowLine(parser.info.empty_lines) });
+    const place = lineLocation({ source, number: nextRowLine(parser.info.empty_lines) });
     const cellStart = cell.toString().trimStart();
     const shown = shorten(cellStart.startsWith(layout.delimiter) ? cellStart.slice(layout.delimiter.length) : cellStart);
     throw new InputError(`${place} is not valid CSV at ${shown}: ${parserErrorTexts[error.code] ?? error.code}`);

@@ -19,14 +19,14 @@ export class Ends {
   }
 
   /** The exclusive end offset of a partition; 0 once the partition is finished. */
-  of(partition: TopicPartition): number {
+  endOffsetOf(partition: TopicPartition): number {
     return this.#unfinished.get(key(partition)) ?? 0;
   }
 
   /** Marks the partition as finished if reading has reached its end offset.
    * @param next the offset after the last record that was read */
   reached(partition: TopicPartition, next: number): void {
-    if (next >= this.of(partition)) this.finish(partition);
+    if (next >= this.endOffsetOf(partition)) this.finish(partition);
   }
 
   finish(partition: TopicPartition): void {
@@ -82,9 +82,9 @@ async function endsAtTime(
   const ends = new Ends(await offsetsAtTime(ottla, readable, timestamp, { signal, isolation }));
   const stableEnds = new Ends(readable);
   // The partitions with an open transaction. Their uncommitted records are searched too, only to count the offsets that are held back.
-  const heldBack = all.filter((end) => end.offset > stableEnds.of(end));
+  const heldBack = all.filter((end) => end.offset > stableEnds.endOffsetOf(end));
   const uncommittedEnds = heldBack.length === 0 ? [] : await offsetsAtTime(ottla, heldBack, timestamp, uncommitted);
-  return { ends, undecided: uncommittedEnds.reduce((sum, end) => sum + Math.max(0, end.offset - stableEnds.of(end)), 0) };
+  return { ends, undecided: uncommittedEnds.reduce((sum, end) => sum + Math.max(0, end.offset - stableEnds.endOffsetOf(end)), 0) };
 }
 
 async function endOffsets(

@@ -21,12 +21,12 @@ export class InFlight {
   }
 
   /** Resolves once another record may be sent. */
-  async room(): Promise<void> {
+  async waitForRoom(): Promise<void> {
     while (this.#records >= MAX_RECORDS || this.#bytes >= MAX_BYTES) await this.#settled();
   }
 
   /** Resolves once every record is acknowledged or has failed. */
-  async none(): Promise<void> {
+  async waitUntilEmpty(): Promise<void> {
     while (this.#records > 0) await this.#settled();
   }
 

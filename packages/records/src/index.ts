@@ -10,7 +10,7 @@ export { inOneLine, partsOf } from "./json-parts.ts";
 export { LineRanges } from "./line-ranges.ts";
 export { csvFormat, type RecordFormat, recordFormat } from "./output.ts";
 export { parsePosition, type Position } from "./position.ts";
-export { refuseFolder, type Source, type SourceBytes, STANDARD_INPUT } from "./source.ts";
+export { throwIfStdinIsDirectory, type Source, type SourceBytes, STANDARD_INPUT } from "./source.ts";
 export { startsOf } from "./start-offsets.ts";
 export { recordJson } from "./record-json.ts";
 export { checkedEncoding } from "./text-encoding.ts";

@@ -172,7 +172,9 @@ test.each([
   ['{"value":1}\n{"value":1,}', "line 2 is not valid JSON"],
   ['[\n  {"value":1}\n', "line 2 is not valid JSON"],
 ])("a fault in a JSON list is named with its own line, in one line: %j", async (text, message) => {
-  await expect(read(json, text)).rejects.toThrow(new RegExp(`in1.txt, ${message}: .*; expected one record per line, or all records in one list`));
+  await expect(read(json, text)).rejects.toThrow(
+    new RegExp(`in1.txt, ${message}: .*; expected one record per line, or all records in one list`),
+  );
 });
 
 test("gzip is decompressed, also in several members; other compressions are refused by name", async () => {

@@ -4,7 +4,7 @@ import type { OutgoingRecord } from "@ottla/client";
 import { InputError } from "./errors.ts";
 import type { CsvInput, WriteCell } from "./csv-input.ts";
 import type { LineRanges } from "./line-ranges.ts";
-import { type Line, placeOf, splitLines } from "./lines.ts";
+import { type Line, lineLocation, splitLines } from "./lines.ts";
 import { NumberColumns, numberOf } from "./number-columns.ts";
 import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
 
@@ -68,7 +68,7 @@ export async function* inputRecords(
   const read = await readerOf(format, warn, (column, cell, place) => {
     if (declaredNumeric.includes(column)) return numberOf(column, cell, place);
     // `toJson` uses the types that the first pass found. `observe` keeps the cell a string, and collects the numeric columns for the hint below.
-    return findsNumbers ? columns.write(column, cell) : columns.note(column, cell);
+    return findsNumbers ? columns.toJson(column, cell) : columns.observe(column, cell);
   });
   let linesBefore = 0; // in the sources that are finished
   reading: for (const source of sources) {
@@ -106,7 +106,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
   const read = await readerOf(
     format,
     () => {},
-    (column, cell) => columns.note(column, cell),
+    (column, cell) => columns.observe(column, cell),
   );
   for (const source of sources) {
     const first = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
@@ -148,7 +148,7 @@ function lineReader(separator: string | undefined, warn: (text: string) => void)
     if (!warned && !isUtf8(line.bytes)) {
       warned = true;
       warn(
-        `Warning: ${placeOf(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as --encoding windows-1252\n`,
+        `Warning: ${lineLocation(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as --encoding windows-1252\n`,
       );
     }
     return separator === undefined ? { value: line.bytes } : parseKeyed(line, separator);
@@ -162,6 +162,6 @@ function parseKeyed(line: Line, separator: string): ParsedRecord | null {
   const { bytes } = line;
   if (bytes.length === 0) return null;
   const at = bytes.indexOf(separator);
-  if (at < 0) throw new InputError(`${placeOf(line)} has no key separator "${separator}"; every line needs key${separator}value`);
+  if (at < 0) throw new InputError(`${lineLocation(line)} has no key separator "${separator}"; every line needs key${separator}value`);
   return { key: bytes.subarray(0, at), value: bytes.subarray(at + Buffer.byteLength(separator)) };
 }

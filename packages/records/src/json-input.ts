@@ -3,7 +3,7 @@ import { visit } from "jsonc-parser";
 import { InputError } from "./errors.ts";
 import type { Entry, ParsedRecord } from "./input.ts";
 import { inOneLine, partsOf } from "./json-parts.ts";
-import { type Line, MAX_LINE_BYTES, placeOf, splitLines } from "./lines.ts";
+import { type Line, MAX_LINE_BYTES, lineLocation, splitLines } from "./lines.ts";
 
 /** The fields by which an object is recognized as a record. */
 const identifyingFields = new Set(["value", "key", "headers", "partition", "timestamp", "topic", "offset", "leaderEpoch"]);
@@ -16,7 +16,7 @@ export function jsonReader(kind: "value" | undefined): (source: string, text: As
   let decided: "record" | "value" | undefined = kind;
   return (source, text) =>
     readJson(source, text, (line) => {
-      decided ??= isBareValue(parse(utf8Of(line.bytes, placeOf(line)), line)) ? "value" : "record";
+      decided ??= isBareValue(parse(utf8Of(line.bytes, lineLocation(line)), line)) ? "value" : "record";
       return decided === "record" ? parseRecord(line) : parseValue(line);
     });
 }
@@ -56,11 +56,11 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
     length += next.value.bytes.length + 1;
     if (length > MAX_LINE_BYTES)
       throw new InputError(
-        `${placeOf(first)} begins a list of more than ${MAX_LINE_BYTES} bytes; write one record per line, without [ and ]`,
+        `${lineLocation(first)} begins a list of more than ${MAX_LINE_BYTES} bytes; write one record per line, without [ and ]`,
       );
     lines.push(Buffer.from("\n"), next.value.bytes);
   }
-  const text = utf8Of(Buffer.concat(lines), placeOf(first));
+  const text = utf8Of(Buffer.concat(lines), lineLocation(first));
   parse(text, first);
   return Array.from(partsOf(text), (part) => ({
     source: first.source,
@@ -71,14 +71,14 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
 
 /** @throws InputError naming the line and what is wrong with it */
 function parseValue(line: Line): ParsedRecord {
-  const text = utf8Of(line.bytes, placeOf(line));
+  const text = utf8Of(line.bytes, lineLocation(line));
   parse(text, line);
   return { value: inOneLine(text.trim()) };
 }
 
 /** @throws InputError naming the line and what is wrong with it */
 function parseRecord(line: Line): ParsedRecord {
-  const place = placeOf(line);
+  const place = lineLocation(line);
   const text = utf8Of(line.bytes, place);
   const parsed = parse(text, line);
   if (typeof parsed !== "object" || parsed === null || !("value" in parsed))
@@ -88,7 +88,9 @@ function parseRecord(line: Line): ParsedRecord {
   const fields = new Map<string, unknown>(Object.entries(parsed));
   for (const name of fields.keys())
     if (!recordFields.has(name))
-      throw new InputError(`${place} has an unknown field "${name}"; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`);
+      throw new InputError(
+        `${place} has an unknown field "${name}"; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`,
+      );
   // `JSON.parse` rounds long numbers, so values that are not strings are taken from the text.
   let sources: Map<string | null, string> | undefined;
   const sourceOf = (name: string) => (): string => {
@@ -120,10 +122,12 @@ function parse(text: string, { source, number }: Line): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    const place = placeOf({ source, number: number + faultyLineOf(text) });
+    const place = lineLocation({ source, number: number + faultyLineOf(text) });
     // Node's message quotes the text around the error, including line breaks and indentation; collapse them.
     const fault = (error instanceof Error ? error.message : String(error)).replaceAll(/\s+/g, " ");
-    throw new InputError(`${place} is not valid JSON: ${fault}; expected one record per line, or all records in one list: [{"value": …}, …]`);
+    throw new InputError(
+      `${place} is not valid JSON: ${fault}; expected one record per line, or all records in one list: [{"value": …}, …]`,
+    );
   }
 }
 

@@ -22,7 +22,9 @@ export class LineRanges {
       const [, first, dash, last] = /^\s*([1-9]\d*)(-?)(\d*)\s*$/.exec(part) ?? [];
       const range = { first: Number(first), last: last ? Number(last) : dash ? Number.POSITIVE_INFINITY : Number(first) };
       if (first === undefined || (last && !dash) || range.last < range.first)
-        throw new UsageError(`${option} is "${text}"; expected line numbers (starting at 1) or ranges of them, such as 1002- or 5,9-12,20-`);
+        throw new UsageError(
+          `${option} is "${text}"; expected line numbers (starting at 1) or ranges of them, such as 1002- or 5,9-12,20-`,
+        );
       return range;
     });
     return new LineRanges(merged(lines));

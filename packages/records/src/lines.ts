@@ -16,7 +16,7 @@ export interface Line {
 }
 
 /** Names a line for an error message, such as `people.csv, line 7`. */
-export function placeOf({ source, number }: Pick<Line, "source" | "number">): string {
+export function lineLocation({ source, number }: Pick<Line, "source" | "number">): string {
   return `${nameOf(source)}, line ${number}`;
 }
 
@@ -28,7 +28,7 @@ export async function* splitLines(source: string, input: AsyncIterable<Buffer>):
   let length = 0;
   const addPart = (part: Buffer): void => {
     length += part.length;
-    if (length > MAX_LINE_BYTES) throw new InputError(`${placeOf({ source, number })} is longer than ${MAX_LINE_BYTES} bytes`);
+    if (length > MAX_LINE_BYTES) throw new InputError(`${lineLocation({ source, number })} is longer than ${MAX_LINE_BYTES} bytes`);
     lineParts.push(part);
   };
   const finishLine = (): Line => {

@@ -16,13 +16,13 @@ export class NumberColumns {
   }
 
   /** Records whether the cell is a number, and returns the cell as a JSON string. */
-  note(column: string, cell: string): string {
+  observe(column: string, cell: string): string {
     if (!this.#withTexts.has(column) && cell !== "") (isNumber(cell) ? this.#withNumbers : this.#withTexts).add(column);
     return JSON.stringify(cell);
   }
 
   /** Returns a cell as JSON: a number (null if empty) where {@link observe} has seen only numbers in the column, otherwise a string. */
-  write(column: string, cell: string): string {
+  toJson(column: string, cell: string): string {
     if (!this.#withNumbers.has(column) || this.#withTexts.has(column)) return JSON.stringify(cell);
     return cell === "" ? "null" : cell;
   }

@@ -46,7 +46,7 @@ export async function* readText(source: Source, encoding: string | undefined, si
 
 /** Checks that standard input is not a folder, which Node would read as if it were empty.
  * @throws InputError when standard input is a folder */
-export function refuseFolder(): void {
+export function throwIfStdinIsDirectory(): void {
   if (fstatSync(0).isDirectory()) throw new InputError("Standard input is a folder; name the files in it with --file");
 }
 

@@ -1,6 +1,6 @@
 import { TextDecoder } from "node:util";
 import { UsageError } from "./errors.ts";
-import { beginsMark, markedEncoding } from "./byte-order-mark.ts";
+import { mayBeIncompleteBom, markedEncoding } from "./byte-order-mark.ts";
 import { peek } from "./peek.ts";
 
 /** Returns the canonical name of an encoding.
@@ -21,7 +21,7 @@ const SAMPLE_BYTES = 64;
 /** Converts text to UTF-8 from the encoding that its byte-order mark names, else from the encoding `named`. With neither, the bytes pass through unchanged.
  * @throws Error if no encoding is known and the input looks like UTF-16: each letter would be stored with a zero byte */
 export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | undefined): AsyncIterable<Buffer> {
-  const [beginning, all] = await peek(input, beginsMark);
+  const [beginning, all] = await peek(input, mayBeIncompleteBom);
   const marked = markedEncoding(beginning);
   const unmarked = marked === null && named === undefined ? unmarkedUtf16(beginning) : null;
   if (unmarked !== null)

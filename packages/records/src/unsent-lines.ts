@@ -31,7 +31,9 @@ export class UnsentLines {
     const unknown = LineRanges.of(this.#unknown);
     const sentences = [`To resume after line ${this.#lastSent}, repeat the command with --lines ${unread.toString()}.`];
     if (this.#failed.length > 0)
-      sentences.push(`Earlier lines that were not stored: ${failed.toString()}; use --lines ${unread.with(failed).toString()} to retry them too.`);
+      sentences.push(
+        `Earlier lines that were not stored: ${failed.toString()}; use --lines ${unread.with(failed).toString()} to retry them too.`,
+      );
     if (this.#unknown.length > 0)
       sentences.push(`It is unknown whether line ${unknown.toString()} is stored; sending it again may duplicate it.`);
     return sentences.join(" ");

@@ -36,7 +36,7 @@ export class Health {
   }
 
   /** Whether the cluster has recovered, and no logs are left of deleted topics or of replicas that were moved away. */
-  get tidy(): boolean {
+  get recoveredAndCleanedUp(): boolean {
     return this.recovered && this.#leftoverLogs().length === 0;
   }
 
@@ -56,7 +56,7 @@ export class Health {
   }
 
   /** Whether the cluster can tolerate the permanent loss of the node, because all other nodes are in sync and vote. */
-  mayBeGone(nodeId: number): boolean {
+  canTolerateLossOf(nodeId: number): boolean {
     const allControllersRun = this.#cluster.machines.every(({ controller }) => (controller?.inspect() ?? null) !== null);
     // No node has the id -1, so `#othersAreVoters` checks all nodes.
     return allControllersRun && this.healthy && this.#othersAreVoters(-1) && this.mayLoseData(nodeId);

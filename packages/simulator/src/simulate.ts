@@ -222,7 +222,7 @@ class Simulation {
     await Promise.all(this.#load.map((program) => program.stop()));
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
     if (this.#processors.length > 0) await this.#finishResults();
-    await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.tidy);
+    await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);
     await this.#checkHistory();
   }
 
@@ -314,7 +314,7 @@ class Simulation {
       const log = this.#invariants.logOf(name);
       const startOffset = this.#invariants.committed.get(log)?.startOffset ?? 0;
       const kept = offsets.filter((offset) => offset >= startOffset);
-      const forgotten = this.#invariants.decisions.shared.forgotten(log, kept);
+      const forgotten = this.#invariants.decisions.shared.firstFinishedUnprocessed(log, kept);
       if (forgotten !== null)
         this.#findings.push({ kind: "J3", text: `J3: ${name}@${forgotten} counts as finished, but no worker was done with it` });
     }

@@ -26,6 +26,7 @@ export class StepLimit {
       this.#stepsBefore = this.steps;
     }
     const stepsInSecond = this.steps - this.#stepsBefore;
-    if (stepsInSecond > MAX_STEPS_PER_SECOND) throw new Violation("L13", `${stepsInSecond} events within second ${second}: there is an endless loop`);
+    if (stepsInSecond > MAX_STEPS_PER_SECOND)
+      throw new Violation("L13", `${stepsInSecond} events within second ${second}: there is an endless loop`);
   }
 }

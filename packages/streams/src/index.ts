@@ -28,5 +28,5 @@ export type { OnError, RunOptions } from "./run/options.ts";
 export { run } from "./run/run.ts";
 export { ElsewhereError, LostTopicError, ProcessError } from "./run/errors.ts";
 export { TableView, type When, WindowView } from "./queries/store-view.ts";
-export type { Moment, OwnStepOptions } from "./steps/own-step.ts";
+export type { Moment, OwnStepOptions } from "./steps/process-step.ts";
 export { TestProgram, testProgram, type TestRecord } from "./testing/test-program.ts";

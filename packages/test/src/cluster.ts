@@ -3,7 +3,7 @@ import type { CreatedTopic, ErrorName, RecordMetadata } from "@ottla/client";
 import type { AnswerFault } from "@ottla/testbed";
 import { durationMs } from "./duration.ts";
 import { type ClusterOptions, threadOptions, type TopicOptions } from "./options.ts";
-import { outgoing, type ReceivedRecord, readable, type RecordToSend } from "./records.ts";
+import { toOutgoingRecord, type ReceivedRecord, toReceivedRecord, type RecordToSend } from "./records.ts";
 import { TestBroker } from "./test-broker.ts";
 import { BrokersThread } from "./brokers-thread.ts";
 
@@ -84,14 +84,14 @@ export class Cluster implements AsyncDisposable {
   /** Writes records. Resolves once every in-sync replica has them. */
   send(topic: string, records: RecordToSend | readonly RecordToSend[], options: WaitOptions = {}): Promise<RecordMetadata[]> {
     const all = Array.isArray(records) ? (records as readonly RecordToSend[]) : [records as RecordToSend];
-    return this.#brokers.call("send", topic, all.map(outgoing), this.#timeoutMs(options));
+    return this.#brokers.call("send", topic, all.map(toOutgoingRecord), this.#timeoutMs(options));
   }
 
   /** Waits until a topic has at least `count` records, and returns all its records, the oldest first. Without a count it does not wait.
    * @throws Error on timeout, listing the records that did arrive */
   async received<V = unknown>(topic: string, count = 0, options: WaitOptions = {}): Promise<ReceivedRecord<V>[]> {
     const records = await this.#brokers.call("received", topic, count, this.#timeoutMs(options));
-    return records.map((record) => readable<V>(record));
+    return records.map((record) => toReceivedRecord<V>(record));
   }
 
   /** Waits until the members of a consumer group are assigned their partitions and fetch them. Records sent from then on reach the group, even if it starts at

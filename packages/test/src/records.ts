@@ -29,12 +29,12 @@ export interface ReceivedRecord<V = unknown> {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-export function outgoing({ value, ...record }: RecordToSend): OutgoingRecord {
+export function toOutgoingRecord({ value, ...record }: RecordToSend): OutgoingRecord {
   const isPlain = value === null || typeof value === "string" || ArrayBuffer.isView(value);
   return { ...record, value: isPlain ? (value as string | Uint8Array | null) : JSON.stringify(value) };
 }
 
-export function readable<V>({ key, value, headers, ...metadata }: PlainRecord): ReceivedRecord<V> {
+export function toReceivedRecord<V>({ key, value, headers, ...metadata }: PlainRecord): ReceivedRecord<V> {
   return {
     ...metadata,
     key: textOf(key),

@@ -1,11 +1,11 @@
 import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata } from "@ottla/client";
 import { errors, kafka, uuidFromText } from "@ottla/protocol";
-import { caughtUp, ready } from "./asked/groups.ts";
-import { Loader } from "./asked/load.ts";
-import { leaderOf } from "./asked/leaders.ts";
-import { PassedTime } from "./asked/pass-time.ts";
-import { type PlainRecord, received, send } from "./asked/records.ts";
-import { reset } from "./asked/reset.ts";
+import { caughtUp, ready } from "./operations/groups.ts";
+import { Loader } from "./operations/load.ts";
+import { leaderOf } from "./operations/leaders.ts";
+import { PassedTime } from "./operations/pass-time.ts";
+import { type PlainRecord, received, send } from "./operations/records.ts";
+import { reset } from "./operations/reset.ts";
 import type { FaultyRequests } from "./brokers/answer-faults.ts";
 import type { BrokerCluster } from "./brokers/broker-cluster.ts";
 
@@ -93,7 +93,7 @@ export class Calls {
     if (fault.kind === "error" && !Object.hasOwn(errors, fault.error))
       throw new Error(`Kafka has no error "${fault.error}"; docs/formats/errors.md lists them, such as NOT_LEADER_OR_FOLLOWER`);
     const [described] = topic === null ? [] : await this.#cluster.ottla.admin().describeTopics([topic]);
-    this.#cluster.faults.order({
+    this.#cluster.faults.add({
       ...requests,
       topic: described === undefined ? null : { name: described.name, id: uuidFromText(described.id) },
     });

@@ -1,7 +1,7 @@
-export type { PlainRecord } from "./asked/records.ts";
+export type { PlainRecord } from "./operations/records.ts";
 export type { AnswerFault } from "./brokers/answer-faults.ts";
 export { BrokerCluster } from "./brokers/broker-cluster.ts";
-export type { Logins, Rights, Users } from "./brokers/secured.ts";
+export type { Logins, Rights, Users } from "./brokers/cluster-security.ts";
 export { Gate } from "./brokers/gate.ts";
 export { heldSession } from "./brokers/held-messages.ts";
 export { ProcessClock } from "./brokers/process-clock.ts";

@@ -47,7 +47,7 @@ test("without an authorizer every client may do everything, whatever the rules s
   image.acls.set(rule({ deny: true }));
   expect(access.isOn).toBe(false);
   expect(access.refusal(alice, "write", "topic", "orders")).toBeNull();
-  expect(access.allowsSomewhere(alice, "write", "topic")).toBe(true);
+  expect(access.allowsAnyResource(alice, "write", "topic")).toBe(true);
   expect(access.authorizedOperations(alice, "topic", "orders")).toBe(0b1101_1111_1000);
 });
 
@@ -145,10 +145,10 @@ test("a client whose certificate has two names may do what either is allowed, an
     image.acls = new Acls();
     image.acls.set(rule({ principal: allowed }));
     expect(mayWrite()).toBe(true);
-    expect(access.allowsSomewhere(both, "write", "topic")).toBe(true);
+    expect(access.allowsAnyResource(both, "write", "topic")).toBe(true);
     image.acls.set(rule({ principal: denied, deny: true }));
     expect(mayWrite()).toBe(false);
-    expect(access.allowsSomewhere(both, "write", "topic")).toBe(false);
+    expect(access.allowsAnyResource(both, "write", "topic")).toBe(false);
   }
   expect(logged).toEqual([
     `${today} (in Kafka ${inKafka}) at 10.0.0.7 may not write topic 'orders': a rule denies it. Remove it with: ottla acl remove deny '${inKafka}' write topic:orders`,
@@ -166,12 +166,12 @@ test("another certificate on the same address and port has rights of its own", (
 test("controllers that know only one name of a client get the one that rules contain", () => {
   const { access, image } = rig();
   const both: RequestingClient = { ...client("User:CN=a"), alias: "User:CN=b" };
-  expect(access.readerOf(both)?.principal).toBe("User:CN=a");
+  expect(access.patternSubscriberOf(both)?.principal).toBe("User:CN=a");
   image.acls.set(rule({ principal: "User:CN=b" }));
-  expect(access.readerOf(both)?.principal).toBe("User:CN=b");
+  expect(access.patternSubscriberOf(both)?.principal).toBe("User:CN=b");
   expect(access.namesInRules(both)).toEqual(["User:CN=b", "User:CN=a"]);
   image.acls.set(rule({ principal: "User:CN=a", deny: true }));
-  expect(access.readerOf(both)?.principal).toBe("User:CN=a");
+  expect(access.patternSubscriberOf(both)?.principal).toBe("User:CN=a");
   image.acls.delete(rule({ principal: "User:CN=a", deny: true }));
-  expect(access.readerOf(both)?.principal).toBe("User:CN=b");
+  expect(access.patternSubscriberOf(both)?.principal).toBe("User:CN=b");
 });

@@ -1,5 +1,13 @@
 import type { Clock, Logger } from "@ottla/host";
-import { accessPolicy, decide, decideAny, isSuperUser, type AccessPolicy, type AccessQuestion, type ClusterImage } from "@ottla/metadata";
+import {
+  accessPolicy,
+  decide,
+  decideAny,
+  isSuperUser,
+  type AccessPolicy,
+  type AuthorizationRequest,
+  type ClusterImage,
+} from "@ottla/metadata";
 import {
   accessOperations,
   ANONYMOUS,
@@ -16,7 +24,7 @@ import {
 import { isBroker } from "../clients/authentication/identity.ts";
 import { hostOf, type RequestContext } from "../operations/context.ts";
 import { ClientWarnings } from "../client-warnings.ts";
-import { exceptionFor, explain } from "./explain.ts";
+import { hostExceptionNote, explain } from "./explain.ts";
 import { DecisionCache } from "./decision-cache.ts";
 
 export type { AccessOperation, ResourceType };
@@ -85,7 +93,7 @@ export class Access {
   }
 
   /** Whether there can be a resource of this type on which the client may do this operation (KIP-679). A refusal is not logged. */
-  allowsSomewhere(context: RequestingClient, operation: AccessOperation, type: ResourceType): boolean {
+  allowsAnyResource(context: RequestingClient, operation: AccessOperation, type: ResourceType): boolean {
     return !this.isOn || decideAny(this.#image.acls, this.#policy, accessQuestionOf(context, operation, type, ""));
   }
 
@@ -99,7 +107,7 @@ export class Access {
 
   /** Describes a consumer that subscribes with a pattern to the controllers, which decide which of the matching topics it may see.
    * @returns undefined for a client that may see every topic */
-  readerOf(context: RequestingClient): pb.Reader | undefined {
+  patternSubscriberOf(context: RequestingClient): pb.Reader | undefined {
     const { principal, peer, alias } = context;
     const name = principal ?? ANONYMOUS;
     if (!this.isOn || isSuperUser(this.#policy.superUsers, { principal: name, alias })) return undefined;
@@ -124,7 +132,10 @@ export class Access {
   }
 
   /** Explains whether the requesting client itself is authorized, and why. An empty resource name stands for any resource of this type. */
-  explainOwn({ principal, alias, peer }: RequestingClient, { operation, resourceType, resource }: AccessQuestion): pb.ExplainAccessAnswer {
+  explainOwn(
+    { principal, alias, peer }: RequestingClient,
+    { operation, resourceType, resource }: AuthorizationRequest,
+  ): pb.ExplainAccessAnswer {
     const name = principal ?? ANONYMOUS;
     const question = { principal: name, alias, host: hostOf(peer), operation, resourceType, resource: resource || WILDCARD };
     if (resource !== "" || !decideAny(this.#image.acls, this.#policy, question)) return this.explain(question);
@@ -132,13 +143,17 @@ export class Access {
   }
 
   /** Explains whether the principal in the question is authorized, and why. Without an authorizer, the reason says what the ACLs would decide. */
-  explain(question: AccessQuestion): pb.ExplainAccessAnswer {
+  explain(question: AuthorizationRequest): pb.ExplainAccessAnswer {
     const { acls } = this.#image;
     const verdict = decide(acls, this.#policy, question);
-    const reason = explain(question, verdict) + exceptionFor(acls, question, verdict);
+    const reason = explain(question, verdict) + hostExceptionNote(acls, question, verdict);
     const acl = verdict.acl ?? undefined;
     if (this.isOn) return { allowed: verdict.allowed, reason, acl };
-    return { allowed: true, reason: `Everybody may do everything, because authorizer.class.name is not set. If it were set: ${reason}`, acl };
+    return {
+      allowed: true,
+      reason: `Everybody may do everything, because authorizer.class.name is not set. If it were set: ${reason}`,
+      acl,
+    };
   }
 }
 
@@ -147,7 +162,7 @@ function accessQuestionOf(
   operation: AccessOperation,
   type: ResourceType,
   resource: string,
-): AccessQuestion {
+): AuthorizationRequest {
   return {
     principal: principal ?? ANONYMOUS,
     alias,

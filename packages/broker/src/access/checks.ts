@@ -45,7 +45,7 @@ export function requireClusterRight(parts: Pick<Parts, "access">, context: Reque
 /** Requires the right to produce with an idempotent producer. The right to write to any topic is sufficient (KIP-679).
  * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED */
 export function requireIdempotentWrite({ access }: Pick<Parts, "access">, context: RequestingClient): void {
-  if (!access.isOn || access.allowsSomewhere(context, "write", "topic")) return;
+  if (!access.isOn || access.allowsAnyResource(context, "write", "topic")) return;
   const refusal = clusterRefusalOf({ access }, context, needs.produceIdempotently);
   // Usually the client lacks the right to write to a topic, so the message says that first.
   if (refusal !== null)
@@ -101,7 +101,7 @@ export function topicRefusals(
  * @param refused builds the result of a refused item
  * @param run carries out the request, and returns results in the order of its items; it is not called when all items are refused
  * @returns the results in the order of the items */
-export async function askAllowed<T, R>(
+export async function runForAuthorized<T, R>(
   items: readonly T[],
   refusalFor: ((item: T) => ProtocolError | null) | null,
   refused: (item: T, refusal: ProtocolError) => R,

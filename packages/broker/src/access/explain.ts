@@ -3,7 +3,7 @@ import {
   hasAdministrator,
   principalsOf,
   coversOperation,
-  type AccessQuestion,
+  type AuthorizationRequest,
   type Acls,
   type Verdict,
 } from "@ottla/metadata";
@@ -28,7 +28,7 @@ const describeAdvice: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Puts an authorization decision into words: whether the principal is allowed and why, and for a denial the command that would allow it. */
-export function explain(question: AccessQuestion, { allowed, by, acl }: Verdict): string {
+export function explain(question: AuthorizationRequest, { allowed, by, acl }: Verdict): string {
   const { principal, alias, host, operation, resourceType, resource } = question;
   const what = resourceType === resourceTypes.cluster ? "the cluster" : `${resourceTypeWord(resourceType)} '${visible(resource)}'`;
   const who = alias === undefined ? visible(principal) : `${visible(principal)} (in Kafka ${visible(alias)})`;
@@ -44,7 +44,7 @@ export function explain(question: AccessQuestion, { allowed, by, acl }: Verdict)
 
 /** If the question names no client host, an ACL for one particular host may reverse the decision. Returns a sentence that names such a host and ACL, or
  * an empty string. */
-export function exceptionFor(acls: Acls, question: AccessQuestion, verdict: Verdict): string {
+export function hostExceptionNote(acls: Acls, question: AuthorizationRequest, verdict: Verdict): string {
   const { host, operation, resourceType, resource } = question;
   if (host !== "" || verdict.by === "superUsers" || verdict.acl?.deny === true) return "";
   // Looks for host-specific ACLs with the opposite effect: those that deny if the verdict allows, and those that allow if it denies.

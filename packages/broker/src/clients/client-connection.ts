@@ -63,7 +63,7 @@ export class ClientConnection {
       signal: this.#disconnected.signal,
       draining: this.#draining.signal,
     };
-    quota.connected(hostOf(transport.peer));
+    quota.countConnection(hostOf(transport.peer));
     void transport.closed.then((reason) => this.#disconnected.abort(new NetworkError(reason)));
     this.ended = this.#serve();
   }

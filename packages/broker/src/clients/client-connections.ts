@@ -77,15 +77,15 @@ export class ClientConnections {
     const { clientWarnings, arrivingBytes } = acceptor;
     this.#broker = { operations, metrics, parts, clientWarnings, apis: kafkaApis(parts) };
     this.#kafka = kafkaProtocol(this.#broker, arrivingBytes);
-    const { ofClients, ofRelayedClients } = grpcServices(
+    const { forDirectClients, forRelayedClients } = grpcServices(
       { operations, metrics, parts },
       {
         clusterId: () => (this.#closed ? { notYet: "is stopping" } : clusterId()),
         serve: (...client) => this.#serve(...client),
       },
     );
-    this.services = ofClients;
-    this.relayedServices = ofRelayedClients;
+    this.services = forDirectClients;
+    this.relayedServices = forRelayedClients;
   }
 
   get load(): ClientLoad {
@@ -121,7 +121,7 @@ export class ClientConnections {
   #serveWithoutSasl(listener: string, connection: FramedConnection): void {
     const { peer, remote, certificate, local: dialled } = connection;
     try {
-      const identity = this.#broker.parts.authentication.ofCertificate(certificate, { peer, host: remote.host, listener });
+      const identity = this.#broker.parts.authentication.identifyByCertificate(certificate, { peer, host: remote.host, listener });
       const { principal = null, alias } = identity ?? {};
       this.#serve(this.#kafka, connection, { principal, alias, authSession: null, listener, clientId: "", dialled });
     } catch (error) {

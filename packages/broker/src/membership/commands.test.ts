@@ -38,7 +38,7 @@ test("if the caller disconnects later, the sequence number is freed with the rep
   caller.abort(new Error("the client has gone"));
   for (const each of asked) await expect(each).rejects.toThrow("the client has gone");
   expect(commands.lowestUnanswered).toBe(1);
-  commands.answered({
+  commands.handleReply({
     sequence: 1,
     errorCode: 0,
     errorMessage: "",
@@ -64,11 +64,11 @@ test("a postponed command frees its sequence number, and is sent again when the 
   const commands = openCommands();
   void commands.ask(listGroups, 10_000);
   expect(commands.takeQueued()).toMatchObject([{ sequence: 1, mayWait: true }]);
-  commands.answered(waitingReply(1));
+  commands.handleReply(waitingReply(1));
   expect([commands.lowestUnanswered, commands.takeQueued()]).toEqual([2, []]);
-  commands.ready([1]);
+  commands.requeuePostponed([1]);
   expect(commands.takeQueued()).toMatchObject([{ sequence: 2, mayWait: true }]);
-  commands.answered(waitingReply(2));
+  commands.handleReply(waitingReply(2));
   expect(commands.takeUnanswered()).toEqual([]);
   expect(commands.takeQueued()).toMatchObject([{ sequence: 3, mayWait: true }]);
 });
@@ -78,7 +78,7 @@ test("a postponed command is sent once more before its timeout, to be decided in
   const commands = openCommands(host);
   void commands.ask(listGroups, 1_000);
   commands.takeQueued();
-  commands.answered(waitingReply(1));
+  commands.handleReply(waitingReply(1));
   await host.clock.advance(600);
   expect(commands.takeQueued()).toMatchObject([{ sequence: 2, mayWait: false }]);
 });

@@ -140,12 +140,12 @@ export class Commands {
   /** The commands to resend after a broken session, with their old sequence numbers. Abandoned commands are dropped. Postponed commands return to the
    * queue, because the controller that would have asked for them again may be gone. */
   takeUnanswered(): pb.Command[] {
-    this.ready([...this.#postponed.keys()]);
+    this.requeuePostponed([...this.#postponed.keys()]);
     for (const [sequence, pending] of this.#sent) if (pending.abandoned) this.#sent.delete(sequence);
     return [...this.#sent.values()].map((pending) => this.#encode(pending));
   }
 
-  answered(reply: pb.CommandReply): void {
+  handleReply(reply: pb.CommandReply): void {
     const pending = this.#sent.get(reply.sequence);
     if (pending === undefined) return;
     this.#sent.delete(reply.sequence);
@@ -153,11 +153,11 @@ export class Commands {
     if (!reply.waiting) return pending.settle(reply);
     this.#postponed.set(reply.sequence, pending);
     const waitMs = Math.min(WAIT_MAX_MS, Math.max(0, pending.waitUntilMs - this.#clock.monotonicMs()));
-    pending.waitTimer = this.#timeouts.after(waitMs, () => this.ready([reply.sequence]));
+    pending.waitTimer = this.#timeouts.after(waitMs, () => this.requeuePostponed([reply.sequence]));
   }
 
   /** Sends postponed commands again. Called when the controllers report that they can execute them now. */
-  ready(sequences: readonly number[]): void {
+  requeuePostponed(sequences: readonly number[]): void {
     for (const sequence of sequences) {
       const pending = this.#postponed.get(sequence);
       if (pending === undefined) continue;

@@ -21,7 +21,7 @@ export class Contact {
   }
 
   /** Call this when a message from the controllers' leader arrives. */
-  heard(): void {
+  recordMessage(): void {
     this.#lastMessageMs = this.#clock.monotonicMs();
   }
 
@@ -31,7 +31,7 @@ export class Contact {
 
   /** Throws if contact is lost. Call this before handling a request that another broker may be able to serve instead.
    * @throws ProtocolError NOT_CONTROLLER when contact is lost */
-  require(): void {
+  throwIfLost(): void {
     if (!this.lost) return;
     const seconds = (this.#silentMs / 1000).toFixed(1);
     throw new ProtocolError(

@@ -16,7 +16,7 @@ import type { Candidate } from "./controllers.ts";
 import { SharedQuery } from "./shared-query.ts";
 import { Contact } from "./contact.ts";
 import { ControllerConnector } from "./controller-connector.ts";
-import { duplicateNodeIdReport, Registration } from "./registration.ts";
+import { duplicateNodeIdDebouncer, Registration } from "./registration.ts";
 import { ResponseWatchdog } from "./response-watchdog.ts";
 
 /** Timeout of {@link ControllerLink.caughtUp}, which waits for changes that were made through other brokers. */
@@ -71,7 +71,7 @@ export class ControllerLink {
     const { clock, timeouts, heartbeatIntervalMs, nodeId, sessionTimeoutMs } = options;
     this.#options = options;
     this.contact = new Contact(clock, nodeId, sessionTimeoutMs);
-    this.#duplicateNodeId = duplicateNodeIdReport(clock, sessionTimeoutMs);
+    this.#duplicateNodeId = duplicateNodeIdDebouncer(clock, sessionTimeoutMs);
     this.#commands = new Commands(
       clock,
       timeouts,
@@ -177,8 +177,8 @@ export class ControllerLink {
       for await (const frame of session.frames) {
         this.#watchdog.responseReceived();
         const message = pb.SessionReply.decode(frame);
-        for (const reply of message.replies) this.#commands.answered(reply);
-        this.#commands.ready(message.ready);
+        for (const reply of message.replies) this.#commands.handleReply(reply);
+        this.#commands.requeuePostponed(message.ready);
         onCommitted(message.committedIndex);
         onTransactionsEnded(message.endedProducers);
         // Only a controller that does not lead sets `leader`: to the leader's id, or to -1 if it knows none.
@@ -190,7 +190,7 @@ export class ControllerLink {
         }
         served = true;
         // A controller that knows no leader cannot tell whether this broker was fenced, so its messages do not count as contact.
-        if (!message.leaderless) this.contact.heard();
+        if (!message.leaderless) this.contact.recordMessage();
         this.#sendSoon();
       }
       logger.debug({ controller: nodeId, reason: (await session.closed).message }, "The session with the controller ended");

@@ -193,7 +193,7 @@ export class Membership {
   async #applyChange(change: ImageChange): Promise<void> {
     const partitionsOpen = this.#options.partitions.applyChange(change);
     this.lostBrokers.changed(change.brokers);
-    this.#deletions.check();
+    this.#deletions.removeDeletedTopics();
     this.markers.applyChange(change);
     if (change.snapshot) this.#reportStrays();
     await partitionsOpen;

@@ -16,7 +16,7 @@ export interface RegistrationOptions {
 
 /** Creates a debouncer for the error that another process uses this node's id: it lets the error through only once it has lasted for two session timeouts.
  * Until its session times out, the other process may be an earlier incarnation (run) of this node that has crashed. */
-export function duplicateNodeIdReport(clock: Clock, sessionTimeoutMs: number): Debounced {
+export function duplicateNodeIdDebouncer(clock: Clock, sessionTimeoutMs: number): Debounced {
   return new Debounced(clock, 2 * sessionTimeoutMs);
 }
 
@@ -33,7 +33,7 @@ export class Registration {
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
-    this.#duplicateNodeId = duplicateNodeIdReport(options.clock, options.sessionTimeoutMs);
+    this.#duplicateNodeId = duplicateNodeIdDebouncer(options.clock, options.sessionTimeoutMs);
   }
 
   /** Null until the controllers have registered this incarnation. */

@@ -35,7 +35,7 @@ export class TopicDeletions {
   }
 
   /** Starts to remove the logs of the topics that the image lists as deleted. Called after each change of the image. */
-  check(): void {
+  removeDeletedTopics(): void {
     const { image, nodeId, directoryId } = this.#options;
     for (const id of this.#begun) if (!image.deletedTopics.has(id)) this.#begun.delete(id);
     // `homes` lists the replicas, by node and log directory, that have not confirmed the deletion yet.

@@ -68,7 +68,11 @@ function exporterSamples(image: ClusterImage, nodeId: number): Metric[] {
 function leaderSamples(count: { led: number; underReplicated: number; underMinIsr: number; atMinIsr: number }): Metric[] {
   return [
     gauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads", count.led),
-    gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led by this broker with replicas out of sync", count.underReplicated),
+    gauge(
+      "kafka_server_replicamanager_underreplicatedpartitions",
+      "Partitions led by this broker with replicas out of sync",
+      count.underReplicated,
+    ),
     gauge(
       "kafka_server_replicamanager_underminisrpartitioncount",
       "Partitions led by this broker with fewer replicas in sync than min.insync.replicas: they reject writes with acks=all",

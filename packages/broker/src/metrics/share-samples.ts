@@ -19,7 +19,12 @@ export function shareSamples(all: Iterable<SharePartition>): Metric[] {
   });
   return [
     series("gauge", "ottla_share_group_taken_records", "Records that members of the share group have currently acquired", "taken"),
-    series("gauge", "ottla_share_group_waiting_records", "Records that are scheduled for later delivery, or failed and wait for a retry", "waiting"),
+    series(
+      "gauge",
+      "ottla_share_group_waiting_records",
+      "Records that are scheduled for later delivery, or failed and wait for a retry",
+      "waiting",
+    ),
     series("counter", "ottla_share_group_repeated_deliveries_total", "How often a record was redelivered", "repeated"),
     series(
       "counter",

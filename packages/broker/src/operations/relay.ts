@@ -14,10 +14,10 @@ export async function relay<K extends CommandKind>(
   value: CommandOf<K>["value"],
   options: Pick<CommandOptions, "member" | "waitMs"> = {},
 ): Promise<ReplyOf<K>> {
-  link.contact.require();
+  link.contact.throwIfLost();
   const { deadlineMs, signal, draining, allowEmptyGroup, clientId, peer } = context;
   // For a pattern subscription the controllers must know who the consumer is, to decide which of the matching topics it may see.
-  const reader = kind === "consumerHeartbeat" ? access.readerOf(context) : undefined;
+  const reader = kind === "consumerHeartbeat" ? access.patternSubscriberOf(context) : undefined;
   // The client's names in ACLs.
   const [principal = "", alias] = access.namesInRules(context);
   const requester = { principal, alias, clientId, host: hostOf(peer), reader };
@@ -29,7 +29,7 @@ export async function relay<K extends CommandKind>(
 /** Creates an operation that only relays its call to the controllers. The call in client.proto and the command in session.proto have the same name and
  * fields.
  * @param check throws for a call that is invalid in any cluster */
-export function relayed<K extends CommandKind>(
+export function relayOperation<K extends CommandKind>(
   kind: K,
   check?: (value: CommandOf<K>["value"]) => void,
 ): (parts: BrokerParts, context: RequestContext, value: CommandOf<K>["value"]) => Promise<ReplyOf<K>> {

@@ -8,7 +8,7 @@ export function notLeading(partition: string, nodeId: number): ProtocolError {
 
 /** The error of a leader that may have been replaced without knowing it. Producers that wait for an acknowledgement get it too: it is unknown whether their
  * batches survive. */
-export function mayBeReplaced(partition: string, nodeId: number): ProtocolError {
+export function leadershipUncertain(partition: string, nodeId: number): ProtocolError {
   return new ProtocolError(
     "NOT_LEADER_OR_FOLLOWER",
     `Node ${nodeId} has lost contact with the controllers and with followers of ${partition}, so another node may be its leader: refresh the metadata from another broker`,
@@ -17,7 +17,7 @@ export function mayBeReplaced(partition: string, nodeId: number): ProtocolError 
 
 /** The error for a consumer that fetches from a follower (KIP-392) which cannot serve it. On this error every client goes back to the leader and keeps its
  * position. */
-export function readAtLeader(partition: string, nodeId: number, why: string): ProtocolError {
+export function followerCannotServe(partition: string, nodeId: number, why: string): ProtocolError {
   return new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Node ${nodeId} cannot serve ${partition}, because ${why}: ask its leader`);
 }
 
@@ -57,7 +57,7 @@ function describeTooFew(inSync: number, replicas: number, minInSync: number): st
 
 /** @param action such as "append to partition 0 of topic orders"
  * @param failure why the log has failed; null if it is recovering */
-export function takesNoWrites(action: string, failure: Error | null): ProtocolError {
+export function logNotWritable(action: string, failure: Error | null): ProtocolError {
   const when = failure === null ? "while it recovers" : `after a failure: ${failure.message}`;
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",

@@ -8,9 +8,9 @@ import { Leader } from "./leader/leader.ts";
 import { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import { ProducerSnapshotFiles } from "./producers/producer-snapshot-files.ts";
 import type { Readable } from "./reading/readable.ts";
-import { logFailed, mayBeReplaced, notLeading, readAtLeader, wrongEpoch } from "./errors.ts";
+import { logFailed, leadershipUncertain, notLeading, followerCannotServe, wrongEpoch } from "./errors.ts";
 import { Replica } from "./replica.ts";
-import { retainSegments } from "./cleanup/retention.ts";
+import { deleteExpiredSegments } from "./cleanup/retention.ts";
 import { Roles } from "./roles.ts";
 import { logSettings } from "./settings.ts";
 import {
@@ -179,7 +179,7 @@ export class Partition {
     if (this.#unavailable !== null) throw this.#unavailable;
     const { leader } = this;
     if (leader === null) throw notLeading(this.#replica.name, this.#replica.environment.nodeId);
-    if (leader.uncertain) throw mayBeReplaced(this.#replica.name, this.#replica.environment.nodeId);
+    if (leader.uncertain) throw leadershipUncertain(this.#replica.name, this.#replica.environment.nodeId);
     if (clientEpoch !== -1 && clientEpoch !== leader.epoch) throw wrongEpoch(this.#replica.name, clientEpoch, leader.epoch);
     return leader;
   }
@@ -210,7 +210,7 @@ export class Partition {
     if (!(role instanceof Follower)) throw notLeading(name, environment.nodeId);
     const { epoch, readableTo: highWatermark } = role;
     if (clientEpoch !== -1 && clientEpoch !== epoch) throw wrongEpoch(name, clientEpoch, epoch);
-    if (!role.inSync) throw readAtLeader(name, environment.nodeId, "it is not in sync");
+    if (!role.inSync) throw followerCannotServe(name, environment.nodeId, "it is not in sync");
     if (highWatermark < 0)
       throw new ProtocolError(
         "OFFSET_NOT_AVAILABLE",
@@ -218,10 +218,14 @@ export class Partition {
       );
     const { startOffset, endOffset } = this.log;
     if (from < startOffset || from > endOffset)
-      throw readAtLeader(name, environment.nodeId, `offset ${from} is outside its log, which starts at ${startOffset} and ends at ${endOffset}`);
+      throw followerCannotServe(
+        name,
+        environment.nodeId,
+        `offset ${from} is outside its log, which starts at ${startOffset} and ends at ${endOffset}`,
+      );
     const epochEnd = this.log.epochEnd(epochBefore);
     if (epochBefore >= 0 && (epochEnd.epoch < epochBefore || epochEnd.endOffset < from))
-      throw readAtLeader(name, environment.nodeId, `its records before offset ${from} are not those that the consumer has read`);
+      throw followerCannotServe(name, environment.nodeId, `its records before offset ${from} are not those that the consumer has read`);
     return { epoch, highWatermark, lastStableOffset: this.#stableOffset(highWatermark) };
   }
 
@@ -251,7 +255,7 @@ export class Partition {
     this.#replica.producers.expire(nowMs - this.#replica.environment.producerExpirationMs);
     const { leader } = this;
     const isLeading = (): boolean => leader === this.leader && this.#unavailable === null && !this.failed;
-    return leader !== null && isLeading() ? retainSegments(leader, nowMs, isLeading) : 0;
+    return leader !== null && isLeading() ? deleteExpiredSegments(leader, nowMs, isLeading) : 0;
   }
 
   /** The share of the log that awaits compaction: see {@link dirtyRatio}. Null also while the log cannot be compacted. */
@@ -293,7 +297,7 @@ export class Partition {
     await producers.reopen(environment.clock.wallMs());
     environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
     this.#progressed();
-    this.#replica.notify();
+    this.#replica.wakeReaders();
     // Retry the followers' requests to start replication that wait for this recovery: a follower that must reset its log needs the producers' state.
     environment.peers.changed([]);
   }
@@ -308,7 +312,7 @@ export class Partition {
     this.leader?.failWaiting(logFailed(this.#replica.name, failure));
     // Review the ISR now, so that another replica can take over as the leader.
     this.leader?.review();
-    this.#replica.notify();
+    this.#replica.wakeReaders();
     this.#onFailed();
   }
 }

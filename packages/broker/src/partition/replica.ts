@@ -51,7 +51,7 @@ export class Replica {
   }
 
   /** Clamps the high watermark to the log's range of offsets, after the log was truncated. */
-  boundHighWatermark(): void {
+  clampHighWatermark(): void {
     const { startOffset, endOffset } = this.log;
     this.#highWatermark = Math.max(startOffset, Math.min(this.#highWatermark, endOffset));
   }
@@ -68,7 +68,7 @@ export class Replica {
   }
 
   /** Wakes all waiting fetches, so that they check the partition again. */
-  notify(): void {
+  wakeReaders(): void {
     for (const reader of this.readers) reader.changed();
   }
 }

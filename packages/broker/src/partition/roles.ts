@@ -46,7 +46,7 @@ export class Roles {
       const leader = new Leader(this.#replica, record);
       this.#role = leader;
       this.#replica.environment.peers.changed([]);
-      this.#replica.notify();
+      this.#replica.wakeReaders();
       this.#replica.environment.onLeading(leader);
     });
   }
@@ -118,6 +118,6 @@ export class Roles {
     this.#role = null;
     if (role instanceof Leader) role.end(reason);
     else role?.end();
-    this.#replica.notify();
+    this.#replica.wakeReaders();
   }
 }

@@ -5,7 +5,7 @@ import {
   type LoadedConfig,
   type NodeConfig,
   mergeTopicSettings,
-  ownLogSettings,
+  perBrokerLogSettings,
   topicSettingName,
   topicSettings,
   type TopicSettings,
@@ -37,13 +37,13 @@ export function effectiveSettings(config: NodeConfig, image: ClusterImage, topic
   const stored = storedSettings(image, topic);
   const brokerOverrides = [...image.brokerConfigs(config.nodeId)].flatMap(([name, value]): [string, string][] => {
     const topicName = topicSettingName(name);
-    return ownLogSettings.has(name) && !topic.configs.has(topicName) ? [[topicName, value]] : [];
+    return perBrokerLogSettings.has(name) && !topic.configs.has(topicName) ? [[topicName, value]] : [];
   });
   return topicSettings(config, brokerOverrides.length === 0 ? stored : new Map([...stored, ...brokerOverrides]));
 }
 
 /** Warnings about settings in the node's file, environment or flags that have no effect, because a value in the cluster's metadata overrides them. */
-export function overruledSettings({ config, entries }: LoadedConfig, image: ClusterImage): string[] {
+export function overriddenSettingWarnings({ config, entries }: LoadedConfig, image: ClusterImage): string[] {
   const defaults = image.brokerDefaults();
   return [...initialClusterSettings(config)].flatMap(([name, own]) => {
     const inForce = defaults.get(name);

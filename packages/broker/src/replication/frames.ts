@@ -64,7 +64,8 @@ export function decodeFrame(frame: Uint8Array): ReplicationFrame {
   const kind = kindOfCode.get(code);
   if (kind === undefined) throw malformed(`kind ${code} is not known`);
   const length = new DataView(frame.buffer, frame.byteOffset).getUint32(1);
-  if (length > frame.length - PREFIX_BYTES) throw malformed(`its header needs ${length} bytes, but ${frame.length - PREFIX_BYTES} are left`);
+  if (length > frame.length - PREFIX_BYTES)
+    throw malformed(`its header needs ${length} bytes, but ${frame.length - PREFIX_BYTES} are left`);
   const end = PREFIX_BYTES + length;
   const header = kinds[kind].decode(frame.subarray(PREFIX_BYTES, end));
   return { kind, header, body: frame.subarray(end) } as ReplicationFrame;

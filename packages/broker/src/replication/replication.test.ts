@@ -109,9 +109,7 @@ describe("failover", () => {
       { offset: 0, outcome: "acknowledged" },
       { offset: 4, outcome: "acknowledged" },
     ]);
-    expect(() => produce(cluster.partition(3), "gap", { producerId: 8, sequence: 9 })).toThrow(
-      /OUT_OF_ORDER|earlier records are missing/,
-    );
+    expect(() => produce(cluster.partition(3), "gap", { producerId: 8, sequence: 9 })).toThrow(/OUT_OF_ORDER|earlier records are missing/);
   });
 
   test("when all brokers lose power at once, acknowledged records survive, and readers get them only once they are known to be committed", async () => {

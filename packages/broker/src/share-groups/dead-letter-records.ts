@@ -2,7 +2,7 @@ import type { Codecs } from "@ottla/host";
 import { type Header, openBatch, type RecordToEncode } from "@ottla/protocol";
 import type { SharePartition } from "./share-partition.ts";
 import type { DeadRecord } from "./deliveries.ts";
-import type { RecordReading } from "./record-reading.ts";
+import type { ShareRecordReader } from "./record-reading.ts";
 
 /** Limit on the bytes read from the log for one batch of dead letters. */
 const READ_BYTES = 1024 * 1024;
@@ -23,12 +23,12 @@ const NO_CONTENT: Original = { key: null, value: null, headers: [] };
 /** Reads the records that a group has given up, to copy them into dead letters. Records that compaction or retention has removed meanwhile are missing from
  * `originals`. `count` is how many of `dead` fit into one read. */
 export async function readOriginals(
-  reading: RecordReading,
+  reading: ShareRecordReader,
   codecs: Codecs,
   { partition }: SharePartition,
   dead: readonly DeadRecord[],
 ): Promise<{ readonly originals: ReadonlyMap<number, Original>; readonly count: number }> {
-  const { parts, count } = await reading.take(partition, dead, READ_BYTES);
+  const { parts, count } = await reading.readAcquired(partition, dead, READ_BYTES);
   const originals = new Map<number, Original>();
   for (const part of parts) {
     const cursor = await openBatch(part, 0, codecs);

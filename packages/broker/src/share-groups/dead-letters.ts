@@ -17,7 +17,7 @@ import { effectiveSettings } from "../partition/settings.ts";
 import { deadLetter, readOriginals } from "./dead-letter-records.ts";
 import { deadLetterTopic, requireDeadLetterName } from "./dead-letter-topic.ts";
 import type { DeadRecord } from "./deliveries.ts";
-import type { RecordReading } from "./record-reading.ts";
+import type { ShareRecordReader } from "./record-reading.ts";
 import type { SharePartition } from "./share-partition.ts";
 
 /** Limit on the dead letters in one batch. */
@@ -34,7 +34,7 @@ export interface DeadLetterParts {
   readonly image: ClusterImage;
   readonly link: Pick<ControllerLink, "command">;
   readonly logger: Logger;
-  readonly records: RecordReading;
+  readonly records: ShareRecordReader;
   /** Sends requests with the identity of this broker, which may write into every topic. */
   readonly askBroker: AskBroker;
 }

@@ -71,8 +71,8 @@ describe("the next record of a key waits for the controllers", () => {
     group.found([record(0, 7), record(1, 7)], 2);
     group.take("ann", 9, 10, once);
     end(group);
-    expect([group.free, group.holdsKeys, group.hasChanges]).toEqual([0, true, true]);
-    expect([commit(group), group.holdsKeys]).toEqual([true, false]);
+    expect([group.free, group.hasBlockedKeys, group.hasChanges]).toEqual([0, true, true]);
+    expect([commit(group), group.hasBlockedKeys]).toEqual([true, false]);
     expect(offsets(group.take("ann", 9, 10, once))).toEqual([1]);
   });
 
@@ -96,7 +96,7 @@ describe("the next record of a key waits for the controllers", () => {
     group.finish(0, 0);
     group.takeChanges(1024);
     group.markChanged(0);
-    expect([group.free, group.holdsKeys, commit(group), group.free]).toEqual([0, true, true, 1]);
+    expect([group.free, group.hasBlockedKeys, commit(group), group.free]).toEqual([0, true, true, 1]);
   });
 
   test("and is not given out if it was removed meanwhile", () => {

@@ -13,7 +13,7 @@ interface Unfinished {
   /** The member that holds its lock; null if none does. */
   member: string | null;
   /** The object that {@link Deliveries.take} last returned for this record. {@link Deliveries.isHeld} compares it by identity to tell deliveries apart. */
-  lastDelivery: Taken | null;
+  lastDelivery: AcquiredRecord | null;
   /** When the lock expires, on the monotonic clock. */
   lockedUntilMs: number;
   /** The earliest time of delivery that its producer has set, on the wall clock; 0 if there is none or it has passed. */
@@ -29,7 +29,7 @@ export interface FoundRecord {
   readonly notBeforeMs: number;
 }
 
-export interface Limits {
+export interface DeliveryLimits {
   /** Limit on the records that are locked at a time, by all members together. */
   readonly taken: number;
   /** Limit on the delivery count of a record. */
@@ -39,13 +39,13 @@ export interface Limits {
 }
 
 /** A record that a member has acquired, with its delivery count. */
-export interface Taken {
+export interface AcquiredRecord {
   readonly offset: number;
   readonly deliveries: number;
 }
 
 /** A record that was given up and is not yet in the dead-letter topic. */
-export interface DeadRecord extends Taken {
+export interface DeadRecord extends AcquiredRecord {
   readonly isRejected: boolean;
 }
 
@@ -177,7 +177,7 @@ export class Deliveries {
   }
 
   /** Acquires available records for a member and locks them, starting with those that have been available longest. */
-  take(member: string, max: number, lockedUntilMs: number, limits: Limits): Taken[] {
+  take(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits): AcquiredRecord[] {
     const count = Math.min(max, limits.taken - this.#locked.size);
     const next: Unfinished[] = [];
     for (const record of this.#available) {
@@ -197,7 +197,7 @@ export class Deliveries {
   }
 
   /** Whether this delivery is still locked. False also if the record was released and delivered again since, even to the same member. */
-  isHeld(taken: Taken): boolean {
+  isHeld(taken: AcquiredRecord): boolean {
     const record = this.#unfinished.get(taken.offset);
     return record !== undefined && record.member !== null && record.lastDelivery === taken;
   }
@@ -214,7 +214,7 @@ export class Deliveries {
   }
 
   /** Gives up locked records that their member has rejected. */
-  reject(first: number, last: number, limits: Limits): void {
+  reject(first: number, last: number, limits: DeliveryLimits): void {
     for (const record of this.#lockedIn(first, last)) this.#giveUp(record, limits, "rejected");
   }
 
@@ -243,7 +243,7 @@ export class Deliveries {
   /** Releases locked records for another delivery, or gives them up if they have reached the delivery limit.
    * @param untilMs the end of the pause before they are redelivered, on the monotonic clock; 0 for none
    * @param isUntouched true if the member has not begun to process them, so that this delivery is not counted */
-  release(first: number, last: number, limits: Limits, untilMs = 0, isUntouched = false): void {
+  release(first: number, last: number, limits: DeliveryLimits, untilMs = 0, isUntouched = false): void {
     for (const record of this.#lockedIn(first, last)) {
       if (isUntouched) record.deliveries--;
       this.#releaseRecord(record, limits, untilMs);
@@ -272,7 +272,7 @@ export class Deliveries {
 
   /** Releases the locked records that `hasLost` selects, because their lock has expired or their member has left.
    * @returns how many records were released */
-  unlock(hasLost: (record: { readonly member: string; readonly lockedUntilMs: number }) => boolean, limits: Limits): number {
+  unlock(hasLost: (record: { readonly member: string; readonly lockedUntilMs: number }) => boolean, limits: DeliveryLimits): number {
     let count = 0;
     for (const record of [...this.#locked]) {
       const { member, lockedUntilMs } = record;
@@ -312,7 +312,7 @@ export class Deliveries {
   }
 
   /** Whether finished records still block their keys, because the controllers have not committed yet that they are finished. */
-  get holdsKeys(): boolean {
+  get hasBlockedKeys(): boolean {
     return this.#finished.unreported.length + this.#finished.reported.length > 0;
   }
 
@@ -362,7 +362,7 @@ export class Deliveries {
     else if (record.key === null || this.#order.add(record.key, record)) this.#available.add(record);
   }
 
-  #giveUp(record: Unfinished, { hasDeadLetterTopic }: Limits, reason: NonNullable<DeadReason>): void {
+  #giveUp(record: Unfinished, { hasDeadLetterTopic }: DeliveryLimits, reason: NonNullable<DeadReason>): void {
     this.givenUp++;
     if (!hasDeadLetterTopic) return this.#finish(record);
     this.#locked.delete(record);
@@ -371,7 +371,7 @@ export class Deliveries {
     this.#unreported.add(record.offset);
   }
 
-  #releaseRecord(record: Unfinished, limits: Limits, untilMs: number): void {
+  #releaseRecord(record: Unfinished, limits: DeliveryLimits, untilMs: number): void {
     this.#locked.delete(record);
     record.member = null;
     if (record.deliveries >= limits.deliveries) return this.#giveUp(record, limits, "failed too often");

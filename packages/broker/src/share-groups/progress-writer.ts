@@ -64,7 +64,7 @@ export class ProgressWriter {
     if (changed.length === 0) return outcomes;
     const fail = ({ partition, change }: (typeof changed)[number], error: ProtocolError): void => {
       outcomes.set(partition, error);
-      if (RETRIABLE_ERRORS.has(error.error)) partition.returnChange(change);
+      if (RETRIABLE_ERRORS.has(error.error)) partition.changeFailed(change);
       else partition.close(error);
     };
     try {

@@ -3,7 +3,7 @@ import { batches, type BatchHeader } from "@ottla/protocol";
 import type { Partition } from "../partition/partition.ts";
 import { readRecords } from "../partition/reading/read-records.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
-import type { FoundRecord, Taken } from "./deliveries.ts";
+import type { FoundRecord, AcquiredRecord } from "./deliveries.ts";
 import { OpenedBatch } from "./opened-batch.ts";
 
 /** How many bytes of the log one scan reads. */
@@ -13,7 +13,7 @@ const CACHE_BYTES = 32 * 1024 * 1024;
 const CACHE_BATCHES = 256;
 
 /** Reads records for the share groups of a broker. Recently opened batches are cached, because the records of one batch go to several members. */
-export class RecordReading {
+export class ShareRecordReader {
   readonly #codecs: Codecs;
   /** The cache, with the most recently used batch last. */
   #opened: OpenedBatch[] = [];
@@ -45,9 +45,9 @@ export class RecordReading {
   /** Reads the given records, as batches that contain no other records.
    * @param taken the records, in ascending order of offsets
    * @returns in `count` how many of `taken` fit into `maxBytes`. That includes the offsets in `gone`, which compaction or retention has removed */
-  async take(
+  async readAcquired(
     partition: Partition,
-    taken: readonly Taken[],
+    taken: readonly AcquiredRecord[],
     maxBytes: number,
   ): Promise<{ readonly parts: Uint8Array[]; readonly bytes: number; readonly count: number; readonly gone: ReadonlySet<number> }> {
     const parts: Uint8Array[] = [];

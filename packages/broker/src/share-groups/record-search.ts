@@ -1,6 +1,6 @@
 import { readableEnd } from "../partition/reading/readable.ts";
 import type { Deliveries } from "./deliveries.ts";
-import type { Reading, ShareParts } from "./share-parts.ts";
+import type { ShareSource, ShareParts } from "./share-parts.ts";
 
 /** Limit on the unfinished records (read from the log, but not yet accepted or given up) of a group in one partition. At the limit the log is not scanned
  * further. Usually it is reached only when many records wait for their delivery time. */
@@ -11,14 +11,14 @@ const WARN_EVERY_MS = 600_000;
 export class RecordSearch {
   readonly #parts: ShareParts;
   readonly #group: string;
-  readonly #source: Reading;
+  readonly #source: ShareSource;
   readonly #deliveries: Deliveries;
   #runningScan: Promise<void> | null = null;
   /** The log start offset that {@link forgetRemoved} saw last. */
   #logStart = 0;
   #warnedMs = -Infinity;
 
-  constructor(parts: ShareParts, group: string, reading: Reading, deliveries: Deliveries) {
+  constructor(parts: ShareParts, group: string, reading: ShareSource, deliveries: Deliveries) {
     this.#parts = parts;
     this.#group = group;
     this.#source = reading;

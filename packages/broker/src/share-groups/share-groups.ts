@@ -87,7 +87,7 @@ export class ShareGroups {
     if (known?.connection === connection) return known.left.signal;
     // The group may have been empty, and an empty group can be reset or deleted without this broker being told.
     if (known === undefined && (before === undefined || nowMs - before.atMs > FETCH_GAP_MAX_MS))
-      for (const partition of this.#open.values()) if (partition.group === group) partition.expectReset();
+      for (const partition of this.#open.values()) if (partition.group === group) partition.requestResetCheck();
     const fetching = { connection, left: new AbortController() };
     this.#members.set(key, fetching);
     const onEnd = (): void => {
@@ -96,7 +96,7 @@ export class ShareGroups {
       // Only a connection that was reset means that the process has died, see MemberConnections.
       const reason = connection.reason instanceof NetworkError ? connection.reason.reason : null;
       if (reason?.kind !== "reset" || reason.code === "ETIMEDOUT") return;
-      for (const partition of this.#open.values()) if (partition.group === group) partition.takeBack(member);
+      for (const partition of this.#open.values()) if (partition.group === group) partition.releaseMember(member);
     };
     connection.addEventListener("abort", onEnd, { once: true });
     return fetching.left.signal;
@@ -114,8 +114,8 @@ export class ShareGroups {
     this.#forget(group, member);
     for (const partition of this.#open.values()) {
       if (partition.group !== group) continue;
-      if (hasBegun) partition.takeBack(member);
-      else partition.takeBackUntouched(member);
+      if (hasBegun) partition.releaseMember(member);
+      else partition.releaseMemberUntouched(member);
     }
   }
 
@@ -182,7 +182,10 @@ export class ShareGroups {
 }
 
 function idleOrNotLeader(): ProtocolError {
-  return new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker has unloaded the share group's state, because the group was idle or another broker leads the partition: try again");
+  return new ProtocolError(
+    "NOT_LEADER_OR_FOLLOWER",
+    "This broker has unloaded the share group's state, because the group was idle or another broker leads the partition: try again",
+  );
 }
 
 function shuttingDown(): ProtocolError {

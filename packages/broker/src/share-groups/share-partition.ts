@@ -3,11 +3,11 @@ import { type GroupConfig, groupConfig, pb, ProtocolError, uuidToBytes } from "@
 import type { Reader } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
 import { blockOf } from "./blocks.ts";
-import type { DeadRecord, Deliveries, Limits, Taken } from "./deliveries.ts";
+import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
 import type { LockObserver } from "./lock-observer.ts";
 import { RecordSearch } from "./record-search.ts";
-import type { Reading, ShareParts } from "./share-parts.ts";
-import { beginAt, continueAt } from "./starting-point.ts";
+import type { ShareSource, ShareParts } from "./share-parts.ts";
+import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
 
 const RESET_CHECK_TIMEOUT_MS = 5_000;
 /** Locks and the start of the log are checked at most this often. */
@@ -56,7 +56,7 @@ export class SharePartition implements Reader {
   /** The settings of the group, and the index of the metadata that they were read from. */
   #cachedSettings: { readonly index: number; readonly values: GroupConfig } | null = null;
 
-  private constructor(parts: ShareParts, group: string, reading: Reading, fence: WriteFence, deliveries: Deliveries) {
+  private constructor(parts: ShareParts, group: string, reading: ShareSource, fence: WriteFence, deliveries: Deliveries) {
     this.#parts = parts;
     this.group = group;
     this.partition = reading.partition;
@@ -82,7 +82,9 @@ export class SharePartition implements Reader {
     const fence = { leaderEpoch, reset, write: progress?.leaderEpoch === leaderEpoch ? write : Math.min(write, 1) };
     // An end of -1 means that the group's offsets were deleted, so it starts like a new group.
     const hasBegun = progress !== undefined && progress.end >= 0;
-    const deliveries = await (hasBegun ? continueAt(parts, reading, progress, blocks) : beginAt(parts, reading, shareAutoOffsetReset));
+    const deliveries = await (hasBegun
+      ? restoreDeliveries(parts, reading, progress, blocks)
+      : initialDeliveries(parts, reading, shareAutoOffsetReset));
     if (write === 0) deliveries.markStart();
     return new SharePartition(parts, group, reading, fence, deliveries);
   }
@@ -112,13 +114,13 @@ export class SharePartition implements Reader {
 
   /** Whether a write is urgent: finished records block their keys until it is committed, and there are changes to write. */
   get mustWrite(): boolean {
-    return this.#deliveries.holdsKeys && this.#deliveries.hasChanges;
+    return this.#deliveries.hasBlockedKeys && this.#deliveries.hasChanges;
   }
 
   /** Whether a fetch waits, or records are locked, wait for their time or for the dead-letter topic, or block their keys. */
   get isBusy(): boolean {
-    const { taken, waiting, hasDead, holdsKeys } = this.#deliveries;
-    return taken > 0 || waiting > 0 || hasDead || holdsKeys || this.#waiting.size > 0;
+    const { taken, waiting, hasDead, hasBlockedKeys } = this.#deliveries;
+    return taken > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waiting.size > 0;
   }
 
   /** How long ago a member last fetched; 0 while the partition is busy. */
@@ -152,7 +154,12 @@ export class SharePartition implements Reader {
     this.#fetchedMs = this.#parts.clock.monotonicMs();
     // The group was switched to ordering by key. The keys of the records found so far were not kept, so the share partition has to be loaded again.
     if (!this.#keepsOrder && this.#settings.shareOrder === "key")
-      this.close(new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Share group "${this.group}" was switched to ordering by key, so its state must be reloaded: try again`));
+      this.close(
+        new ProtocolError(
+          "NOT_LEADER_OR_FOLLOWER",
+          `Share group "${this.group}" was switched to ordering by key, so its state must be reloaded: try again`,
+        ),
+      );
     this.#resetCheck ??= this.#closeIfReset();
     await this.#resetCheck;
     await this.#search.findUntil(maxRecords, () => this.requireOpen());
@@ -163,9 +170,9 @@ export class SharePartition implements Reader {
     // The number of acquired records that go into the response. The `finally` block releases the others without counting their delivery.
     let kept = 0;
     // While the records are read from the log, the member may leave or its locks may expire, and other members may get them.
-    const held = (some: readonly Taken[]): Taken[] => some.filter((one) => this.#deliveries.isHeld(one));
+    const held = (some: readonly AcquiredRecord[]): AcquiredRecord[] => some.filter((one) => this.#deliveries.isHeld(one));
     try {
-      const { parts, bytes, count, gone } = await this.#parts.records.take(this.partition, taken, maxBytes);
+      const { parts, bytes, count, gone } = await this.#parts.records.readAcquired(this.partition, taken, maxBytes);
       if (isGone()) return null;
       kept = count;
       const read = held(taken.slice(0, count));
@@ -181,7 +188,7 @@ export class SharePartition implements Reader {
   }
 
   /** Call this when all members may have left since the last fetch: then an administrator may have reset the group, or deleted it. */
-  expectReset(): void {
+  requestResetCheck(): void {
     this.#resetCheck = null;
   }
 
@@ -189,12 +196,20 @@ export class SharePartition implements Reader {
   async #closeIfReset(): Promise<void> {
     try {
       const { leaderEpoch, reset } = this.#fence;
-      const groupPartition = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index, leaderEpoch };
+      const groupPartition = {
+        group: this.group,
+        topicId: uuidToBytes(this.partition.topicId),
+        partition: this.partition.index,
+        leaderEpoch,
+      };
       const { progress } = await this.#parts.link.command("readShareProgress", groupPartition, RESET_CHECK_TIMEOUT_MS);
       // This leader has written at least once. If no write is stored, the group was deleted meanwhile.
       if (progress?.reset === reset && progress.write > 0) return;
       this.close(
-        new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Share group "${this.group}" was reset or deleted, so its state must be reloaded: try again`),
+        new ProtocolError(
+          "NOT_LEADER_OR_FOLLOWER",
+          `Share group "${this.group}" was reset or deleted, so its state must be reloaded: try again`,
+        ),
       );
     } catch (error) {
       this.#resetCheck = null;
@@ -239,13 +254,13 @@ export class SharePartition implements Reader {
   }
 
   /** Releases all records of a member that may have begun to process them. These deliveries are counted. */
-  takeBack(member: string): void {
+  releaseMember(member: string): void {
     this.observer?.left(member);
     if (this.#deliveries.unlock((record) => record.member === member, this.#limits()) > 0) this.wakeNext();
   }
 
   /** Releases all records of a member that has not begun to process them. These deliveries are not counted. */
-  takeBackUntouched(member: string): void {
+  releaseMemberUntouched(member: string): void {
     this.observer?.left(member);
     this.#deliveries.releaseAllUntouched(member);
     this.wakeNext();
@@ -326,7 +341,7 @@ export class SharePartition implements Reader {
   }
 
   /** Call this when a write has failed and may not have reached the controllers. The next change includes its blocks again. */
-  returnChange({ blocks }: pb.ShareProgressChange): void {
+  changeFailed({ blocks }: pb.ShareProgressChange): void {
     this.#isWriting = false;
     for (const { block } of blocks) this.#deliveries.markChanged(block * OFFSETS_PER_SHARE_BLOCK);
   }
@@ -344,7 +359,7 @@ export class SharePartition implements Reader {
     return this.#cachedSettings.values;
   }
 
-  #limits(): Limits {
+  #limits(): DeliveryLimits {
     const { sharePartitionMaxRecordLocks: taken, shareDeliveryCountLimit: deliveries, errorsDeadletterqueueTopicName } = this.#settings;
     return { taken, deliveries, hasDeadLetterTopic: errorsDeadletterqueueTopicName !== "" };
   }
@@ -364,7 +379,7 @@ export class SharePartition implements Reader {
   }
 }
 
-function runsOfTaken(taken: readonly Taken[]): pb.TakenRecords[] {
+function runsOfTaken(taken: readonly AcquiredRecord[]): pb.TakenRecords[] {
   const runs: pb.TakenRecords[] = [];
   for (const { offset, deliveries } of taken) {
     const last = runs.at(-1);

@@ -1,15 +1,15 @@
 import type { BrokerParts } from "../operations/context.ts";
 import type { Partition } from "../partition/partition.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
-import type { RecordReading } from "./record-reading.ts";
+import type { ShareRecordReader } from "./record-reading.ts";
 
 /** The parts of the broker that share groups use. */
 export interface ShareParts extends Pick<BrokerParts, "clock" | "codecs" | "config" | "image" | "link" | "logger"> {
-  readonly records: RecordReading;
+  readonly records: ShareRecordReader;
 }
 
 /** The partition that a share group reads, with the group's settings for reading it. */
-export interface Reading {
+export interface ShareSource {
   readonly partition: Partition;
   readonly isolation: Isolation;
   /** Whether the records of each key keep their order. */

@@ -3,14 +3,14 @@ import { type pb, ProtocolError, shareGroupStartMs } from "@ottla/protocol";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
 import { runsOf } from "./blocks.ts";
 import { Deliveries } from "./deliveries.ts";
-import type { Reading, ShareParts } from "./share-parts.ts";
+import type { ShareSource, ShareParts } from "./share-parts.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
  * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists */
-export async function continueAt(
+export async function restoreDeliveries(
   parts: ShareParts,
-  reading: Reading,
+  reading: ShareSource,
   progress: pb.ShareProgressRecord,
   blocks: readonly pb.ShareBlockRecord[],
 ): Promise<Deliveries> {
@@ -22,7 +22,9 @@ export async function continueAt(
   const survivingRuns = runs.flatMap(({ offset, length, deliveries, notBeforeMs }) => {
     const from = Math.max(offset, startOffset);
     const survivingLength = Math.min(offset + length, end) - from;
-    return survivingLength > 0 ? [{ offset: from, length: survivingLength, deliveries, notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0 }] : [];
+    return survivingLength > 0
+      ? [{ offset: from, length: survivingLength, deliveries, notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0 }]
+      : [];
   });
   const keys = reading.keepsOrder ? await keysOf(parts, reading, survivingRuns) : new Map<number, number | null>();
   const deliveries = new Deliveries(Math.max(end, startOffset), survivingRuns, (offset) => keys.get(offset) ?? null);
@@ -43,7 +45,7 @@ function survivingEnd(log: Log, { end, leaderEpoch, write }: pb.ShareProgressRec
 
 /** Creates the state of a group that has no progress in this partition.
  * @param reset the group's share.auto.offset.reset */
-export async function beginAt(parts: ShareParts, reading: Reading, reset: string): Promise<Deliveries> {
+export async function initialDeliveries(parts: ShareParts, reading: ShareSource, reset: string): Promise<Deliveries> {
   const deliveries = new Deliveries(await firstOffset(parts, reading, reset));
   // The start offset must be stored. Otherwise a group that starts at the end of the log would start at a later end after a change of the leader, and miss
   // records.
@@ -51,7 +53,7 @@ export async function beginAt(parts: ShareParts, reading: Reading, reset: string
   return deliveries;
 }
 
-async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation }: Reading, reset: string): Promise<number> {
+async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation }: ShareSource, reset: string): Promise<number> {
   // null stands for `earliest`, 0 for `latest`.
   const agoMs = shareGroupStartMs(reset);
   if (agoMs === null) return partition.log.startOffset;
@@ -66,7 +68,7 @@ async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation
  * earlier one with the same key */
 async function keysOf(
   { records: reader }: ShareParts,
-  { partition, isolation }: Reading,
+  { partition, isolation }: ShareSource,
   runs: readonly UnfinishedRun[],
 ): Promise<Map<number, number | null>> {
   const keys = new Map<number, number | null>();

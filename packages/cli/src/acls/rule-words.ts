@@ -61,24 +61,27 @@ export function parseRuleWords(words: readonly string[]): RuleWords {
 
 /** Pairs each operation with the resources that support it: `read,write topic:orders group:billing` gives read on both and write on the topic.
  * @throws UsageError for an operation that none of the resources supports, and for a resource that supports none of the operations */
-export function combine({ operations: wanted, resources }: RuleWords): (Resource & { readonly operation: Operation })[] {
+export function pairOperationsWithResources({
+  operations: wanted,
+  resources,
+}: RuleWords): (Resource & { readonly operation: Operation })[] {
   const supports = ({ resourceType }: Resource, operation: Operation): boolean =>
     operation === "all" || operationsOn[resourceType].includes(operation);
   for (const operation of wanted)
     if (!resources.some((resource) => supports(resource, operation)))
       throw new UsageError(
-        `Nobody can ${wordOf(operation)} ${resources.map(({ resourceType }) => `a ${typeWordOf(resourceType)}`).join(" or ")}`,
+        `Nobody can ${operationName(operation)} ${resources.map(({ resourceType }) => `a ${typeWordOf(resourceType)}`).join(" or ")}`,
       );
   for (const resource of resources)
     if (!wanted.some((operation) => supports(resource, operation)))
       throw new UsageError(
-        `None of these rights exists for a ${typeWordOf(resource.resourceType)}, which has ${["all", ...operationsOn[resource.resourceType].map(wordOf)].join(", ")}`,
+        `None of these rights exists for a ${typeWordOf(resource.resourceType)}, which has ${["all", ...operationsOn[resource.resourceType].map(operationName)].join(", ")}`,
       );
   return resources.flatMap((resource) => wanted.filter((one) => supports(resource, one)).map((operation) => ({ ...resource, operation })));
 }
 
 /** The operation as it is written on the command line, such as `describe-configs`. */
-export function wordOf(operation: Operation): string {
+export function operationName(operation: Operation): string {
   return operation === "all" ? operation : operationWord(accessOperations[operation]);
 }
 
@@ -111,7 +114,7 @@ function parseResources(word: string): Resource[] | null {
 
 /** What to write instead of an unknown word. */
 function advice(word: string): string {
-  const rights = ["all", ...(Object.keys(accessOperations) as AccessOperation[]).map(wordOf)];
+  const rights = ["all", ...(Object.keys(accessOperations) as AccessOperation[]).map(operationName)];
   const meant = word.split(",").map((part) => (operations.has(normalize(part)) ? part : rights.find((right) => isMisspelt(part, right))));
   if (meant.every((right) => right !== undefined)) return `did you mean ${meant.join(",")}?`;
   return `write topic:${word}, group:${word}, or one of ${rights.join(", ")}`;

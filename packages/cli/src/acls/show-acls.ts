@@ -2,7 +2,7 @@ import type { Acl } from "@ottla/client";
 import { principalWord, resourceTypes, resourceWord } from "@ottla/protocol";
 import type { ClusterOptions } from "../invocation.ts";
 import { show, showJson } from "../output/show.ts";
-import { wordOf } from "./rule-words.ts";
+import { operationName } from "./rule-words.ts";
 
 /** Prints ACL rules as a table. Rules that differ only in the operation share a row. */
 export async function showAcls({ context, json }: ClusterOptions, acls: readonly Required<Acl>[], empty: string): Promise<void> {
@@ -13,7 +13,7 @@ export async function showAcls({ context, json }: ClusterOptions, acls: readonly
     const what = resourceWord({ resourceType: resourceTypes[resourceType], resource, prefixed });
     const key = JSON.stringify([who, what, host, deny]);
     const row = rows.get(key) ?? { who, what, from: host === "*" ? "anywhere" : host, deny, rights: [] };
-    row.rights.push(wordOf(operation));
+    row.rights.push(operationName(operation));
     rows.set(key, row);
   }
   const sorted = [...rows].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row);

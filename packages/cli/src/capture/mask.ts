@@ -40,8 +40,7 @@ export class Mask {
   get warnings(): string[] {
     const warnings = Array.from(
       this.#unused,
-      (path) =>
-        `--mask found no "${path}" in any value. Check its spelling; a nested field is written with dots, such as address.street`,
+      (path) => `--mask found no "${path}" in any value. Check its spelling; a nested field is written with dots, such as address.street`,
     );
     const values = `${formatCount(this.#unsearched)} ${this.#unsearched === 1 ? "value" : "values"}`;
     if (this.#unsearched > 0)

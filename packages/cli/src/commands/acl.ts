@@ -1,7 +1,7 @@
 import type { Acl } from "@ottla/client";
 import { operationsOn, principalWord } from "@ottla/protocol";
 import { Command } from "commander";
-import { combine, parseRuleWords, type Resource, type RuleWords } from "../acls/rule-words.ts";
+import { pairOperationsWithResources, parseRuleWords, type Resource, type RuleWords } from "../acls/rule-words.ts";
 import { showAcls } from "../acls/show-acls.ts";
 import { UsageError } from "../exit-codes.ts";
 import { clusterOptions, type ClusterFlags, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
@@ -74,7 +74,7 @@ function addCommand(context: CommandContext, verb: "allow" | "deny", description
     .action(async (words: string[], options: Options) => {
       const rule = requireComplete(parse(words, options));
       const host = options.from ?? "*";
-      const acls = combine(rule).map((each) => ({ ...each, principal: rule.principal, host, deny: verb === "deny" }));
+      const acls = pairOperationsWithResources(rule).map((each) => ({ ...each, principal: rule.principal, host, deny: verb === "deny" }));
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         await ottla.admin().createAcls(acls, { signal: context.signal, force: options.force });
@@ -115,7 +115,9 @@ function removeCommand(context: CommandContext): Command {
 
 function explainCommand(context: CommandContext): Command {
   return new Command("explain")
-    .description("explain why a user is allowed or denied an operation: ottla acl explain alice topic:orders write; without a right, all rights are explained")
+    .description(
+      "explain why a user is allowed or denied an operation: ottla acl explain alice topic:orders write; without a right, all rights are explained",
+    )
     .argument("<words...>", "who, rights, and resources")
     .option("--from <address>", "for a client at this address")
     .action(async (words: string[], options: Options) => {
@@ -124,7 +126,11 @@ function explainCommand(context: CommandContext): Command {
       if (resources.length === 0) throw new UsageError("No resource is named; write for example topic:orders");
       const wanted = operations.includes("all") ? [] : operations;
       const questions = resources.flatMap((resource) =>
-        combine({ principal, resources: [resource], operations: wanted.length > 0 ? wanted : operationsOn[resource.resourceType] }),
+        pairOperationsWithResources({
+          principal,
+          resources: [resource],
+          operations: wanted.length > 0 ? wanted : operationsOn[resource.resourceType],
+        }),
       );
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {

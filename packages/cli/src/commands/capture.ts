@@ -35,7 +35,10 @@ export function captureCommand(context: CommandContext): Command {
     .option("--from <position>", "beginning, an offset, -10m, a date, @milliseconds", "beginning")
     .option("--until <position>", "the first record to leave out: end, an offset, -10m, a date, @milliseconds", "end")
     .option("--out <file>", "where to write; by default standard output")
-    .option("--mask <names>", "replace these fields of JSON values with pseudonyms (equal values get equal pseudonyms), such as email,address.street")
+    .option(
+      "--mask <names>",
+      "replace these fields of JSON values with pseudonyms (equal values get equal pseudonyms), such as email,address.street",
+    )
     .option("--mask-keys", "replace the record keys with pseudonyms too", false)
     .option("--kafka <list>", "read from a Kafka cluster, host:port[,host:port…], through the package @platformatic/kafka")
     .addHelpText("after", examples)
@@ -98,12 +101,12 @@ async function* readOttla(
   const { ends } = await endsOf(ottla, partitions, until, reading);
   const starts = await startsOf(ottla, partitions, from, reading, (text) => terminal.error(`${text}\n`));
   // `ends` has the exclusive end offset of each unfinished partition. A partition whose range is empty is finished from the start.
-  for (const [at, partition] of partitions.entries()) if ((starts[at] ?? 0) >= ends.of(partition)) ends.finish(partition);
+  for (const [at, partition] of partitions.entries()) if ((starts[at] ?? 0) >= ends.endOffsetOf(partition)) ends.finish(partition);
   if (ends.finished) return;
   const assign = partitions.map((partition, at) => ({ ...partition, offset: starts[at] ?? 0 }));
   await using consumer = ottla.consumer({ assign, until: "end", signal });
   for await (const record of consumer) {
-    if (record.offset < ends.of(record)) yield record;
+    if (record.offset < ends.endOffsetOf(record)) yield record;
     // Past the range: skip the rest of this partition. Pausing it instead would keep the consumer from ever reaching its end.
     else await consumer.seek(record, "end");
     ends.reached(record, record.offset + 1);

@@ -24,7 +24,9 @@ type Outcome = Issued & {
 };
 
 export function certCommand(context: CommandContext): Command {
-  const command = new Command("cert").description("create and manage TLS certificates for a cluster: a certificate authority, nodes and clients");
+  const command = new Command("cert").description(
+    "create and manage TLS certificates for a cluster: a certificate authority, nodes and clients",
+  );
   for (const make of [createCommand, renewCommand, revokeCommand, listCommand])
     command.addCommand(
       make(context)
@@ -43,7 +45,12 @@ function createCommand(context: CommandContext): Command {
       collect,
       [],
     )
-    .option("--broker <id=host,…>", "the same for a node with process.roles=broker, which then cannot impersonate a controller", collect, [])
+    .option(
+      "--broker <id=host,…>",
+      "the same for a node with process.roles=broker, which then cannot impersonate a controller",
+      collect,
+      [],
+    )
     .option("--client <name>", "a client that authenticates with a certificate, may be repeated", collect, [])
     .option("--days <number>", "how long the certificates are valid", "365")
     .addHelpText(

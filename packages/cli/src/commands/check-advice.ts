@@ -24,9 +24,10 @@ export interface CheckedAddress {
 }
 
 /** The fix that `ottla cluster check` suggests for a bootstrap address that it could not use. */
-export function entryAdvice(problem: unknown): string {
+export function bootstrapAdvice(problem: unknown): string {
   const error = problem instanceof Error && "error" in problem ? problem.error : null;
-  if (error === "SSL_HANDSHAKE_FAILED") return "pass the TLS flags that this listener requires (--tls-ca, --tls-cert), or none if it does not use TLS";
+  if (error === "SSL_HANDSHAKE_FAILED")
+    return "pass the TLS flags that this listener requires (--tls-ca, --tls-cert), or none if it does not use TLS";
   if (error === "SASL_AUTHENTICATION_FAILED") return "give a user and the right password (--user, --password-file)";
   return error === "UNSUPPORTED_ENDPOINT_TYPE" || error === "UNSUPPORTED_PROTOCOL"
     ? "name the node's listener for clients instead (grpc.listeners, 9093 by default)"
@@ -36,7 +37,7 @@ export function entryAdvice(problem: unknown): string {
 /** The fix to suggest for a broker that does not respond at the address that it advertises.
  * @param entry the bootstrap address through which the cluster was reached
  * @param settings the prefix of the settings of the listener: "" for Kafka's clients */
-export function adviceFor(
+export function unreachableBrokerAdvice(
   { nodeId, address }: Pick<AdvertisedBroker, "nodeId" | "address">,
   entry: string,
   settings: "grpc." | "" = "grpc.",

@@ -4,7 +4,7 @@ import { messageOf } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { ClusterOptions } from "../invocation.ts";
 import { openSocket, tlsOptions } from "../open-socket.ts";
-import { adviceFor, type AdvertisedBroker, type CheckedAddress } from "./check-advice.ts";
+import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress } from "./check-advice.ts";
 
 /** Checks the listeners for Kafka's clients. Some listeners may be meant only for clients elsewhere, such as inside a container network. So if one listener
  * name works on every broker, the names that fail on some broker are not reported. */
@@ -21,7 +21,7 @@ export async function checkKafka(
     kafkaListeners.map(async ({ nodeId, name, address }) => {
       const problem = await kafkaProblem(address, security, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
       signal.throwIfAborted();
-      const fix = problem === null ? null : adviceFor({ nodeId, address }, entry, "");
+      const fix = problem === null ? null : unreachableBrokerAdvice({ nodeId, address }, entry, "");
       return { name, checked: { address, what: `listener ${name} of broker ${nodeId} for Kafka's clients`, problem, fix } };
     }),
   );

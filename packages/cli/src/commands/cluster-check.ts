@@ -3,7 +3,7 @@ import { formatAddress } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { type ClusterFlags, clusterOptions, type ClusterOptions, type CommandContext, withClientUnchecked } from "../invocation.ts";
 import { show } from "../output/show.ts";
-import { adviceFor, type AdvertisedBroker, type CheckedAddress, duplicateAdvice, entryAdvice } from "./check-advice.ts";
+import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress, duplicateAdvice, bootstrapAdvice } from "./check-advice.ts";
 import { checkInternalListener } from "./check-internal-listeners.ts";
 import { checkKafka } from "./check-kafka.ts";
 
@@ -22,8 +22,14 @@ interface CheckedEntry extends CheckedAddress {
 
 export function clusterCheckCommand(context: CommandContext): Command {
   return new Command("check")
-    .description("connect to every address that the cluster advertises to clients, Kafka's clients included, and say which setting to change")
-    .option("--all-listeners", "also check the listeners for other nodes and for health and metrics; use this on the machine of a node", false)
+    .description(
+      "connect to every address that the cluster advertises to clients, Kafka's clients included, and say which setting to change",
+    )
+    .option(
+      "--all-listeners",
+      "also check the listeners for other nodes and for health and metrics; use this on the machine of a node",
+      false,
+    )
     .addOption(new Option("--all-doors", "the former name of --all-listeners").default(false).hideHelp())
     .addHelpText("after", "\nRun it where the clients run: an address that works on the node may not work there.")
     .action(async (options: Options) => {
@@ -84,7 +90,7 @@ async function checkEntry(cluster: ClusterOptions, address: string, signal: Abor
       return { clusterId, address, what: `bootstrap entry, cluster ${clusterId}`, problem: null, fix: null };
     } catch (error) {
       signal.throwIfAborted();
-      return { clusterId: null, address, what: "bootstrap entry", problem: messageOf(error), fix: entryAdvice(error) };
+      return { clusterId: null, address, what: "bootstrap entry", problem: messageOf(error), fix: bootstrapAdvice(error) };
     }
   });
 }
@@ -110,7 +116,7 @@ async function checkBroker(
       // An authorization error also proves that the broker is reachable.
       if (error instanceof Error && "error" in error && error.error === "CLUSTER_AUTHORIZATION_FAILED")
         return { address, what, problem: null, fix: null };
-      return { address, what, problem: messageOf(error), fix: adviceFor(broker, entry) };
+      return { address, what, problem: messageOf(error), fix: unreachableBrokerAdvice(broker, entry) };
     }
   });
 }

@@ -6,7 +6,7 @@ import type { CommandContext } from "../invocation.ts";
 import { wholeNumber } from "../option-values.ts";
 import { ControlServer } from "../local-cluster/control.ts";
 import { defaultClusterDirectory } from "../local-cluster/control-file.ts";
-import { checkPortsAreFree, nodesIn, plan } from "../local-cluster/plan.ts";
+import { checkPortsAreFree, countNodesIn, plan } from "../local-cluster/plan.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { LocalNode } from "../local-cluster/local-node.ts";
 import { Screen } from "../local-cluster/screen.ts";
@@ -44,7 +44,7 @@ export function clusterStartCommand(context: CommandContext): Command {
     .allowUnknownOption()
     .action(async (settings: string[], options: Options) => {
       for (const name of Object.keys(settingFlags(settings))) throwIfReserved(name);
-      const found = await nodesIn(options.dataDir);
+      const found = await countNodesIn(options.dataDir);
       const nodes = options.nodes === undefined ? Math.max(found, 1) : wholeNumber("--nodes", options.nodes, 1, maxNodes);
       if (nodes < found)
         throw new UsageError(
@@ -108,7 +108,8 @@ async function run(options: Options, plans: ReturnType<typeof plan>, context: Co
   if (terminal.interactive && !options.json) await watch(screen, cluster, bootstrap.split(","), context);
   else await untilAborted(signal);
   live = false;
-  if (!options.json) screen.print("Stopping all nodes: each finishes its pending requests and closes its logs. Press Ctrl-C again to kill.");
+  if (!options.json)
+    screen.print("Stopping all nodes: each finishes its pending requests and closes its logs. Press Ctrl-C again to kill.");
   await cluster[Symbol.asyncDispose]();
 }
 

@@ -1,4 +1,4 @@
-import { moving, troubleOf } from "../output/partition-trouble.ts";
+import { describeReassignment, troubleOf } from "../output/partition-trouble.ts";
 import { formatAge, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
 import { nodeState } from "./broker.ts";
@@ -121,7 +121,9 @@ function troubledPartitionTable({ topics, directories }: ClusterView): string {
       one.leader < 0 ? "none" : one.leader,
       one.replicas.join(","),
       one.inSyncReplicas.join(","),
-      [trouble ?? "", moving(one), ...replicationObstacles(directories, name, one.partition)].filter((text) => text !== "").join("; "),
+      [trouble ?? "", describeReassignment(one), ...replicationObstacles(directories, name, one.partition)]
+        .filter((text) => text !== "")
+        .join("; "),
     ]);
   const more = rows.length > LISTED_MAX ? `and ${rows.length - LISTED_MAX} more: ottla partition list --unhealthy (or --moving)\n` : "";
   const columns = [{ title: "PARTITION" }, { title: "LEADER" }, { title: "REPLICAS" }, { title: "IN SYNC" }, { title: "" }];

@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { missingRight } from "../acls/missing-right.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
-import { type BrokerDisk, type ClusterView, summary } from "./cluster-summary.ts";
+import { type BrokerDisk, type ClusterView, summarizeCluster } from "./cluster-summary.ts";
 import { statusColumns, statusText } from "./cluster-status-text.ts";
 
 /** A node or controller that does not answer in time is left out, because the status matters most while something is down. */
@@ -21,7 +21,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const view = await viewCluster(ottla.admin(), context.signal);
-        const status = summary(view);
+        const status = summarizeCluster(view);
         if (cluster.json)
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
         else await context.terminal.write(statusText(status, view));

@@ -1,5 +1,5 @@
 import type { ClusterDescription, LogDirDescription, QuorumDescription, TopicDescription, TransactionListing } from "@ottla/client";
-import { countTroubles, isAway, partitionCount, troubleTexts } from "../output/partition-trouble.ts";
+import { countTroubles, needsPreferredElection, partitionCount, troubleTexts } from "../output/partition-trouble.ts";
 
 export interface BrokerDisk extends LogDirDescription {
   /** The broker refuses records while less than this is free. */
@@ -58,7 +58,7 @@ const LONG_OPEN_MS = 60_000;
 const LONG_ENDING_MS = 10_000;
 
 /** Computes the health of a cluster, for `ottla cluster status` and `ottla cluster rolling-restart`. */
-export function summary({ cluster, topics, quorum, directories, transactions, hidden, seesNodes, ...view }: ClusterView): Summary {
+export function summarizeCluster({ cluster, topics, quorum, directories, transactions, hidden, seesNodes, ...view }: ClusterView): Summary {
   const silent = seesNodes ? view.silent : [];
   const partitions = topics.flatMap((topic) => topic.partitions);
   const troubles = countTroubles(partitions);
@@ -79,7 +79,7 @@ export function summary({ cluster, topics, quorum, directories, transactions, hi
     ...(silent.length > 0 ? [`${nodesAre("broker", silent)} not answering`] : []),
     ...(silentVoters.length > 0 ? [`${nodesAre("controller", silentVoters)} not answering the leader`] : []),
   ];
-  const notOnPreferred = partitions.filter(isAway).length;
+  const notOnPreferred = partitions.filter(needsPreferredElection).length;
   return {
     healthy: texts.length > 0 ? false : hidden.length > 0 ? null : true,
     topics: topics.length,

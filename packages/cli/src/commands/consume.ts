@@ -19,7 +19,7 @@ import {
   unescape,
 } from "@ottla/records";
 import { joinGroup } from "../records/group-member.ts";
-import { monitored } from "../records/read-monitor.ts";
+import { monitorBatches } from "../records/read-monitor.ts";
 import { waitForTopics } from "../records/wait-for-topics.ts";
 
 /** How often offsets are committed. If the command is killed, the group gets the records since the last commit again. */
@@ -85,7 +85,10 @@ export function consumeCommand(context: CommandContext): Command {
       "share the records with the other members of this group: resume where it has committed, and commit what was read (with --partition or --from the command commits but does not join the group)",
     )
     .addOption(
-      new Option("--isolation <level>", "read_committed: records of transactions once they are committed; read_uncommitted: all records, without waiting")
+      new Option(
+        "--isolation <level>",
+        "read_committed: records of transactions once they are committed; read_uncommitted: all records, without waiting",
+      )
         .choices(["read_committed", "read_uncommitted"])
         .default("read_committed"),
     )
@@ -135,7 +138,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   let records = 0;
   const isDone = (): boolean => ends?.finished === true || records === request.count;
   if (!isDone()) {
-    for await (const batch of monitored(consumer.batches(), {
+    for await (const batch of monitorBatches(consumer.batches(), {
       ottla,
       assigned: partitions,
       ends,
@@ -144,7 +147,11 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       position: (partition) => consumer.position(partition),
     })) {
       // `endOffsetOf` is the exclusive end offset of the partition, or 0 once it is finished: later batches of a finished partition print nothing.
-      const wanted = recordsToPrint(batch.records, ends?.of(batch), request.count === undefined ? undefined : request.count - records);
+      const wanted = recordsToPrint(
+        batch.records,
+        ends?.endOffsetOf(batch),
+        request.count === undefined ? undefined : request.count - records,
+      );
       if (wanted.length > 0) await terminal.write(Buffer.concat(wanted.flatMap(request.format)));
       records += wanted.length;
       progress.add(
@@ -214,7 +221,9 @@ async function openConsumer(
     const consumer = await joinGroup(ottla, { ...options, group, topics, autoCommitIntervalMs: commitIntervalMs });
     if (consumer !== null) {
       if (to !== null && (await consumer.assignment()).length === 0)
-        terminal.error(`The other members of group ${group} read all partitions; waiting until they are done, or release some partitions\n`);
+        terminal.error(
+          `The other members of group ${group} read all partitions; waiting until they are done, or release some partitions\n`,
+        );
       return { consumer, isMember: true };
     }
     terminal.error(
@@ -262,7 +271,7 @@ async function finishEmptyPartitions(
   }
   let ahead = 0;
   for (const partition of partitions) {
-    const end = ends.of(partition);
+    const end = ends.endOffsetOf(partition);
     const left = end === 0 ? 0 : end - (await consumer.position(partition));
     if (left <= 0) ends.finish(partition);
     else ahead += left;

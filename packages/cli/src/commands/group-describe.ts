@@ -63,7 +63,7 @@ function describe(group: GroupDescription & { readonly partitions: readonly Part
     `${members.length} ${members.length === 1 ? "member" : "members"}`,
     `${formatCount(lag)} records behind`,
   ];
-  const idle = members.filter(({ assigned }) => assigned.length === 0).map(nameOf);
+  const idle = members.filter(({ assigned }) => assigned.length === 0).map(memberLabel);
   const rows = partitions.map((one) => [
     one.topic,
     one.partition,
@@ -168,7 +168,7 @@ export function partitionList(partitions: readonly TopicPartition[]): string {
 }
 
 /** The client id and address of a member, for people. */
-export function nameOf({ clientId, clientHost, memberId }: Pick<GroupMember, "clientId" | "clientHost" | "memberId">): string {
+export function memberLabel({ clientId, clientHost, memberId }: Pick<GroupMember, "clientId" | "clientHost" | "memberId">): string {
   const name = clientId || memberId;
   return clientHost === "" ? name : `${name} (${clientHost})`;
 }

@@ -4,7 +4,7 @@ import { type ClusterFlags, clusterOptions, type CommandContext, withClient } fr
 import { wholeNumber } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
 import { formatAge } from "../output/size.ts";
-import { nameOf } from "./group-describe.ts";
+import { memberLabel } from "./group-describe.ts";
 
 interface Options extends ClusterFlags {
   limit: string;
@@ -38,13 +38,13 @@ export function historyCommand(context: CommandContext): Command {
           return context.terminal.error(
             `Nothing is known of group ${group}: it has had no members since the cluster began to keep histories, or it is a share group, for which none is kept\n`,
           );
-        await context.terminal.write(story(events));
+        await context.terminal.write(formatHistory(events));
       });
     });
 }
 
 /** Formats the events, one per line. A blank line follows each rebalance, so that it forms a paragraph with the events that caused it. */
-export function story(events: readonly GroupEvent[]): string {
+export function formatHistory(events: readonly GroupEvent[]): string {
   const ambiguous = ambiguousNames(events);
   const lines = events.map((event, at) => {
     const end = event.kind === "rebalanced" && at < events.length - 1 ? "\n\n" : "\n";
@@ -65,14 +65,15 @@ function describeCause(event: GroupEvent, ambiguous: ReadonlySet<string>): strin
   if (memberId === "") return `${eventTexts[kind]}${why}`;
   const details = [
     ...(instanceId === null ? [] : [`static member ${instanceId}`]),
-    ...(ambiguous.has(nameOf(event)) ? [`id …${memberId.slice(-6)}`] : []),
+    ...(ambiguous.has(memberLabel(event)) ? [`id …${memberId.slice(-6)}`] : []),
   ];
-  return `${nameOf(event)}${details.map((detail) => `, ${detail}`).join("")}${details.length === 0 ? "" : ","} ${eventTexts[kind]}${why}`;
+  return `${memberLabel(event)}${details.map((detail) => `, ${detail}`).join("")}${details.length === 0 ? "" : ","} ${eventTexts[kind]}${why}`;
 }
 
 /** Finds the names that several members have, so that their ids are shown too. */
 function ambiguousNames(events: readonly GroupEvent[]): Set<string> {
   const ids = new Map<string, Set<string>>();
-  for (const event of events) if (event.memberId !== "") ids.set(nameOf(event), (ids.get(nameOf(event)) ?? new Set()).add(event.memberId));
+  for (const event of events)
+    if (event.memberId !== "") ids.set(memberLabel(event), (ids.get(memberLabel(event)) ?? new Set()).add(event.memberId));
   return new Set([...ids].filter(([, { size }]) => size > 1).map(([name]) => name));
 }

@@ -8,7 +8,7 @@ import { parseTopics } from "../groups/topic-partitions.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { collect, wholeNumber } from "../option-values.ts";
 import { show, showJson } from "../output/show.ts";
-import { nameOf } from "./group-describe.ts";
+import { memberLabel } from "./group-describe.ts";
 
 interface Options extends ClusterFlags {
   topic: string[];
@@ -38,7 +38,9 @@ const examples = `Examples:
 
 export function resetOffsetsCommand(context: CommandContext): Command {
   return new Command("reset-offsets")
-    .description("reset the offsets of a group without members; shows the new offsets, and applies them with --execute or after confirmation")
+    .description(
+      "reset the offsets of a group without members; shows the new offsets, and applies them with --execute or after confirmation",
+    )
     .argument("<group>")
     .option("--topic <topic>", "a topic, or some partitions of it (orders:0,1); may be repeated", collect, [])
     .option("--all-topics", "every partition that the group has committed", false)
@@ -65,7 +67,8 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         const admin = ottla.admin();
         const existing = (await admin.listGroups({ signal: context.signal })).find((each) => each.group === group);
         const isShareGroup = existing?.type === "share";
-        if (existing === undefined) context.terminal.error(`There is no group ${group} yet: these offsets will apply to its future members\n`);
+        if (existing === undefined)
+          context.terminal.error(`There is no group ${group} yet: these offsets will apply to its future members\n`);
         const members = existing === undefined || existing.members === 0 ? [] : await membersOf(admin, group, context.signal);
         if (options.execute && members.length > 0) throw new Error(hasMembersMessage(group, members));
         const partitions = fromFile ?? (options.allTopics ? await committedPartitions(admin, group, isShareGroup, context.signal) : topics);
@@ -140,7 +143,7 @@ async function committedPartitions(admin: Admin, group: string, isShareGroup: bo
 
 /** Says why the offsets of a group with members cannot be set. */
 function hasMembersMessage(group: string, members: readonly GroupMember[]): string {
-  return `Group ${group} has ${members.length === 1 ? "a member" : `${members.length} members`}: ${members.map(nameOf).join(", ")}. Stop ${members.length === 1 ? "it" : "them"} first: members continue from their own positions, and would overwrite the new ones. A killed process counts as a member for 5 s; one with an instanceId, or a Kafka client, until its session has expired`;
+  return `Group ${group} has ${members.length === 1 ? "a member" : `${members.length} members`}: ${members.map(memberLabel).join(", ")}. Stop ${members.length === 1 ? "it" : "them"} first: members continue from their own positions, and would overwrite the new ones. A killed process counts as a member for 5 s; one with an instanceId, or a Kafka client, until its session has expired`;
 }
 
 async function save(path: string, plan: readonly PlannedOffset[], { terminal }: CommandContext): Promise<void> {

@@ -2,7 +2,7 @@ import { Command } from "commander";
 import { noteHiddenTopics, explainEmptyList } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
-import { isAway, moving, troubleOf } from "../output/partition-trouble.ts";
+import { needsPreferredElection, describeReassignment, troubleOf } from "../output/partition-trouble.ts";
 import { show } from "../output/show.ts";
 
 interface Options extends ClusterFlags {
@@ -28,7 +28,7 @@ export function partitionListCommand(context: CommandContext): Command {
         const rows = topics
           .toSorted((one, other) => (one.name < other.name ? -1 : 1))
           .flatMap(({ name: topic, partitions }) =>
-            partitions.map((one) => ({ topic, ...one, trouble: troubleOf(one), away: isAway(one) })),
+            partitions.map((one) => ({ topic, ...one, trouble: troubleOf(one), away: needsPreferredElection(one) })),
           )
           .filter((one) => !options.unhealthy || one.trouble !== null)
           .filter((one) => !options.moving || one.adding.length + one.removing.length > 0)
@@ -40,7 +40,7 @@ export function partitionListCommand(context: CommandContext): Command {
             one.topic,
             one.partition,
             ...replicaCells(one),
-            [one.trouble ?? "", moving(one)].filter((text) => text !== "").join("; "),
+            [one.trouble ?? "", describeReassignment(one)].filter((text) => text !== "").join("; "),
           ],
         });
       });

@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { wholeNumber } from "../option-values.ts";
-import { moving } from "../output/partition-trouble.ts";
+import { describeReassignment } from "../output/partition-trouble.ts";
 import { show } from "../output/show.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { bytesPerSecond } from "../records/rate.ts";
@@ -47,7 +47,7 @@ function reassignCommand(context: CommandContext): Command {
         await show(terminal, cluster.json, now, {
           empty: "",
           columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "REPLICAS" }, { title: "IN SYNC" }, { title: "" }],
-          row: (one) => [topic, one.partition, one.replicas.join(","), one.inSyncReplicas.join(","), moving(one)],
+          row: (one) => [topic, one.partition, one.replicas.join(","), one.inSyncReplicas.join(","), describeReassignment(one)],
         });
       });
     });

@@ -12,7 +12,7 @@ import {
 import { keyValues, collect, wholeNumber } from "../option-values.ts";
 import { Progress } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
-import { silentBrokers, StallNotice } from "../output/stall-notice.ts";
+import { describeUnresponsiveBrokers, StallNotice } from "../output/stall-notice.ts";
 import { formatCount, formatDuration } from "../output/size.ts";
 import { AutoPartitions } from "../records/auto-partitions.ts";
 import {
@@ -21,7 +21,7 @@ import {
   type InputFormat,
   inputRecords,
   LineRanges,
-  refuseFolder,
+  throwIfStdinIsDirectory,
   STANDARD_INPUT,
   unescape,
   InFlight,
@@ -100,7 +100,7 @@ export function produceCommand(context: CommandContext): Command {
       const rateLimit = new RateLimit(options.rate === undefined ? undefined : wholeNumber("--rate", options.rate, 1), RATE_CATCH_UP_MS);
       const lingerMs = wholeNumber("--linger", options.linger, 0, 60_000);
       // Throws if standard input is a directory.
-      if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) refuseFolder();
+      if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) throwIfStdinIsDirectory();
       await withClient(cluster, async (ottla) => {
         await using producer = ottla.producer({
           acks: options.acks === "all" ? "all" : options.acks === "1" ? 1 : 0,
@@ -170,7 +170,7 @@ const INTERRUPTED_FLUSH_MS = 2_000;
 async function produceAll({ ottla, producer, topic, format, rateLimit, files, printOffsets, cluster, context }: ProduceJob): Promise<void> {
   const { terminal, signal } = context;
   using progress = new Progress(terminal, `Producing to ${topic}`);
-  using stall = new StallNotice(terminal, topic, () => silentBrokers(ottla.admin(), signal));
+  using stall = new StallNotice(terminal, topic, () => describeUnresponsiveBrokers(ottla.admin(), signal));
   const retention = new RetentionWarning(ottla, topic, terminal);
   // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.
   const autoPartitions = format.format === "json" ? new AutoPartitions(ottla, topic, signal) : null;
@@ -200,7 +200,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
       await retention.check(record);
       const pause = rateLimit.next(signal);
       if (pause !== null) await pause;
-      await inFlight.room();
+      await inFlight.waitForRoom();
       if (signal.aborted || failed.signal.aborted) break;
       inFlight.add(sizeOf(record));
       unsent.sent(line);
@@ -220,7 +220,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
     failed.abort(error);
   }
   await producer.flush();
-  await inFlight.none();
+  await inFlight.waitUntilEmpty();
   progress.end();
   await report(acknowledged, progress.elapsedMs, topic, cluster, context);
   if (!signal.aborted && failed.signal.aborted) throw acknowledged > 0 ? withAdvice(failed.signal.reason, unsent) : failed.signal.reason;

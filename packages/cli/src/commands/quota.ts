@@ -103,7 +103,9 @@ function parseTarget(words: readonly string[]): QuotaTarget {
   for (const word of words) {
     const [, type, name] = /^(user|client|ip):(.+)$/s.exec(word) ?? [];
     if (type === undefined || name === undefined)
-      throw new UsageError(`"${word}" is not a quota target; write user:NAME, client:ID or ip:ADDRESS, with * for all without a quota of their own`);
+      throw new UsageError(
+        `"${word}" is not a quota target; write user:NAME, client:ID or ip:ADDRESS, with * for all without a quota of their own`,
+      );
     // null selects the default quota, which applies to each user, client or address that has none of its own.
     target[targets[type as keyof typeof targets]] = name === "*" ? null : name;
   }

@@ -4,7 +4,7 @@ import type { Admin, ClusterNode } from "@ottla/client";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { wholeNumber } from "../option-values.ts";
-import { summary } from "./cluster-summary.ts";
+import { summarizeCluster } from "./cluster-summary.ts";
 import { viewCluster } from "./cluster-status.ts";
 
 const POLL_INTERVAL_MS = 500;
@@ -73,7 +73,7 @@ async function waitUntilHealthy(
 async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: readonly ClusterNode[]; trouble: string | null }> {
   try {
     const view = await viewCluster(admin, signal);
-    const { healthy, troubles } = summary(view);
+    const { healthy, troubles } = summarizeCluster(view);
     if (healthy === null) throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
     return { nodes: view.cluster.nodes, trouble: healthy ? null : `the cluster is not healthy: ${troubles.join(", ")}` };
   } catch (error) {

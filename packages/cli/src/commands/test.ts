@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import type { BrokerCluster } from "@ottla/testbed";
 import { Command } from "commander";
 import { cmdLine } from "../cmd-line.ts";
-import { EndedWith, UsageError } from "../exit-codes.ts";
+import { ExitWithCode, UsageError } from "../exit-codes.ts";
 import { InterruptedError } from "../interrupt.ts";
 import type { CommandContext } from "../invocation.ts";
 import { collect, keyValues, wholeNumber } from "../option-values.ts";
@@ -46,7 +46,7 @@ export function testCommand(context: CommandContext): Command {
       const { BrokerCluster, runFaults } = await import("@ottla/testbed");
       await using cluster = await BrokerCluster.start(brokers, Object.fromEntries(keyValues("--set", options.set)));
       if (topics.length > 0) await cluster.ottla.admin().createTopics(topics);
-      if (!options.faults) throw new EndedWith(await runProgram(program ?? "", args, cluster, context));
+      if (!options.faults) throw new ExitWithCode(await runProgram(program ?? "", args, cluster, context));
 
       const { terminal } = context;
       const startedMs = performance.now();
@@ -58,7 +58,7 @@ export function testCommand(context: CommandContext): Command {
       terminal.error(
         `${await faults} faults; the same ones again: ottla test --faults --seed ${seed}${brokers === 3 ? "" : ` --brokers ${brokers}`} -- …\n`,
       );
-      throw new EndedWith(code);
+      throw new ExitWithCode(code);
     });
 }
 

@@ -1,7 +1,7 @@
 import type { Admin, LogDirDescription, LogDirPartition, Ottla, PartitionDescription } from "@ottla/client";
 import type { CommandContext } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
-import { moving, troubleOf } from "../output/partition-trouble.ts";
+import { describeReassignment, troubleOf } from "../output/partition-trouble.ts";
 import { showJson } from "../output/show.ts";
 import { formatBytes, formatCount } from "../output/size.ts";
 import { table } from "../output/table.ts";
@@ -83,7 +83,11 @@ function partitionTable(partitions: readonly (PartitionDescription & LeaderLog)[
       one.start,
       one.end,
       one.size === null ? null : formatBytes(one.size),
-      [troubleOf(one) ?? "", moving(one), ...one.damaged.map(({ from, until }) => `offsets ${from} to ${until - 1} are damaged`)]
+      [
+        troubleOf(one) ?? "",
+        describeReassignment(one),
+        ...one.damaged.map(({ from, until }) => `offsets ${from} to ${until - 1} are damaged`),
+      ]
         .filter((text) => text !== "")
         .join("; "),
     ]),

@@ -1,6 +1,6 @@
 import type { Ottla } from "@ottla/client";
 import { Command } from "commander";
-import { EndedWith, exitCodes } from "../exit-codes.ts";
+import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { formatCount } from "../output/size.ts";
 import { show } from "../output/show.ts";
@@ -32,7 +32,7 @@ export function sendBackCommand(context: CommandContext): Command {
       terminal.error(
         `Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: ${formatCount(lost)}\n`,
       );
-      throw new EndedWith(exitCodes.failed);
+      throw new ExitWithCode(exitCodes.failed);
     });
 }
 

@@ -11,7 +11,7 @@ import {
 } from "../invocation.ts";
 import { wholeNumber } from "../option-values.ts";
 import { show } from "../output/show.ts";
-import { fileOf } from "../security-flags.ts";
+import { fileReaderOf } from "../security-flags.ts";
 
 interface SetFlags extends ClusterFlags {
   readonly newPasswordFile?: string;
@@ -75,7 +75,7 @@ function deleteCommand(context: CommandContext): Command {
 
 /** @throws UsageError when no password is given and there is no terminal to prompt on */
 async function newPassword(name: string, flags: SetFlags, { env, terminal, signal }: CommandContext): Promise<string> {
-  const given = fileOf("--new-password-file", flags.newPasswordFile, "OTTLA_NEW_PASSWORD_FILE", env)?.() ?? env.OTTLA_NEW_PASSWORD;
+  const given = fileReaderOf("--new-password-file", flags.newPasswordFile, "OTTLA_NEW_PASSWORD_FILE", env)?.() ?? env.OTTLA_NEW_PASSWORD;
   const password = given ?? (await promptForPassword(name, terminal, signal));
   if (password === "") throw new UsageError(`The password of user ${JSON.stringify(name)} must not be empty`);
   return password;

@@ -1,6 +1,6 @@
 import { UsageError } from "../exit-codes.ts";
 import { type KafkaVariables, NODE_PORT } from "./kafka-variables.ts";
-import { asksEveryClient, refuseOpenNodes, securedBetweenNodes } from "./node-security.ts";
+import { allClientsNeedSasl, throwIfNodesUnsecured, securedInternalListener } from "./node-security.ts";
 import { joinByZookeeper, needsZookeeper, type ZookeeperAnswer } from "./zookeeper.ts";
 
 /** Derives the node's id, role and controller quorum from Kafka's variables.
@@ -8,7 +8,7 @@ import { joinByZookeeper, needsZookeeper, type ZookeeperAnswer } from "./zookeep
  * @param hostName the host name of this container
  * @returns the port of the listener for other nodes, which other listeners must avoid; null if the variables name no quorum
  * @throws UsageError if the brokers could not find each other, or their connections would be less secure than in Kafka */
-export function joinCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnswer, hostName: string): number | null {
+export function configureCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnswer, hostName: string): number | null {
   // `take` reads a variable and removes it; `setOwn` sets one of Ottla's own variables, unless the user has set it.
   const id = kafka.take("broker.id");
   // In Kafka, broker.id=-1 means that the id is generated.
@@ -22,8 +22,9 @@ export function joinCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnswer, h
   const isAlone = voters.length === 1 && self !== undefined && kafka.get("process.roles") !== "controller";
   const port = Number(self?.slice(self.lastIndexOf(":") + 1));
   // The listener for other nodes has no password authentication. If the Kafka settings are secured, a single node therefore binds it to loopback.
-  if (isAlone && (securedBetweenNodes(kafka) !== null || asksEveryClient(kafka))) kafka.setOwn("OTTLA_NODE_LISTENERS", `127.0.0.1:${port}`);
-  if (!isAlone) refuseOpenNodes(kafka);
+  if (isAlone && (securedInternalListener(kafka) !== null || allClientsNeedSasl(kafka)))
+    kafka.setOwn("OTTLA_NODE_LISTENERS", `127.0.0.1:${port}`);
+  if (!isAlone) throwIfNodesUnsecured(kafka);
   if (self !== undefined) return port;
   kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
   return NODE_PORT;

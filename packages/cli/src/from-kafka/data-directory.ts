@@ -24,9 +24,9 @@ const knownDataDirectories = [
 /** Sets `data.dir` to the subfolder `ottla` of the volume that is mounted for Kafka, so that Kafka's own files stay untouched.
  * @returns a note for the user, or null
  * @throws UsageError if this container may not write to the volume */
-export function placeData(
+export function chooseDataDirectory(
   kafka: KafkaVariables,
-  { mounts, exists, ownerOf }: Pick<Surroundings, "mounts" | "exists" | "ownerOf">,
+  { mounts, exists, ownerIfUnwritable }: Pick<Surroundings, "mounts" | "exists" | "ownerIfUnwritable">,
 ): string | null {
   const given = [kafka.take("log.dirs"), kafka.take("log.dir")].flatMap((text) => text?.split(",") ?? []).map((path) => path.trim());
   if (kafka.isSet("OTTLA_DATA_DIR")) return null;
@@ -36,9 +36,11 @@ export function placeData(
   const directory = join(volume, "ottla");
   kafka.set("data.dir", directory);
   // Null if this process may write there.
-  const owner = ownerOf(exists(directory) ? directory : volume);
+  const owner = ownerIfUnwritable(exists(directory) ? directory : volume);
   if (owner !== null)
-    throw new UsageError(`${volume} belongs to user ${owner}, and this container may not write there; add to the service: user: "${owner}"`);
+    throw new UsageError(
+      `${volume} belongs to user ${owner}, and this container may not write there; add to the service: user: "${owner}"`,
+    );
   const kafkaData = [volume, join(volume, "data"), join(volume, "kafka/data")].find((path) => exists(join(path, "meta.properties")));
   return kafkaData === undefined || exists(directory)
     ? null

@@ -9,7 +9,10 @@ const reasons: readonly (readonly [names: RegExp, why: string])[] = [
   ],
   [/^(heap|jmx|gc|log4j|tools\.log4j|jvm|java|opts$|tools|version$|scala|home$|debug)/, "there is no JVM"],
   [/^zookeeper\./, "a single broker needs no ZooKeeper"],
-  [/^(kraft\.|enable\.kraft$|cluster\.id$|initial\.controllers$|skip\.kraft)/, "a cluster generates its id itself, and needs no format step"],
+  [
+    /^(kraft\.|enable\.kraft$|cluster\.id$|initial\.controllers$|skip\.kraft)/,
+    "a cluster generates its id itself, and needs no format step",
+  ],
   [
     /^(controller\.listener\.names|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|inter\.broker\.(user|password)|controller\.(user|password)|sasl\.mechanism\.(inter\.broker|controller)\.protocol|client\.listener(\.name)?)$/,
     "nodes use a dedicated listener to talk to each other",
@@ -22,7 +25,7 @@ const ownSettings: ReadonlySet<string> = new Set(nodeSettingRows().map(({ name }
 
 /** Removes the `KAFKA_…` variables that have no effect in Ottla.
  * @returns one sentence that lists them with the reasons; null if there are none */
-export function takeIneffective(kafka: KafkaVariables): string | null {
+export function removeIneffective(kafka: KafkaVariables): string | null {
   const groups = new Map<string, string[]>();
   for (const name of kafka.names) {
     if (ownSettings.has(name)) continue;

@@ -114,7 +114,7 @@ function dotted(name: string): string {
 }
 
 /** The names of the listeners that only controllers have, in capitals. */
-export function controllersOf(kafka: KafkaVariables): string[] {
+export function controllerListenerNames(kafka: KafkaVariables): string[] {
   return (kafka.get("controller.listener.names") ?? "CONTROLLER").split(",").map((name) => name.trim().toUpperCase());
 }
 

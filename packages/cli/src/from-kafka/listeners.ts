@@ -1,5 +1,5 @@
 import { UsageError } from "../exit-codes.ts";
-import { controllersOf, type KafkaVariables, protocolsOf } from "./kafka-variables.ts";
+import { controllerListenerNames, type KafkaVariables, protocolsOf } from "./kafka-variables.ts";
 
 interface Listener {
   readonly name: string;
@@ -15,8 +15,8 @@ const PORT_SHIFT = 100;
 /** Configures the listeners for Kafka's clients as Kafka's images would, and moves Ottla's gRPC and HTTP ports if they collide.
  * @param nodePort the port for the other nodes, if the variables name it
  * @returns a note for the user, or null */
-export function openListeners(kafka: KafkaVariables, nodePort: number | null): string | null {
-  const controllers = controllersOf(kafka);
+export function configureListeners(kafka: KafkaVariables, nodePort: number | null): string | null {
+  const controllers = controllerListenerNames(kafka);
   const clientListeners = (name: string): Listener[] =>
     kafka.list(name).flatMap((entry) => {
       const listener = parse(kafka, name, entry);
@@ -44,7 +44,9 @@ function parse(kafka: KafkaVariables, setting: string, entry: string): Listener 
   const variable = kafka.variableOf(setting);
   // wurstmeister's image replaces placeholders such as _{HOSTNAME_COMMAND} with the output of a shell command.
   if (entry.includes("COMMAND}"))
-    throw new UsageError(`${variable} has "${entry}", a placeholder that the Kafka image filled in by running a command; write the host instead`);
+    throw new UsageError(
+      `${variable} has "${entry}", a placeholder that the Kafka image filled in by running a command; write the host instead`,
+    );
   return { name: (match?.[1] ?? "PLAINTEXT").toUpperCase(), host: match?.[2] ?? "", port: match?.[3] ?? "9092" };
 }
 

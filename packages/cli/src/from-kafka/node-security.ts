@@ -1,9 +1,9 @@
 import { UsageError } from "../exit-codes.ts";
-import { controllersOf, type KafkaVariables, protocolsOf } from "./kafka-variables.ts";
+import { controllerListenerNames, type KafkaVariables, protocolsOf } from "./kafka-variables.ts";
 
 /** Throws a UsageError if the Kafka settings secure the traffic between nodes, but OTTLA_NODE_SECURITY_PROTOCOL is not set. */
-export function refuseOpenNodes(kafka: KafkaVariables): void {
-  const secured = securedBetweenNodes(kafka);
+export function throwIfNodesUnsecured(kafka: KafkaVariables): void {
+  const secured = securedInternalListener(kafka);
   if (secured === null || kafka.isSet("OTTLA_NODE_SECURITY_PROTOCOL")) return;
   throw new UsageError(
     `${secured} between nodes. Ottla's nodes authenticate each other with their own certificates: create them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
@@ -11,9 +11,9 @@ export function refuseOpenNodes(kafka: KafkaVariables): void {
 }
 
 /** Whether every listener for clients requires SASL authentication. */
-export function asksEveryClient(kafka: KafkaVariables): boolean {
+export function allClientsNeedSasl(kafka: KafkaVariables): boolean {
   const protocols = protocolsOf(kafka);
-  const controllers = controllersOf(kafka);
+  const controllers = controllerListenerNames(kafka);
   const given = kafka.list("listeners");
   const names = (given.length > 0 ? given : kafka.list("advertised.listeners")).map((entry) => entry.replace(/:\/\/.*$/, "").toUpperCase());
   const ofClients = names.filter((name) => !controllers.includes(name));
@@ -21,10 +21,10 @@ export function asksEveryClient(kafka: KafkaVariables): boolean {
 }
 
 /** @returns a phrase that names the controller or inter-broker listener that uses TLS or SASL; null if none does */
-export function securedBetweenNodes(kafka: KafkaVariables): string | null {
+export function securedInternalListener(kafka: KafkaVariables): string | null {
   const protocols = protocolsOf(kafka);
   const brokers = kafka.get("inter.broker.listener.name") ?? kafka.get("security.inter.broker.protocol") ?? "PLAINTEXT";
   const protocolOf = (name: string): string => protocols.get(name) ?? name;
-  const secured = [...controllersOf(kafka), brokers.toUpperCase()].find((name) => /^(SASL_|SSL)/.test(protocolOf(name)));
+  const secured = [...controllerListenerNames(kafka), brokers.toUpperCase()].find((name) => /^(SASL_|SSL)/.test(protocolOf(name)));
   return secured === undefined ? null : `The listener ${secured} speaks ${protocolOf(secured)}`;
 }

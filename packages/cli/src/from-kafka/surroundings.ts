@@ -16,7 +16,7 @@ export interface Surroundings {
   askZookeeper(servers: string): Promise<ZookeeperAnswer>;
   exists(path: string): boolean;
   /** The uid of the user who owns a folder, if this process may not write there; otherwise null. */
-  ownerOf(path: string): number | null;
+  ownerIfUnwritable(path: string): number | null;
   readFile(path: string): string;
 }
 
@@ -27,7 +27,7 @@ export function surroundingsOf(signal: AbortSignal): Surroundings {
     mounts: mountedDisks(),
     askZookeeper: (servers) => askZookeeper(servers, signal),
     exists: existsSync,
-    ownerOf(path) {
+    ownerIfUnwritable(path) {
       try {
         accessSync(path, constants.W_OK);
         return null;

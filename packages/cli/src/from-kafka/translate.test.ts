@@ -11,7 +11,7 @@ const alone: Surroundings = {
   mounts: ["/", "/data", "/etc/hosts"],
   askZookeeper: () => Promise.resolve("other"),
   exists: () => false,
-  ownerOf: () => null,
+  ownerIfUnwritable: () => null,
   readFile: (path) => `no file is read in this test, not ${path}`,
 };
 
@@ -116,7 +116,7 @@ test.each([
 });
 
 test("a volume of somebody else's is refused with the line that helps", async () => {
-  await expect(nodeWith({}, { mounts: ["/bitnami/kafka"], ownerOf: () => 1001 })).rejects.toThrow(
+  await expect(nodeWith({}, { mounts: ["/bitnami/kafka"], ownerIfUnwritable: () => 1001 })).rejects.toThrow(
     /\/bitnami\/kafka belongs to user 1001.*user: "1001"/,
   );
 });

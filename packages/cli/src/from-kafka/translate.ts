@@ -1,16 +1,16 @@
 // These are paths inside a container, so they are POSIX paths even when this code runs on Windows.
 import { join } from "node:path/posix";
 import type { NewTopic } from "@ottla/client";
-import { joinCluster } from "./cluster.ts";
-import { placeData } from "./data-directory.ts";
+import { configureCluster } from "./cluster.ts";
+import { chooseDataDirectory } from "./data-directory.ts";
 import { type Environment, KafkaVariables } from "./kafka-variables.ts";
-import { takeIneffective } from "./ineffective.ts";
+import { removeIneffective } from "./ineffective.ts";
 import { findKeystores } from "./keystores.ts";
-import { openListeners } from "./listeners.ts";
+import { configureListeners } from "./listeners.ts";
 import type { Surroundings } from "./surroundings.ts";
 import { topicsToCreate } from "./topics.ts";
 import { addUsers } from "./users.ts";
-import { needsZookeeper, takeZookeepersPlace, type ZookeeperAnswer } from "./zookeeper.ts";
+import { needsZookeeper, replaceZookeeper, type ZookeeperAnswer } from "./zookeeper.ts";
 
 export interface Translated {
   /** The translated environment, from which the node loads its settings. */
@@ -25,15 +25,15 @@ export interface Translated {
  * @throws UsageError for a configuration that would fail later, or be less secure than in Kafka; the message says what to write instead */
 export async function translate(env: Environment, surroundings: Surroundings): Promise<Translated> {
   const kafka = new KafkaVariables(env);
-  const isController = takeZookeepersPlace(kafka);
+  const isController = replaceZookeeper(kafka);
   const topics = topicsToCreate(kafka);
   findKeystores(kafka, surroundings);
   const usersNote = addUsers(kafka, surroundings);
-  const dataNote = placeData(kafka, surroundings);
-  const nodePort = isController ? null : joinCluster(kafka, await zookeeperAnswer(kafka, surroundings), surroundings.hostName);
-  const portsNote = openListeners(kafka, nodePort);
+  const dataNote = chooseDataDirectory(kafka, surroundings);
+  const nodePort = isController ? null : configureCluster(kafka, await zookeeperAnswer(kafka, surroundings), surroundings.hostName);
+  const portsNote = configureListeners(kafka, nodePort);
   allowLargeMessages(kafka);
-  const notes = [usersNote, portsNote, dataNote, takeIneffective(kafka)].filter((note) => note !== null);
+  const notes = [usersNote, portsNote, dataNote, removeIneffective(kafka)].filter((note) => note !== null);
   return { env: kafka.env, notes, topics };
 }
 

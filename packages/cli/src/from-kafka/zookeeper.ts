@@ -1,6 +1,6 @@
 import { UsageError } from "../exit-codes.ts";
 import { type KafkaVariables, NODE_PORT } from "./kafka-variables.ts";
-import { refuseOpenNodes } from "./node-security.ts";
+import { throwIfNodesUnsecured } from "./node-security.ts";
 
 /** What responds at `KAFKA_ZOOKEEPER_CONNECT`: an Ottla node that replaces ZooKeeper, or anything else. */
 export type ZookeeperAnswer = "ottla" | "other";
@@ -24,7 +24,7 @@ export function joinByZookeeper(kafka: KafkaVariables, zookeeper: ZookeeperAnswe
   const servers = (kafka.get("zookeeper.connect") ?? "").replace(/\/.*$/, "");
   if (zookeeper === "ottla") {
     kafka.take("zookeeper.connect");
-    refuseOpenNodes(kafka);
+    throwIfNodesUnsecured(kafka);
     kafka.set("process.roles", "broker");
     kafka.set("controller.quorum.bootstrap.servers", servers);
     kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
@@ -54,7 +54,7 @@ function evidenceOfOtherBrokers(kafka: KafkaVariables): string | null {
 
 /** If the variables are those of a ZooKeeper container, configures the node as a controller on ZooKeeper's client port, where the brokers look for it.
  * @returns whether the node replaces ZooKeeper */
-export function takeZookeepersPlace(kafka: KafkaVariables): boolean {
+export function replaceZookeeper(kafka: KafkaVariables): boolean {
   const { env } = kafka;
   const port =
     env.ZOOKEEPER_CLIENT_PORT ??

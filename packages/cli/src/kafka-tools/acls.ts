@@ -80,7 +80,8 @@ function add(options: Options, resources: readonly Resource[], { terminal, signa
 function remove(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
   const rules = rulesOf(options, resources);
   if (!options.has("force")) throw new UsageError("--remove cannot prompt for confirmation in Ottla; add --force");
-  return async (admin) => await terminal.write(formatRules("Removed", await admin.deleteAcls(rules.length > 0 ? rules : resources, { signal })));
+  return async (admin) =>
+    await terminal.write(formatRules("Removed", await admin.deleteAcls(rules.length > 0 ? rules : resources, { signal })));
 }
 
 function list(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {

@@ -110,7 +110,8 @@ async function openConsumer(
 /** Returns a function that formats a record as one line, as Kafka's DefaultMessageFormatter writes it. */
 function formatOf(given: ReadonlyMap<string, string>): (record: ConsumerRecord) => Buffer {
   const unknown = [...given.keys()].find((name) => !properties.includes(name));
-  if (unknown !== undefined) throw new UsageError(`--property ${unknown} is not supported; the supported properties are ${properties.join(", ")}`);
+  if (unknown !== undefined)
+    throw new UsageError(`--property ${unknown} is not supported; the supported properties are ${properties.join(", ")}`);
   const text = (name: string, otherwise: string): Buffer =>
     Buffer.from((given.get(name) ?? otherwise).replaceAll("\\t", "\t").replaceAll("\\n", "\n"));
   const [separator, end, absent] = [text("key.separator", "\t"), text("line.separator", "\n"), text("null.literal", "null")];

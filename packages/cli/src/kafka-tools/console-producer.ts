@@ -60,7 +60,10 @@ export async function consoleProducer(args: readonly string[], context: CommandC
 
 /** The environment variables that pass the credentials and the TLS option to `ottla produce`. */
 function variablesOf({ user, password, tls }: Awaited<ReturnType<typeof securityIn>>): Record<string, string> {
-  if (typeof tls === "object") throw new UsageError("A truststore is not supported by this tool; use ottla produce --tls-ca FILE to trust your own certificate authority");
+  if (typeof tls === "object")
+    throw new UsageError(
+      "A truststore is not supported by this tool; use ottla produce --tls-ca FILE to trust your own certificate authority",
+    );
   return {
     ...(user === undefined ? {} : { OTTLA_USER: user, OTTLA_PASSWORD: password ?? "" }),
     ...(tls === true ? { OTTLA_TLS: "true" } : {}),

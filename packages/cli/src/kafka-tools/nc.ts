@@ -1,5 +1,5 @@
 import { connect } from "node:net";
-import { EndedWith, exitCodes, UsageError } from "../exit-codes.ts";
+import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { wholeNumber } from "../option-values.ts";
 
@@ -14,7 +14,7 @@ export async function nc(args: readonly string[], context: CommandContext): Prom
     throw new UsageError("Ottla's nc only checks whether a port is open: nc -z HOST PORT");
   const isOpen = await canConnect(host, wholeNumber("The port", port, 1, 65_535), (seconds > 0 ? seconds : 10) * 1000, context.signal);
   if (flags.includes("v")) context.terminal.error(`Connection to ${host} ${port} port [tcp/*] ${isOpen ? "succeeded!" : "failed"}\n`);
-  if (!isOpen) throw new EndedWith(exitCodes.failed);
+  if (!isOpen) throw new ExitWithCode(exitCodes.failed);
 }
 
 function canConnect(host: string, port: number, timeoutMs: number, signal: AbortSignal): Promise<boolean> {

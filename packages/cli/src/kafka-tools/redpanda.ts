@@ -107,7 +107,8 @@ function clusterOf(given: ReadonlyMap<string, readonly string[]>): Record<string
 function idIn(address: string): string {
   // Matches the first number that is followed by a dot or the port, such as the 1 in redpanda-1:33145 or redpanda-1.example:33145.
   const id = /(\d+)(?:\.[^:]*)?:\d+$/.exec(address)?.[1];
-  if (id === undefined) throw new UsageError(`Give each node a unique id with --node-id: the host name in ${address} contains no number to use as the id`);
+  if (id === undefined)
+    throw new UsageError(`Give each node a unique id with --node-id: the host name in ${address} contains no number to use as the id`);
   return id;
 }
 
@@ -132,7 +133,9 @@ function settingsOf(given: readonly string[]): Record<string, string> {
       const variable = settings[name];
       if (variable !== undefined) return [[variable, value]];
       if (harmless.test(name) || (name === "enable_sasl" && value === "false")) return [];
-      throw new UsageError(`--set ${text} is refused: Ottla has no such setting, and ignoring it may not be safe; docs/config.md lists Ottla's settings`);
+      throw new UsageError(
+        `--set ${text} is refused: Ottla has no such setting, and ignoring it may not be safe; docs/config.md lists Ottla's settings`,
+      );
     }),
   );
 }

@@ -61,7 +61,8 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
   // Turns each value of the rpk flag `name` into the Kafka tool's `option`.
   const passed = (name: string, option: string): string[] => (flags.get(name) ?? []).flatMap((value) => [option, value]);
   const user = flags.get("user")?.[0] ?? set.get("user");
-  if (user !== undefined) throw new UsageError("Ottla's rpk does not support authentication; use the ottla command with OTTLA_USER and OTTLA_PASSWORD");
+  if (user !== undefined)
+    throw new UsageError("Ottla's rpk does not support authentication; use the ottla command with OTTLA_USER and OTTLA_PASSWORD");
   switch (`${subject} ${verb}`) {
     case "topic create":
       for (const name of names)

@@ -1,6 +1,6 @@
 import type { Admin, ConfigEntry, TopicDescription } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
-import { EndedWith, exitCodes, UsageError } from "../exit-codes.ts";
+import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { keyValues, wholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
@@ -53,7 +53,7 @@ export async function topics(args: readonly string[], context: CommandContext): 
       if (error instanceof UsageError || !(error instanceof Error) || signal.aborted) throw error;
       // Kafka's tool prints errors in these words, on standard output.
       await terminal.write(`Error while executing topic command : ${kafkaMessageOf(error, wanted)}\n`);
-      throw new EndedWith(exitCodes.failed);
+      throw new ExitWithCode(exitCodes.failed);
     }
   });
 }

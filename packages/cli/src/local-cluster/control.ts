@@ -84,7 +84,9 @@ async function perform(line: string, cluster: LocalCluster): Promise<ControlResp
 export async function requestAction(dataDir: string, action: NodeAction, nodeId: number, signal: AbortSignal): Promise<string> {
   const running = await connectTo(dataDir);
   if (running === null)
-    throw new Error(`No cluster runs in ${dataDir}; start one with ottla cluster start --data-dir ${dataDir}, or pass the directory of a running cluster`);
+    throw new Error(
+      `No cluster runs in ${dataDir}; start one with ottla cluster start --data-dir ${dataDir}, or pass the directory of a running cluster`,
+    );
   const { socket } = running;
   socket.write(`${JSON.stringify({ action, nodeId })}\n`);
   const line = await new Promise<string>((resolve, reject) => {

@@ -71,7 +71,7 @@ export function plan({ dataDir, nodes, basePort, settings }: PlanOptions): NodeP
 }
 
 /** The number of nodes that the directory holds: their ids are numbered from 1 without gaps. */
-export async function nodesIn(dataDir: string): Promise<number> {
+export async function countNodesIn(dataDir: string): Promise<number> {
   const names = await readdir(dataDir).catch((error: unknown) => {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
     throw error;

@@ -1,6 +1,6 @@
 import type { PartitionDescription } from "@ottla/client";
 import { expect, test } from "vitest";
-import { countTroubles, isAway, moving, troubleOf, troubleTexts } from "./partition-trouble.ts";
+import { countTroubles, needsPreferredElection, describeReassignment, troubleOf, troubleTexts } from "./partition-trouble.ts";
 
 const healthy: PartitionDescription = {
   partition: 0,
@@ -40,12 +40,12 @@ test("partitions are counted by the worst of their troubles", () => {
 
 test("a move to a broker that is not live is named as stuck", () => {
   const move = { ...healthy, replicas: [1, 2, 4, 3], adding: [4], removing: [3] };
-  expect(moving(move)).toBe("adding 4, removing 3");
-  expect(moving({ ...move, offlineReplicas: [4] })).toBe("adding 4 (stuck: 4 not live), removing 3");
+  expect(describeReassignment(move)).toBe("adding 4, removing 3");
+  expect(describeReassignment({ ...move, offlineReplicas: [4] })).toBe("adding 4 (stuck: 4 not live), removing 3");
 });
 
 test("a leadership is away only while the preferred replica could take it", () => {
-  expect(isAway(healthy)).toBe(false);
-  expect(isAway({ ...healthy, leader: 2 })).toBe(true);
-  expect(isAway({ ...healthy, leader: 2, inSyncReplicas: [2, 3] })).toBe(false);
+  expect(needsPreferredElection(healthy)).toBe(false);
+  expect(needsPreferredElection({ ...healthy, leader: 2 })).toBe(true);
+  expect(needsPreferredElection({ ...healthy, leader: 2, inSyncReplicas: [2, 3] })).toBe(false);
 });

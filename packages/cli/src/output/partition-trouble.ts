@@ -35,13 +35,13 @@ export function partitionCount(count: number, one: string, several: string): str
 }
 
 /** Whether another replica leads although the preferred one, the first, is in sync. */
-export function isAway({ leader, replicas, inSyncReplicas }: PartitionDescription): boolean {
+export function needsPreferredElection({ leader, replicas, inSyncReplicas }: PartitionDescription): boolean {
   const [preferred] = replicas;
   return leader >= 0 && preferred !== undefined && leader !== preferred && inSyncReplicas.includes(preferred);
 }
 
 /** Describes the reassignment in progress; empty if there is none. */
-export function moving({
+export function describeReassignment({
   adding,
   removing,
   offlineReplicas,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { silentBrokers, StallNotice } from "./stall-notice.ts";
+import { describeUnresponsiveBrokers, StallNotice } from "./stall-notice.ts";
 
 let printed: string[];
 const terminal = { interactive: false, write: async () => {}, error: (text: string) => void printed.push(text) };
@@ -39,7 +39,7 @@ test("an input that pauses, and records that are acknowledged slowly, are not re
 test("the reason names the brokers that do not answer", async () => {
   const nodes = [1, 2, 3].map((nodeId) => ({ nodeId, host: "localhost", port: 9000 + nodeId, broker: true }));
   const admin = { describeCluster: async () => ({ nodes }), describeLogDirs: async () => [{ nodeId: 1 }] };
-  expect(await silentBrokers(admin as never, new AbortController().signal)).toBe(
+  expect(await describeUnresponsiveBrokers(admin as never, new AbortController().signal)).toBe(
     "2 of 3 brokers do not answer: 2 (localhost:9002), 3 (localhost:9003)",
   );
 });

@@ -66,7 +66,10 @@ export class StallNotice implements Disposable {
 }
 
 /** Returns a sentence that names the brokers that do not respond. DescribeLogDirs serves as the probe, because it is sent to every live broker. */
-export async function silentBrokers(admin: Pick<Admin, "describeCluster" | "describeLogDirs">, signal: AbortSignal): Promise<string> {
+export async function describeUnresponsiveBrokers(
+  admin: Pick<Admin, "describeCluster" | "describeLogDirs">,
+  signal: AbortSignal,
+): Promise<string> {
   const options = { timeoutMs: PROBE_TIMEOUT_MS, signal };
   try {
     const [{ nodes }, answers] = await Promise.all([admin.describeCluster(options), admin.describeLogDirs(options)]);

@@ -2,7 +2,7 @@ import { type ConsumerRecord, Ottla, type TopicPartition } from "@ottla/client";
 import { TestNode } from "@ottla/testbed";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Ends, endsOf } from "@ottla/records";
-import { monitored } from "./read-monitor.ts";
+import { monitorBatches } from "./read-monitor.ts";
 
 const assigned: TopicPartition[] = [{ topic: "orders", partition: 0 }];
 const never = new AbortController().signal;
@@ -26,7 +26,7 @@ afterEach(async () => {
 function read(ends: Ends | null): AsyncIterator<{ records: readonly ConsumerRecord[] }> {
   const terminal = { interactive: false, write: async () => {}, error: (text: string) => void printed.push(text) };
   const consumer = ottla.consumer({ assign: ["orders"], offsetReset: "earliest" });
-  return monitored(consumer.batches(), { ottla, assigned, ends, terminal, position: (one) => consumer.position(one) })[
+  return monitorBatches(consumer.batches(), { ottla, assigned, ends, terminal, position: (one) => consumer.position(one) })[
     Symbol.asyncIterator
   ]();
 }

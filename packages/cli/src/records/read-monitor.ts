@@ -25,7 +25,7 @@ export interface ReadMonitorOptions {
  *
  * Iteration ends when no record is left before the end offsets.
  * @throws AdminError when there are end offsets, and the leader of an unfinished partition does not respond */
-export async function* monitored<T>(batches: AsyncIterable<T>, options: ReadMonitorOptions): AsyncIterable<T> {
+export async function* monitorBatches<T>(batches: AsyncIterable<T>, options: ReadMonitorOptions): AsyncIterable<T> {
   const monitor = new ReadMonitor(options);
   const iterator = batches[Symbol.asyncIterator]();
   try {
@@ -93,7 +93,7 @@ class ReadMonitor {
 
   async #recordsLeft(ends: Ends, signal: AbortSignal): Promise<boolean> {
     // `endOffsetOf` is the exclusive end offset of a partition, or 0 once it is finished.
-    const open = this.#assigned.filter((one) => ends.of(one) > 0);
+    const open = this.#assigned.filter((one) => ends.endOffsetOf(one) > 0);
     try {
       const [starts, latest] = await Promise.all([
         offsetsAt(this.#admin, open, "earliest", { signal }),
@@ -104,7 +104,7 @@ class ReadMonitor {
       if (this.#group === undefined) for (const one of open) ends.reached(one, await this.#position(one));
       const committed = this.#group === undefined ? [] : await this.#admin.fetchGroupOffsets(this.#group, open, { signal });
       for (const one of committed) ends.reached(one, one.offset);
-      for (const end of latest) throwIfTruncated(end, ends.of(end));
+      for (const end of latest) throwIfTruncated(end, ends.endOffsetOf(end));
       return !ends.finished;
     } catch (error) {
       if (signal.aborted) return true;
@@ -115,5 +115,7 @@ class ReadMonitor {
 
 function throwIfTruncated({ topic, partition, offset }: ListedOffset, wanted: number): void {
   if (offset < wanted)
-    throw new Error(`Partition ${topic}/${partition} now ends at offset ${offset}, but ended at ${wanted} when reading began: records were lost`);
+    throw new Error(
+      `Partition ${topic}/${partition} now ends at offset ${offset}, but ended at ${wanted} when reading began: records were lost`,
+    );
 }

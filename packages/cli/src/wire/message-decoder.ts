@@ -59,7 +59,11 @@ export class MessageDecoder {
       if (getsAnswer) this.#pending.set(correlationId, pending);
       return { ...message, ...decoded };
     } catch (error) {
-      return { kind: "note", connection: this.#connection, text: `-> ${frame.length} bytes that are not a valid request: ${messageOf(error)}` };
+      return {
+        kind: "note",
+        connection: this.#connection,
+        text: `-> ${frame.length} bytes that are not a valid request: ${messageOf(error)}`,
+      };
     }
   }
 
@@ -69,7 +73,11 @@ export class MessageDecoder {
     const pending = correlationId === undefined ? undefined : this.#pending.get(correlationId);
     if (correlationId === undefined || pending === undefined)
       return {
-        event: { kind: "note", connection: this.#connection, text: `<- ${frame.length} bytes that match no pending request of this connection` },
+        event: {
+          kind: "note",
+          connection: this.#connection,
+          text: `<- ${frame.length} bytes that match no pending request of this connection`,
+        },
       };
     this.#pending.delete(correlationId);
     const { api, version } = pending;

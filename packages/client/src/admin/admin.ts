@@ -66,7 +66,7 @@ import type {
   OffsetQuery,
   TopicDescription,
 } from "./topics/api.ts";
-import { deleteRecords, listedOffsets } from "./topics/offsets.ts";
+import { deleteRecords, listPartitionOffsets } from "./topics/offsets.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics } from "./topics/topics.ts";
 import type { TransactionDescription, TransactionListing } from "./transactions/api.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
@@ -148,7 +148,7 @@ export class Admin {
     queries: readonly OffsetQuery[],
     options: CallOptions & { isolation?: "read_uncommitted" | "read_committed" } = {},
   ): Promise<ListedOffset[]> {
-    return await listedOffsets(this.#cluster, queries, options.isolation === "read_committed" ? 1 : 0, callLimits(options));
+    return await listPartitionOffsets(this.#cluster, queries, options.isolation === "read_committed" ? 1 : 0, callLimits(options));
   }
 
   /** Deletes the records before an offset. They become unreadable immediately; disk space is freed when a whole segment is deleted. */

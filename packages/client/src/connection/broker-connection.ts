@@ -5,7 +5,7 @@ import { backoffMs } from "./backoff.ts";
 import { RequestStream } from "./request-stream.ts";
 import { abortable } from "./abortable.ts";
 import type { Security } from "./security.ts";
-import { closesAtOnce, unreachableReason, unusableAddress, wantsTls } from "./connect-errors.ts";
+import { closesAtOnce, unreachableReason, unusableAddress, tlsRequiredError } from "./connect-errors.ts";
 
 /** More than any broker sends: the largest batch (64 MiB) and the fields around it. */
 const MAX_FRAME_BYTES = 68 * 1024 * 1024;
@@ -164,7 +164,7 @@ export class BrokerConnection {
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
     let unusable = cause instanceof NetworkError ? unusableAddress(this.label, this.#options.security.who, cause) : null;
     if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(service, signal)))
-      unusable = wantsTls(this.label);
+      unusable = tlsRequiredError(this.label);
     if (unusable !== null) return new ConnectionError(this.label, false, unusable.message, { error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(formatAddress(this.address), cause) : messageOf(cause);
     return new ConnectionError(this.label, false, `Cannot connect to ${this.label}: ${why}`, { reason, cause });

@@ -1,6 +1,6 @@
 import type { Address, Host, Logger } from "@ottla/host";
 import { BrokerConnection } from "./broker-connection.ts";
-import { isRefusal } from "./connect-errors.ts";
+import { isSecurityError } from "./connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import type { Security } from "./security.ts";
 
@@ -39,8 +39,8 @@ export class BrokerConnections {
       clock: options.host.clock,
       logger: options.logger,
       // `heardMs` is -Infinity until the first frame of a broker arrives.
-      answered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
-      reachable: () => this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
+      hasEverAnswered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
+      isAnyReachable: () => this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
       errors: () => (this.anyUsable ? this.errors : null),
     });
     this.#bootstrap = options.bootstrap.map((address) => this.#create(null, address));
@@ -64,7 +64,7 @@ export class BrokerConnections {
   }
 
   /** Sets the brokers to use once no bootstrap address answers. */
-  setReserve(brokers: ReadonlyMap<number, Address>): void {
+  setFallbackBrokers(brokers: ReadonlyMap<number, Address>): void {
     this.#fallbackBrokers = brokers;
   }
 
@@ -92,7 +92,7 @@ export class BrokerConnections {
   get anyUsable(): boolean {
     if (this.#bootstrap.some(({ failure }) => failure === null || failure.retriable)) return true;
     const failures = [...this.#options.brokers().keys()].map((nodeId) => this.#known.get(nodeId)?.failure ?? null);
-    return failures.some((failure) => failure === null || !isRefusal(failure.error));
+    return failures.some((failure) => failure === null || !isSecurityError(failure.error));
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */
@@ -130,10 +130,10 @@ export class BrokerConnections {
       nodeId,
       address,
       onFailure: () => {
-        this.#outageWatch.failed();
+        this.#outageWatch.onConnectionFailed();
         if (nodeId !== null) onFailure();
       },
-      onFrame: () => this.#outageWatch.heard(),
+      onFrame: () => this.#outageWatch.onFrame(),
       onRequest,
       checkCluster: (clusterId, label) => this.#clusterMismatch(clusterId, label),
     });

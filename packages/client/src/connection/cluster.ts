@@ -176,7 +176,7 @@ export class Cluster {
     const value = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false };
     try {
       const { brokers } = await this.call("metadata", { case: "metadata", value }, { timeoutMs, signal, attemptMs: ANY_BROKER_ATTEMPT_MS });
-      this.#connections.setReserve(new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])));
+      this.#connections.setFallbackBrokers(new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])));
     } catch (cause) {
       if (signal?.aborted || !(cause instanceof ProtocolError) || this.connectionErrors === null) throw cause;
       const within = cause.retriable ? ` within ${timeoutMs} ms` : "";
@@ -208,7 +208,7 @@ export class Cluster {
   }
 
   async #connectTo(connection: BrokerConnection, name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    if (connection.call.open) return;
+    if (connection.call.isOpen) return;
     const limit = deadline(this.host.clock, timeoutMs, name, signal);
     try {
       await abortable(connection.call.connect(), limit.signal);

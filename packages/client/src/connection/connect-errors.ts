@@ -13,7 +13,7 @@ const PORT_HINT = "use the port of grpc.listeners, 9093 by default";
 const securityErrors: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED"]);
 
 /** Whether the error is an authentication or TLS failure. */
-export function isRefusal(error: ErrorName): boolean {
+export function isSecurityError(error: ErrorName): boolean {
   return securityErrors.has(error);
 }
 
@@ -63,7 +63,7 @@ function withClientOptionNames(why: string): string {
 }
 
 /** The error for an address that closes plain connections and speaks TLS. */
-export function wantsTls(label: string): Unusable {
+export function tlsRequiredError(label: string): Unusable {
   const fix = "use the option tls (on the command line: --tls-ca or --tls)";
   return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: it accepts only encrypted connections; ${fix}` };
 }

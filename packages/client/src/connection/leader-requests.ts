@@ -131,7 +131,7 @@ function collectResponses<Q extends PartitionRequest, A extends PartitionRespons
         request,
         new ProtocolError(error, response.errorMessage === "" ? `${topic.name}-${partition}: ${error}` : response.errorMessage),
       );
-      if (response.leader !== undefined) cluster.metadata.hint(topic.id, partition, response.leader);
+      if (response.leader !== undefined) cluster.metadata.applyLeaderHint(topic.id, partition, response.leader);
     }
   }
 }

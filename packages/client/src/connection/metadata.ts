@@ -2,7 +2,7 @@ import { delay, type Address, type Clock, type Logger, type Timer, messageOf } f
 import type { pb } from "@ottla/protocol";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";
-import { isRefusal } from "./connect-errors.ts";
+import { isSecurityError } from "./connect-errors.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import { abortable, follow } from "./abortable.ts";
 import { Topics, type PartitionInfo, type TopicInfo } from "./topics.ts";
@@ -104,8 +104,8 @@ export class Metadata {
   }
 
   /** Applies the leader hint of an error response. If the hint is missing or outdated, or names an unknown broker, the metadata is refreshed. */
-  hint(id: Uuid, partition: number, hint: pb.LeaderHint | undefined): void {
-    if (hint === undefined || !this.#topics.hint(id, partition, hint.nodeId, hint.leaderEpoch)) this.requestRefresh();
+  applyLeaderHint(id: Uuid, partition: number, hint: pb.LeaderHint | undefined): void {
+    if (hint === undefined || !this.#topics.applyLeaderHint(id, partition, hint.nodeId, hint.leaderEpoch)) this.requestRefresh();
     else if (hint.nodeId >= 0 && !this.#brokers.has(hint.nodeId)) this.requestRefresh();
     else this.#notify();
   }
@@ -146,7 +146,7 @@ export class Metadata {
     if (this.#topics.hasProblem(name)) return this.#topics.error(name, this.#options.clock.monotonicMs());
     const error = this.#unusableClusterError();
     // A topic with cached metadata stays usable when refreshes fail, unless the brokers refuse the client's credentials or TLS.
-    return this.#topics.byName(name) === undefined || (error !== null && isRefusal(error.error)) ? error : null;
+    return this.#topics.byName(name) === undefined || (error !== null && isSecurityError(error.error)) ? error : null;
   }
 
   /** Refreshes and returns the metadata of a watched topic, which another client may have changed.

@@ -7,9 +7,9 @@ export interface OutageWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Whether any broker has ever answered this client. */
-  readonly answered: () => boolean;
+  readonly hasEverAnswered: () => boolean;
   /** Whether any broker that has answered before still seems to be up. */
-  readonly reachable: () => boolean;
+  readonly isAnyReachable: () => boolean;
   /** The connection errors of the brokers, as text. Null if there are none, or if they are permanent: the calls themselves then reject with them. */
   readonly errors: () => string | null;
 }
@@ -28,13 +28,13 @@ export class OutageWatch {
   }
 
   /** Called when a connection has failed. */
-  failed(): void {
+  onConnectionFailed(): void {
     if (this.#timer === null && this.#reportedMs === null && !this.#closed)
       this.#timer = this.#options.clock.after(REPORT_AFTER_MS, () => this.#report());
   }
 
   /** Called with each frame from a broker. */
-  heard(): void {
+  onFrame(): void {
     if (this.#reportedMs === null) return;
     const { clock, logger } = this.#options;
     const seconds = Math.round((clock.monotonicMs() - this.#reportedMs + REPORT_AFTER_MS) / 1000);
@@ -52,11 +52,11 @@ export class OutageWatch {
 
   #report(): void {
     this.#timer = null;
-    const { clock, logger, answered, reachable, errors } = this.#options;
+    const { clock, logger, hasEverAnswered, isAnyReachable, errors } = this.#options;
     const error = errors();
-    if (reachable() || error === null) return;
+    if (isAnyReachable() || error === null) return;
     this.#reportedMs = clock.monotonicMs();
-    const text = answered()
+    const text = hasEverAnswered()
       ? `no broker answers any more: ${error}. Trying again`
       : `no broker has answered yet: ${error}. Trying again; check the option bootstrap, or start a node with: ottla start`;
     logger.error({ error, code: "NO_BROKER_ANSWERS" }, text);

@@ -25,7 +25,7 @@ export interface PendingRequest<A> {
   /** Whether the request may have reached the broker. */
   sent: boolean;
   /** Cancels the timeout and removes the abort listener. */
-  end: () => void;
+  cleanUp: () => void;
 }
 
 /** The requests on one stream that have no answer yet, by correlation id and in the order of their calls. */
@@ -53,10 +53,10 @@ export class PendingRequests<A> {
     const { signal } = options;
     this.#correlationId = this.#correlationId === MAX_CORRELATION_ID ? 1 : this.#correlationId + 1;
     const id = this.#correlationId;
-    const request: PendingRequest<A> = { options, ...settle, startedMs: this.#clock.monotonicMs(), sent: false, end: () => {} };
+    const request: PendingRequest<A> = { options, ...settle, startedMs: this.#clock.monotonicMs(), sent: false, cleanUp: () => {} };
     const timer = this.#clock.after(options.timeoutMs, () => timedOut(id, request));
     const stopListening = signal === undefined ? null : onAbort(signal, () => this.fail(id, request, signal.reason));
-    request.end = () => {
+    request.cleanUp = () => {
       timer.cancel();
       stopListening?.();
     };
@@ -69,11 +69,11 @@ export class PendingRequests<A> {
   }
 
   /** Removes the request and resolves it. An answer that comes after the timeout is ignored. */
-  answer(id: number, answer: A): void {
+  complete(id: number, answer: A): void {
     const request = this.#requests.get(id);
     if (request === undefined) return;
     this.#requests.delete(id);
-    request.end();
+    request.cleanUp();
     request.resolve(answer);
   }
 
@@ -81,7 +81,7 @@ export class PendingRequests<A> {
   fail(id: number, request: PendingRequest<A>, error: unknown): void {
     if (this.#requests.get(id) !== request) return;
     this.#requests.delete(id);
-    request.end();
+    request.cleanUp();
     request.reject(error);
   }
 

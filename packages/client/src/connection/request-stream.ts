@@ -34,7 +34,7 @@ export class RequestStream<A extends { correlationId: number }> {
     this.#pending = new PendingRequests(options.clock);
   }
 
-  get open(): boolean {
+  get isOpen(): boolean {
     return this.#session !== null;
   }
 
@@ -115,7 +115,7 @@ export class RequestStream<A extends { correlationId: number }> {
         this.#lastFrameMs = this.#options.clock.monotonicMs();
         this.#options.onFrame();
         const answer = this.#options.decode(frame);
-        this.#pending.answer(answer.correlationId, answer);
+        this.#pending.complete(answer.correlationId, answer);
       }
       const reason = await session.closed;
       this.#onBroken(session, hadFrames, reason.message, reason.code);

@@ -59,7 +59,9 @@ test("a password that travels unencrypted to another machine is worth a warning"
   const [user, password] = ["alice", "secret"];
   for (const options of [{ bootstrap: "127.0.0.1:9093" }, { bootstrap: "a.example", tls: true }, { bootstrap: "a.example" }])
     await new Ottla({ ...options, user, password, logger }).close();
-  expect(warnings).toEqual(["the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls"]);
+  expect(warnings).toEqual([
+    "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls",
+  ]);
 });
 
 const refusal = { code: "SASL_AUTHENTICATION_FAILED", message: "the password is wrong" };

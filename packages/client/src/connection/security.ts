@@ -9,7 +9,7 @@ import {
   withPemLines,
 } from "@ottla/host";
 import { OptionError } from "../errors.ts";
-import { onlyKnown, show } from "../options.ts";
+import { rejectUnknownOptions, show } from "../options.ts";
 
 export interface TlsOptions {
   /** The CA certificates to trust, in PEM, such as the content of the `ca.pem` that `ottla cert` creates. By default, Node.js's built-in CAs. */
@@ -88,7 +88,7 @@ function parseTls(tls: unknown): DialTls {
   if (tls === true) return toDialTls({}, undefined);
   if (typeof tls !== "object" || tls === null)
     throw new OptionError("tls", `Cannot use tls: ${show(tls)}: it must be true, or an object such as { ca: readFileSync("ca.pem") }`);
-  onlyKnown("tls", tls, ["ca", "crl", "cert", "key", "passphrase", "serverName"]);
+  rejectUnknownOptions("tls", tls, ["ca", "crl", "cert", "key", "passphrase", "serverName"]);
   const options: TlsOptions = tls;
   const ca = pem("tls.ca", options.ca, "CERTIFICATE");
   const cert = pem("tls.cert", options.cert, "CERTIFICATE");

@@ -92,11 +92,14 @@ export class Topics {
 
   /** Applies the leader that a broker named in an error.
    * @returns false if that is already known or outdated */
-  hint(id: Uuid, partition: number, leader: number, leaderEpoch: number): boolean {
+  applyLeaderHint(id: Uuid, partition: number, leader: number, leaderEpoch: number): boolean {
     const topic = this.#byId.get(id);
     const known = topic?.partitions[partition];
     if (topic === undefined || known === undefined || leaderEpoch <= known.leaderEpoch) return false;
-    this.#store({ ...topic, partitions: topic.partitions.with(partition, { ...known, leader, leaderEpoch, leaderUnknownSinceMs: undefined }) });
+    this.#store({
+      ...topic,
+      partitions: topic.partitions.with(partition, { ...known, leader, leaderEpoch, leaderUnknownSinceMs: undefined }),
+    });
     return true;
   }
 

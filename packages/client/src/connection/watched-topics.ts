@@ -22,7 +22,9 @@ export class WatchedTopics {
 
   /** With `create`, returns the topics that brokers may auto-create; otherwise all other watched topics. */
   namesToRequest(create: boolean): string[] {
-    return [...this.#topics].filter(([, watchers]) => [...watchers].some(({ shouldCreate }) => shouldCreate()) === create).map(([name]) => name);
+    return [...this.#topics]
+      .filter(([, watchers]) => [...watchers].some(({ shouldCreate }) => shouldCreate()) === create)
+      .map(([name]) => name);
   }
 
   /** Watches the topic until the returned function is called. That function returns whether it removed the topic's last watcher. */

@@ -1,6 +1,6 @@
 import type { TopicPartition } from "./api.ts";
 import { AssignedTopics } from "./assigned-topics.ts";
-import { findAssigned, isUnstable, startAdded, type AssignmentOptions } from "./assignment.ts";
+import { findAssigned, isUnstableOffsetError, setStartOfAddedPartitions, type AssignmentOptions } from "./assignment.ts";
 import { MissingTopics } from "./missing-topics.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
@@ -25,7 +25,7 @@ export class AssignedPartitions implements PartitionSource {
     this.partitions = new Partitions(options);
     this.#topics = new AssignedTopics(cluster, settings.assignments);
     this.#missing = new MissingTopics(cluster.host.clock, cluster.logger);
-    signal.addEventListener("abort", () => this.#topics.end(), { once: true });
+    signal.addEventListener("abort", () => this.#topics.unwatch(), { once: true });
   }
 
   /** @throws ConsumeError when a topic or partition does not exist; ProtocolError when no broker can be reached */
@@ -49,8 +49,8 @@ export class AssignedPartitions implements PartitionSource {
         if (closing.aborted) break;
         if (settings.untilEnd) throw error;
         // The loop waits for a missing topic, or for an open transaction that commits the group's offsets. Every other error is rethrown.
-        if (!isUnstable(error)) this.#missing.report(error);
-        await this.partitions.woken(MISSING_TOPIC_RETRY_MS);
+        if (!isUnstableOffsetError(error)) this.#missing.logOrRethrow(error);
+        await this.partitions.waitForWake(MISSING_TOPIC_RETRY_MS);
       }
     }
     return await this.partitions.next(signal);
@@ -66,7 +66,7 @@ export class AssignedPartitions implements PartitionSource {
     this.#topics.watch();
     let found: readonly Partition[] = [];
     try {
-      const { topics, partitions } = await findAssigned(this.#options, (name) => this.#missing.has(name));
+      const { topics, partitions } = await findAssigned(this.#options, (name) => this.#missing.wasMissing(name));
       this.#options.signal.throwIfAborted();
       found = partitions;
       this.partitions.add(found);
@@ -74,7 +74,7 @@ export class AssignedPartitions implements PartitionSource {
       this.#topics.start(topics, () => this.#metadataChanged());
     } catch (error) {
       this.partitions.remove(found);
-      this.#topics.end();
+      this.#topics.unwatch();
       throw error;
     }
     this.partitions.start(found);
@@ -84,17 +84,17 @@ export class AssignedPartitions implements PartitionSource {
   #metadataChanged(): void {
     const deleted = this.#topics.deletedError();
     if (deleted !== null) this.partitions.setFailure(deleted);
-    else if (!this.#options.settings.untilEnd) for (const added of this.#topics.added(this.partitions.all)) void this.#add(added);
+    else if (!this.#options.settings.untilEnd) for (const added of this.#topics.newPartitions(this.partitions.all)) void this.#add(added);
     this.partitions.leadersMayHaveMoved();
   }
 
   async #add(added: readonly Partition[]): Promise<void> {
     this.partitions.add(added);
     try {
-      await startAdded(this.#options, added);
+      await setStartOfAddedPartitions(this.#options, added);
       this.partitions.start(added);
     } catch (error) {
-      for (const partition of added) this.partitions.failed(partition, "REQUEST_TIMED_OUT", error);
+      for (const partition of added) this.partitions.failPartition(partition, "REQUEST_TIMED_OUT", error);
     }
   }
 }

@@ -42,7 +42,7 @@ export class AssignedTopics {
 
   /** Returns new partitions, in one list for each topic that is assigned as a whole.
    * @param consumed the partitions that are consumed already */
-  *added(consumed: readonly Partition[]): Generator<Partition[]> {
+  *newPartitions(consumed: readonly Partition[]): Generator<Partition[]> {
     for (const name of this.#ids.keys()) {
       const info = this.#cluster.metadata.topic(name);
       const whole = this.#assignments.find((each) => each.name === name && each.partition === null);
@@ -53,7 +53,7 @@ export class AssignedTopics {
     }
   }
 
-  end(): void {
+  unwatch(): void {
     for (const unsubscribe of this.#unsubscribers.splice(0)) unsubscribe();
   }
 }

@@ -54,7 +54,7 @@ export async function findAssigned(
     }
     return { topics, partitions };
   } catch (error) {
-    const isTimeout = limit.signal.aborted && !signal.aborted && !isUnstable(error);
+    const isTimeout = limit.signal.aborted && !signal.aborted && !isUnstableOffsetError(error);
     throw isTimeout ? timeoutError(cluster, settings, error) : error;
   } finally {
     limit.cancel();
@@ -62,12 +62,12 @@ export async function findAssigned(
 }
 
 /** Whether partitions could not begin because an open transaction is about to commit other offsets for them (KIP-447). */
-export function isUnstable(error: unknown): boolean {
+export function isUnstableOffsetError(error: unknown): boolean {
   return error instanceof ProtocolError && error.error === "UNSTABLE_OFFSET_COMMIT";
 }
 
 /** Sets the start of partitions that were added to a topic later: at their beginning, so that no record is missed. */
-export async function startAdded(options: AssignmentOptions, partitions: readonly Partition[]): Promise<void> {
+export async function setStartOfAddedPartitions(options: AssignmentOptions, partitions: readonly Partition[]): Promise<void> {
   const partitionsToStart = partitions.map((partition) => ({ partition, start: null }));
   await startAtBeginning(options, partitionsToStart);
 }
@@ -131,7 +131,7 @@ async function setStarts(
  * @throws ProtocolError UNSTABLE_OFFSET_COMMIT if a transaction is still open when the signal aborts */
 async function loadCommitted(cluster: Cluster, commits: Commits, partitions: readonly Partition[], signal: AbortSignal): Promise<void> {
   for (;;) {
-    await commits.update(partitions, { signal });
+    await commits.refreshCommitted(partitions, { signal });
     try {
       return commits.requireStable(partitions);
     } catch (unstable) {

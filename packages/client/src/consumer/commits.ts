@@ -22,12 +22,12 @@ interface OffsetWithEpoch extends OffsetToStore {
 /** The group member in whose name offsets are committed. */
 export interface Committer {
   /** How often the group has removed the member, which then loses its partitions. Offsets read before a removal must not be committed after it. */
-  readonly losses: number;
+  readonly removalCount: number;
   /** Returns the member id and epoch for a commit request.
    * @throws GroupError while the consumer is not a member */
   identity(): pb.GroupMember;
   /** Resolves once the member has an epoch other than `epoch`. */
-  epochAfter(epoch: number, signal: AbortSignal): Promise<void>;
+  waitForEpochChange(epoch: number, signal: AbortSignal): Promise<void>;
 }
 
 /** Commits offsets of a group. The requests are sent one after the other, so that an older offset never overwrites a newer one. */
@@ -63,7 +63,7 @@ export class Commits {
   /** Adds offsets to the producer's transaction; they take effect when it commits. Nothing else may commit for these partitions meanwhile.
    * @returns a function to call once the transaction is committed
    * @throws like {@link store} */
-  async storeWithin(producer: pb.TransactionalProducer, offsets: readonly OffsetToStore[]): Promise<() => void> {
+  async storeInTransaction(producer: pb.TransactionalProducer, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     await this.#store(withEpochs, {}, producer);
     return () => {
@@ -77,7 +77,7 @@ export class Commits {
   }
 
   /** Runs a transaction that commits offsets. Automatic commits pause meanwhile, because they could overwrite its offsets with older ones. */
-  async during(transaction: () => Promise<void>): Promise<void> {
+  async runTransaction(transaction: () => Promise<void>): Promise<void> {
     this.#inTransaction = true;
     try {
       await this.#lastCommit;
@@ -105,7 +105,7 @@ export class Commits {
   }
 
   /** Reads the committed offsets into the partitions, and whether an open transaction may replace them. */
-  async update(partitions: readonly Partition[], limits: CallLimits): Promise<void> {
+  async refreshCommitted(partitions: readonly Partition[], limits: CallLimits): Promise<void> {
     const nowMs = this.#cluster.host.clock.monotonicMs();
     for (const [partition, { offset, leaderEpoch, pending }] of await this.#fetch(partitions, limits)) {
       partition.noteCommitted(offset, leaderEpoch);
@@ -153,14 +153,14 @@ export class Commits {
   }
 
   /** Calls `run` every `intervalMs` until {@link stopTimer}. `run` must not reject. */
-  every(intervalMs: number, run: () => Promise<void>): void {
+  startTimer(intervalMs: number, run: () => Promise<void>): void {
     this.#timer = this.#cluster.host.clock.after(
       intervalMs,
-      () => void run().then(() => this.#timer !== null && this.every(intervalMs, run)),
+      () => void run().then(() => this.#timer !== null && this.startTimer(intervalMs, run)),
     );
   }
 
-  stop(): void {
+  stopTimer(): void {
     this.#timer?.cancel();
     this.#timer = null;
   }
@@ -195,14 +195,11 @@ export class Commits {
   /** Sends a commit, and retries it with the new member epoch after STALE_MEMBER_EPOCH. */
   async #commit(commit: Omit<pb.CommitOffsetsCall, "member">, limits: CallLimits): Promise<pb.CommitOffsetsAnswer> {
     const { committer } = this;
-    const removalsAtStart = committer?.losses;
+    const removalsAtStart = committer?.removalCount;
     for (;;) {
       const member = committer?.identity();
-      if (committer?.losses !== removalsAtStart)
-        throw new ProtocolError(
-          "UNKNOWN_MEMBER_ID",
-          `Group "${this.#group}" removed this consumer before its offsets were committed`,
-        );
+      if (committer?.removalCount !== removalsAtStart)
+        throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${this.#group}" removed this consumer before its offsets were committed`);
       const isStale = (error: ErrorName): boolean => member !== undefined && error === "STALE_MEMBER_EPOCH";
       try {
         const answer = await this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member } }, limits);
@@ -212,7 +209,7 @@ export class Commits {
       }
       const limit = deadline(this.#cluster.host.clock, this.#cluster.requestTimeoutMs, "Waiting for the group's new epoch", limits.signal);
       try {
-        await committer?.epochAfter(member?.generation ?? 0, limit.signal);
+        await committer?.waitForEpochChange(member?.generation ?? 0, limit.signal);
       } finally {
         limit.cancel();
       }

@@ -73,9 +73,9 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       count: this.#settings.count,
       closing: this.#closing.signal,
       signal: options.signal,
-      onRead: (isActive) => this.#groupPartitions?.setRead(isActive),
+      onActiveChange: (isActive) => this.#groupPartitions?.setReaderActive(isActive),
       onFenced: (transactionalId) => this.#groupPartitions?.takeOver(transactionalId),
-      finished: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
+      finishClose: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
     });
     const { signal } = options;
     const stopListening = signal === undefined ? null : onAbort(signal, () => void this.close());
@@ -83,7 +83,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       stopListening?.();
       onClosed(this);
     };
-    if (this.#settings.autoCommit) this.#commits?.every(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
+    if (this.#settings.autoCommit) this.#commits?.startTimer(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
     if (signal?.aborted) void this.close();
   }
 
@@ -152,7 +152,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * @internal
    * @throws GroupError when it is no longer a member */
   async confirmMembership(): Promise<void> {
-    await this.#groupPartitions?.confirm();
+    await this.#groupPartitions?.confirmMembership();
   }
 
   /** Makes the group assign partitions by tasks, if the cluster can. A task is one partition number across all topics of a stream stage. A task stays with
@@ -173,7 +173,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * each record when it needs it. Must be called before reading begins; the topics must have no codecs.
    * @internal */
   unread(): Consumer<UnreadBatch> {
-    this.#source.partitions.leaveUnread();
+    this.#source.partitions.enableLazyDecoding();
     return this as unknown as Consumer<UnreadBatch>;
   }
 
@@ -235,7 +235,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
     const offsetsToStore = await this.#offsetsToStore(offsets);
-    return offsetsToStore.length === 0 ? null : await commits.storeWithin(producer, offsetsToStore);
+    return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(producer, offsetsToStore);
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
@@ -248,8 +248,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         `Cannot commit offset ${offset} of ${found.label}: records up to ${found.position} (exclusive) have been delivered`,
       );
     });
-    const { lost } = this.#reader;
-    if (offsets === undefined && lost !== null) throw partitionLostError(this.#settings.group ?? "", lost.label);
+    const { lostPartition } = this.#reader;
+    if (offsets === undefined && lostPartition !== null) throw partitionLostError(this.#settings.group ?? "", lostPartition.label);
     // In a parallel run, records before `position` may be unfinished. An offset of -1 means that the partition has no start yet.
     const field = this.#reader.parallel ? "processed" : "position";
     return chosen ?? partitions.all.flatMap((each) => (each[field] < 0 ? [] : { partition: each, offset: each[field] }));
@@ -311,7 +311,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   async #close(): Promise<void> {
-    this.#commits?.stop();
+    this.#commits?.stopTimer();
     this.#closing.abort(new ClosedError("go on consuming", "this consumer"));
     const isProcessing = this.#source.partitions.all.some(({ processing }) => processing.isActive);
     const committed = this.#commitLast();

@@ -1,11 +1,11 @@
 import type { Codecs } from "@ottla/host";
-import { openBatch, type RecordPlaces, view } from "@ottla/protocol";
+import { openBatch, type RecordCursor, view } from "@ottla/protocol";
 import { RecordDecodeError } from "../errors.ts";
 import type { Codec } from "../topic/codec.ts";
 import type { ReceivedRecord } from "./api.ts";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "./partition.ts";
 import { bufferView, headerBuffers, Received } from "./record.ts";
-import { corruptBatch, UnreadBatch } from "./unread-batch.ts";
+import { corruptBatchError, UnreadBatch } from "./unread-batch.ts";
 
 /** Small batches are decoded together until there are this many records. */
 const MIN_RECORDS = 500;
@@ -38,7 +38,7 @@ export async function decodeNext(partition: Partition, codecs: Codecs, isLazy: b
     for (const record of decoded) records.push(record);
     count += batch.header.recordCount;
   } while (count < MIN_RECORDS);
-  return { cursor: { partition, generation, records, index: 0, nextOffset, highWatermark: partition.end }, bytes };
+  return { cursor: { partition, generation, records, index: 0, nextOffset, highWatermark: partition.recordsEndOffset }, bytes };
 }
 
 /** Decodes the key and value of a record with the codecs of its topic.
@@ -80,12 +80,12 @@ async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch
     if (isLazy) return [new UnreadBatch(partition, header, places) as unknown as RawRecord];
     return toRecords(partition, header.leaderEpoch, places);
   } catch (cause) {
-    throw corruptBatch(partition, header, cause);
+    throw corruptBatchError(partition, header, cause);
   }
 }
 
 /** Creates the records of a batch that are to be delivered: the batch may begin before the partition's position, and extend beyond its end offset. */
-function toRecords({ topic, partition, codecs, position, endOffset }: Partition, leaderEpoch: number, places: RecordPlaces): RawRecord[] {
+function toRecords({ topic, partition, codecs, position, endOffset }: Partition, leaderEpoch: number, places: RecordCursor): RawRecord[] {
   const records: RawRecord[] = [];
   // Codecs get a Uint8Array, because its `slice` makes a copy and that of a Buffer does not.
   const makeView = codecs === null ? bufferView : view;

@@ -36,10 +36,10 @@ export class DeliveryTracker {
   }
 
   /** The partition of the record or batch in progress, if the group gave it to another consumer meanwhile. */
-  get lost(): Partition | null {
+  get lostPartition(): Partition | null {
     const partition = this.#processing;
     // The signal aborts as soon as the group revokes the partition. The generation rises when the partition is actually removed.
-    return partition !== null && partition.leaving.aborted && this.#unfinished?.cursor.generation !== partition.generation
+    return partition !== null && partition.revokedSignal.aborted && this.#unfinished?.cursor.generation !== partition.generation
       ? partition
       : null;
   }
@@ -51,7 +51,7 @@ export class DeliveryTracker {
   }
 
   /** Keeps only the first `count` records of the batch in progress. The others are delivered again. */
-  shorten(count: number): void {
+  truncateBatch(count: number): void {
     const { cursor, fromIndex, fromOffset } = this.#unfinished ?? {};
     if (cursor === undefined || fromIndex === undefined || fromOffset === undefined) return;
     const last = cursor.records[fromIndex + count - 1];
@@ -88,7 +88,7 @@ export class DeliveryTracker {
 
   /** Returns the next record if one is available without waiting.
    * @throws RecordDecodeError; the record stays the next one */
-  record(): AnyRecord | undefined {
+  nextRecord(): AnyRecord | undefined {
     const cursor = this.#currentCursor();
     const raw = cursor?.records[cursor.index];
     if (cursor === undefined || raw === undefined) return undefined;
@@ -99,7 +99,7 @@ export class DeliveryTracker {
 
   /** Returns all records of one partition that are available without waiting.
    * @throws RecordDecodeError when the first of them cannot be read */
-  batch(): ConsumerBatch<AnyRecord> | undefined {
+  nextBatch(): ConsumerBatch<AnyRecord> | undefined {
     const cursor = this.#currentCursor();
     if (cursor === undefined) return undefined;
     const { partition, index, highWatermark } = cursor;
@@ -113,7 +113,7 @@ export class DeliveryTracker {
   /** Waits for records.
    * @returns false at the end, or when the signal has aborted
    * @throws ConsumeError */
-  async fill(signal?: AbortSignal): Promise<boolean> {
+  async waitForRecords(signal?: AbortSignal): Promise<boolean> {
     if (this.#budget.left <= 0) return false;
     this.#cursor = await this.#source.next(signal);
     return this.#cursor !== null;

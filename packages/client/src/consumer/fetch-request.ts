@@ -30,7 +30,7 @@ export function fetchRequest(
       maxBytes: maxPartitionBytes,
       leaderEpoch: cluster.metadata.partition(each.topic.id, each.partition)?.leaderEpoch ?? -1,
       lastEpoch: lastEpoch(each),
-      fromLeader: each.fetching.readReplica.isAvoided(nowMs),
+      fromLeader: each.fetchState.readReplica.mustFetchFromLeader(nowMs),
     })),
   };
 }

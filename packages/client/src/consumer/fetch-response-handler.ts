@@ -3,7 +3,7 @@ import { errorName, uuidFromBytes, type pb } from "@ottla/protocol";
 import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { type ConsumeError } from "../errors.ts";
-import { bufferBatches, reactionTo } from "./fetched-partition.ts";
+import { bufferBatches, reactionToFetchError } from "./fetched-partition.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
@@ -19,13 +19,13 @@ export interface FetchResponseHandlerOptions {
   readonly cluster: Cluster;
   readonly settings: Pick<ConsumerSettings, "isolation">;
   /** Called when the partition has records to deliver, or has reached its end. */
-  readonly arrived: (partition: Partition) => void;
-  readonly outOfRange: (partition: Partition) => void;
+  readonly onArrived: (partition: Partition) => void;
+  readonly onOutOfRange: (partition: Partition) => void;
   /** Called when the log was truncated at `offset`, and has lost records that this consumer had read (KIP-320). */
-  readonly diverged: (partition: Partition, offset: number) => void;
-  readonly failed: (partition: Partition, error: ConsumeError) => void;
+  readonly onDiverged: (partition: Partition, offset: number) => void;
+  readonly onFailed: (partition: Partition, error: ConsumeError) => void;
   /** Called with the number of bytes that were added to the buffer. */
-  readonly buffered: (bytes: number) => void;
+  readonly onBuffered: (bytes: number) => void;
 }
 
 /** Handles the result of every fetch: buffers records, and retries or fails partitions with errors. */
@@ -41,13 +41,13 @@ export class FetchResponseHandler {
     const sentByKey = new Map(sent.map((each) => [`${each.partition.topic.id}-${each.partition.partition}`, each]));
     for (const answer of response.partitions) {
       const { partition, token } = sentByKey.get(`${uuidFromBytes(answer.topicId)}-${answer.partition}`) ?? {};
-      if (partition === undefined || partition.fetching.token !== token) continue;
-      partition.fetching.node = null;
+      if (partition === undefined || partition.fetchState.token !== token) continue;
+      partition.fetchState.node = null;
       if (answer.errorCode === 0) this.#onPartitionData(partition, answer);
       else this.#onPartitionError(partition, answer);
     }
     // Partitions that are missing from the response are marked as not in flight too, so that they are fetched again.
-    for (const { partition, token } of sent) if (partition.fetching.token === token) partition.fetching.node = null;
+    for (const { partition, token } of sent) if (partition.fetchState.token === token) partition.fetchState.node = null;
   }
 
   onError(sent: readonly SentPartition[], error: unknown): void {
@@ -55,54 +55,55 @@ export class FetchResponseHandler {
     cluster.logger.warn({ error: messageOf(error) }, "a fetch failed; trying again");
     cluster.metadata.requestRefresh();
     for (const { partition, token } of sent) {
-      const { fetching } = partition;
-      if (fetching.token !== token) continue;
-      fetching.drop();
+      const { fetchState } = partition;
+      if (fetchState.token !== token) continue;
+      fetchState.drop();
       // After a failure of a preferred read replica, the leader is asked without a delay.
-      if (!fetching.readReplica.abandon(cluster.host.clock.monotonicMs())) this.delay(partition);
+      if (!fetchState.readReplica.abandon(cluster.host.clock.monotonicMs())) this.backOff(partition);
     }
   }
 
   /** Delays the next fetch of the partition.
    * @returns the monotonic time of the next attempt */
-  delay(partition: Partition): number {
+  backOff(partition: Partition): number {
     const { clock, random } = this.#options.cluster.host;
-    const { fetching, topic, partition: number } = partition;
-    fetching.failedUnder = this.#options.cluster.metadata.leadership(topic.id, number);
-    fetching.retryAtMs = clock.monotonicMs() + backoffMs(random, ++fetching.failures, RETRY);
-    return fetching.retryAtMs;
+    const { fetchState, topic, partition: number } = partition;
+    fetchState.leadershipAtFailure = this.#options.cluster.metadata.leadership(topic.id, number);
+    fetchState.retryAtMs = clock.monotonicMs() + backoffMs(random, ++fetchState.failures, RETRY);
+    return fetchState.retryAtMs;
   }
 
   #onPartitionData(partition: Partition, answer: pb.FetchedPartition): void {
     const { metadata, host } = this.#options.cluster;
-    if (answer.preferredReplica !== undefined) return partition.fetching.readReplica.use(answer.preferredReplica, host.clock.monotonicMs());
+    if (answer.preferredReplica !== undefined)
+      return partition.fetchState.readReplica.use(answer.preferredReplica, host.clock.monotonicMs());
     const cached = metadata.partition(partition.topic.id, partition.partition);
     // The broker does not know yet that it no longer leads. Its answer may contain records that the new leader does not have.
     if (cached !== undefined && answer.leaderEpoch >= 0 && answer.leaderEpoch < cached.leaderEpoch) {
-      this.delay(partition);
+      this.backOff(partition);
       return metadata.requestRefresh();
     }
-    if (answer.divergesAt !== undefined) return this.#options.diverged(partition, answer.divergesAt);
+    if (answer.divergesAt !== undefined) return this.#options.onDiverged(partition, answer.divergesAt);
     // The consumer started beyond the offset at which it is to stop. This fetch only checked the log for truncation, so nothing is buffered.
     if (partition.startsBeyondEnd) {
       partition.startsBeyondEnd = false;
-      return this.#options.arrived(partition);
+      return this.#options.onArrived(partition);
     }
     const { bytes, error } = bufferBatches(partition, answer, this.#options.settings.isolation);
-    this.#options.buffered(bytes);
-    if (error !== null) this.#options.failed(partition, error);
-    if (partition.ready || partition.exhausted) this.#options.arrived(partition);
+    this.#options.onBuffered(bytes);
+    if (error !== null) this.#options.onFailed(partition, error);
+    if (partition.ready || partition.isFullyFetched) this.#options.onArrived(partition);
   }
 
   #onPartitionError(partition: Partition, answer: pb.FetchedPartition): void {
-    const { cluster, outOfRange, failed } = this.#options;
+    const { cluster, onOutOfRange, onFailed } = this.#options;
     // Only the leader knows whether an offset is out of range, or a partition cannot be read at all.
-    if (partition.fetching.readReplica.abandon(cluster.host.clock.monotonicMs()))
-      return cluster.metadata.hint(partition.topic.id, partition.partition, answer.leader);
-    const reaction = reactionTo(partition, answer, cluster.host.clock.monotonicMs(), cluster.logger);
-    if (reaction === "out-of-range") return outOfRange(partition);
-    if (reaction !== "retry") return failed(partition, reaction);
-    this.delay(partition);
-    cluster.metadata.hint(partition.topic.id, partition.partition, answer.leader);
+    if (partition.fetchState.readReplica.abandon(cluster.host.clock.monotonicMs()))
+      return cluster.metadata.applyLeaderHint(partition.topic.id, partition.partition, answer.leader);
+    const reaction = reactionToFetchError(partition, answer, cluster.host.clock.monotonicMs(), cluster.logger);
+    if (reaction === "out-of-range") return onOutOfRange(partition);
+    if (reaction !== "retry") return onFailed(partition, reaction);
+    this.backOff(partition);
+    cluster.metadata.applyLeaderHint(partition.topic.id, partition.partition, answer.leader);
   }
 }

@@ -12,9 +12,9 @@ export class FetchState {
   /** How many fetches have failed in a row. */
   failures = 0;
   /** The leader and its epoch at the last failure: a new leader is tried without waiting. */
-  failedUnder: string | null = null;
+  leadershipAtFailure: string | null = null;
   /** The monotonic time at which the current series of storage errors began. */
-  storageFailsSinceMs: number | null = null;
+  storageErrorsSinceMs: number | null = null;
 
   /** Called when a fetch is sent.
    * @returns its token */
@@ -25,13 +25,13 @@ export class FetchState {
 
   succeeded(): void {
     this.failures = 0;
-    this.storageFailsSinceMs = null;
+    this.storageErrorsSinceMs = null;
   }
 
   /** Abandons the fetch in flight, so that its response is ignored. */
   drop(): void {
     this.token++;
     this.node = null;
-    this.storageFailsSinceMs = null;
+    this.storageErrorsSinceMs = null;
   }
 }

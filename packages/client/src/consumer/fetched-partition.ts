@@ -23,7 +23,7 @@ export function bufferBatches(
 ): { bytes: number; error: ConsumeError | null } {
   const before = partition.bufferedBytes;
   let error: ConsumeError | null = null;
-  partition.fetching.succeeded();
+  partition.fetchState.succeeded();
   partition.highWatermark = isolation === 1 ? answer.lastStableOffset : answer.highWatermark;
   const aborted = new AbortedRecords(answer.aborted);
   try {
@@ -32,14 +32,14 @@ export function bufferBatches(
       if (header.lastOffset < partition.fetchOffset) continue;
       // `endOffset` is where this consumer stops (`until: "end"`). Later batches are not buffered: they would count as processed without being delivered.
       if (partition.endOffset !== null && header.baseOffset >= partition.endOffset) {
-        partition.passOver(partition.endOffset, -1);
+        partition.skipGap(partition.endOffset, -1);
         break;
       }
       if (isAborted || header.isControl || header.recordCount === 0) {
-        partition.passOver(header.lastOffset + 1, header.leaderEpoch);
+        partition.skipGap(header.lastOffset + 1, header.leaderEpoch);
         continue;
       }
-      partition.fetched(header.lastOffset + 1, header.leaderEpoch);
+      partition.advanceFetchOffset(header.lastOffset + 1, header.leaderEpoch);
       partition.batches.push({ header, bytes });
       partition.bufferedBytes += bytes.length;
     }
@@ -52,7 +52,7 @@ export function bufferBatches(
 
 /** Decides how to react to the error of a fetched partition.
  * @returns the error with which the partition fails, or how it continues */
-export function reactionTo(
+export function reactionToFetchError(
   partition: Partition,
   { errorCode, errorMessage }: pb.FetchedPartition,
   nowMs: number,
@@ -67,17 +67,17 @@ export function reactionTo(
       partition.partition,
       `Cannot fetch ${partition.label} from offset ${partition.fetchOffset}: ${text}`,
     );
-  const { fetching } = partition;
+  const { fetchState } = partition;
   if (error === "KAFKA_STORAGE_ERROR") {
-    if (fetching.storageFailsSinceMs === null) {
-      fetching.storageFailsSinceMs = nowMs;
+    if (fetchState.storageErrorsSinceMs === null) {
+      fetchState.storageErrorsSinceMs = nowMs;
       const { topic, partition: number, fetchOffset: offset } = partition;
       logger.warn({ topic: topic.name, partition: number, offset, error: why }, "the broker cannot read the partition; trying again");
     }
-    if (nowMs - fetching.storageFailsSinceMs < STORAGE_RETRY_MS) return "retry";
+    if (nowMs - fetchState.storageErrorsSinceMs < STORAGE_RETRY_MS) return "retry";
     return failed(`${why} (this error has lasted ${STORAGE_RETRY_MS / 1000} s; seek past this offset to continue)`);
   }
-  fetching.storageFailsSinceMs = null;
+  fetchState.storageErrorsSinceMs = null;
   if (error === "OFFSET_OUT_OF_RANGE") return "out-of-range";
   return (errors[error].retriable && error !== "CORRUPT_MESSAGE") || retriedForFetch.has(error) ? "retry" : failed(why);
 }

@@ -19,11 +19,11 @@ export interface FetcherOptions {
   readonly cluster: Cluster;
   readonly settings: ConsumerSettings;
   /** Called when the partition has records to deliver, or has reached its end. */
-  readonly arrived: (partition: Partition) => void;
-  readonly outOfRange: (partition: Partition) => void;
+  readonly onArrived: (partition: Partition) => void;
+  readonly onOutOfRange: (partition: Partition) => void;
   /** Called when the log was truncated at `offset`, and has lost records that this consumer had read (KIP-320). */
-  readonly diverged: (partition: Partition, offset: number) => void;
-  readonly failed: (partition: Partition, error: ConsumeError) => void;
+  readonly onDiverged: (partition: Partition, offset: number) => void;
+  readonly onFailed: (partition: Partition, error: ConsumeError) => void;
 }
 
 /** Prefetches the records of a consumer's partitions, up to `prefetchBytes`. The caught-up partitions of a broker share a few long polls. */
@@ -43,7 +43,7 @@ export class Fetcher {
 
   constructor(options: FetcherOptions) {
     this.#options = options;
-    this.#responses = new FetchResponseHandler({ ...options, buffered: (bytes) => (this.#bufferedBytes += bytes) });
+    this.#responses = new FetchResponseHandler({ ...options, onBuffered: (bytes) => (this.#bufferedBytes += bytes) });
   }
 
   add(partitions: readonly Partition[]): void {
@@ -56,7 +56,7 @@ export class Fetcher {
   }
 
   /** Called when bytes have left the buffer. */
-  freed(bytes: number): void {
+  onBufferFreed(bytes: number): void {
     this.#bufferedBytes -= bytes;
     this.schedule();
   }
@@ -66,17 +66,17 @@ export class Fetcher {
     const { metadata } = this.#options.cluster;
     const nowMs = this.#options.cluster.host.clock.monotonicMs();
     for (const partition of this.#partitions) {
-      const { node, readReplica, failedUnder } = partition.fetching;
+      const { node, readReplica, leadershipAtFailure } = partition.fetchState;
       const leader = metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
       // A fetch from a preferred read replica is obsolete when that replica is down; a fetch from the leader, when another broker leads.
       const isObsolete = node === readReplica.node ? this.#isUnavailable(node) : leader >= 0 && leader !== node;
       if (node !== null && isObsolete) {
-        partition.fetching.drop();
+        partition.fetchState.drop();
         readReplica.abandon(nowMs);
       }
       const leadership = metadata.leadership(partition.topic.id, partition.partition);
       // The backoff ends at once if the leader or its epoch has changed since the last failure.
-      if (leadership !== null && leadership !== failedUnder) partition.fetching.retryAtMs = Number.NEGATIVE_INFINITY;
+      if (leadership !== null && leadership !== leadershipAtFailure) partition.fetchState.retryAtMs = Number.NEGATIVE_INFINITY;
     }
     this.schedule();
   }
@@ -102,8 +102,8 @@ export class Fetcher {
     const byNode = new Map<number, Partition[]>();
     let nextRetryMs = Number.POSITIVE_INFINITY;
     for (const partition of this.#partitions) {
-      const { readReplica, retryAtMs } = partition.fetching;
-      if (!partition.located || partition.stopped || partition.fetching.node !== null || partition.exhausted) continue;
+      const { readReplica, retryAtMs } = partition.fetchState;
+      if (!partition.hasFetchOffset || partition.stopped || partition.fetchState.node !== null || partition.isFullyFetched) continue;
       if (partition.bufferedBytes >= 2 * settings.maxPartitionBytes) continue;
       if (retryAtMs > nowMs) {
         nextRetryMs = Math.min(nextRetryMs, retryAtMs);
@@ -115,7 +115,7 @@ export class Fetcher {
       const node = readReplica.node ?? leader;
       if (node < 0 || cluster.connection(node) === undefined) {
         cluster.metadata.requestRefresh();
-        nextRetryMs = Math.min(nextRetryMs, this.#responses.delay(partition));
+        nextRetryMs = Math.min(nextRetryMs, this.#responses.backOff(partition));
       } else byNode.set(node, [...(byNode.get(node) ?? []), partition]);
     }
     for (const [node, partitions] of byNode) this.#fetchAll(node, partitions);
@@ -156,7 +156,7 @@ export class Fetcher {
     // These partitions come last next time, so that all get their turn.
     const fetching = new Set(partitions);
     this.#partitions = [...this.#partitions.filter((each) => !fetching.has(each)), ...partitions];
-    const sent = partitions.map((partition) => ({ partition, token: partition.fetching.begin(node) }));
+    const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
     const encode = (correlationId: number): Frame => [
       pb.FetchRequest.encode(fetchRequest(cluster, settings, correlationId, Math.max(1, maxBytes), partitions)),
     ];

@@ -7,7 +7,7 @@ export interface LoopIteratorOptions {
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
   /** Does the final commit of a closed consumer. Called once the last record is processed. */
-  readonly finished: () => Promise<void>;
+  readonly finishClose: () => Promise<void>;
   /** Interrupts a wait of `delivery` for records, so that it notices an aborted signal. */
   readonly wake: () => void;
   /** Called once, when the loop has ended. */
@@ -36,17 +36,17 @@ export class LoopIterator<T> implements AsyncIterator<T> {
     this.#options.wake();
     return this.#calls.run(async () => {
       const result = this.#end();
-      if (this.#options.closing.aborted) await this.#options.finished();
+      if (this.#options.closing.aborted) await this.#options.finishClose();
       return result;
     });
   }
 
   /** A field rather than a method, so that `next` does not allocate a closure per call. */
   readonly #next = (): IteratorResult<T> | Promise<IteratorResult<T>> => {
-    const { delivery, take, closing, finished } = this.#options;
+    const { delivery, take, closing, finishClose } = this.#options;
     delivery.finish();
     if (!this.#isOpen) return this.#end();
-    if (closing.aborted) return finished().then(() => this.#end());
+    if (closing.aborted) return finishClose().then(() => this.#end());
     try {
       const next = take();
       return next === undefined ? this.#wait() : toResult(next);
@@ -59,7 +59,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
   async #wait(): Promise<IteratorResult<T>> {
     const { delivery, take } = this.#options;
     try {
-      while (await delivery.fill(this.#exited.signal)) {
+      while (await delivery.waitForRecords(this.#exited.signal)) {
         const next = take();
         if (next !== undefined) return toResult(next);
       }

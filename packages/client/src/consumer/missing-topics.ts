@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "@ottla/host";
 import { ConsumeError } from "../errors.ts";
 
-export const REPEAT_MS = 60_000;
+export const MISSING_TOPIC_LOG_INTERVAL_MS = 60_000;
 
 /** The topics in a consumer's option `assign` that do not exist yet, and for which it waits. Each is logged at once and then every minute, because its
  * name may be misspelt. */
@@ -16,17 +16,17 @@ export class MissingTopics {
   }
 
   /** Whether the topic was missing when the consumer started. If so, all its records were written after that. */
-  has(name: string): boolean {
+  wasMissing(name: string): boolean {
     return this.#loggedMs.has(name);
   }
 
   /** Logs the missing topic that the error names.
    * @throws the error itself if it is not about a missing topic */
-  report(error: unknown): void {
+  logOrRethrow(error: unknown): void {
     if (!(error instanceof ConsumeError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION" || error.partition !== null) throw error;
     const { topic } = error;
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - (this.#loggedMs.get(topic) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return;
+    if (nowMs - (this.#loggedMs.get(topic) ?? Number.NEGATIVE_INFINITY) < MISSING_TOPIC_LOG_INTERVAL_MS) return;
     this.#loggedMs.set(topic, nowMs);
     logMissing(this.#logger, topic);
   }

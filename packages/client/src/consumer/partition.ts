@@ -36,7 +36,7 @@ export class Partition {
   /** The name for messages, such as `orders-0`. */
   readonly label: string;
   /** Whether the offset to fetch next is known. */
-  located = false;
+  hasFetchOffset = false;
   fetchOffset = -1;
   /** Whether `fetchOffset` was beyond `endOffset` from the start. One fetch is sent anyway, because only the leader can tell whether the log has lost
    * records. */
@@ -51,7 +51,7 @@ export class Partition {
   suspended = false;
   /** Backpressure: set while a `run` with concurrency has enough unfinished records of this partition, so that other partitions are delivered first. */
   heldBack = false;
-  readonly fetching = new FetchState();
+  readonly fetchState = new FetchState();
   readonly processing = new ProcessingState();
   /** The offset after the last record that this consumer may read, according to the last response. With `read_committed` and open transactions it is below the high watermark of
    * the log. */
@@ -115,24 +115,24 @@ export class Partition {
 
   /** Moves `fetchOffset` to `until`, after everything before it was fetched.
    * @param leaderEpoch -1 if unknown */
-  fetched(until: number, leaderEpoch: number): void {
+  advanceFetchOffset(until: number, leaderEpoch: number): void {
     this.#epochs.add(leaderEpoch, this.fetchOffset, this.processed);
     this.fetchOffset = until;
   }
 
   /** Skips the offsets from `fetchOffset` to `until`, which contain no record to deliver. If the reader has processed all earlier records, `processed` moves
    * to `until`: otherwise the lag of a partition that ends with a transaction would never be 0. */
-  passOver(until: number, leaderEpoch: number): void {
+  skipGap(until: number, leaderEpoch: number): void {
     if (until === this.fetchOffset) return;
     this.#gap = { from: this.#gap.until === this.fetchOffset ? this.#gap.from : this.fetchOffset, until };
-    this.fetched(until, leaderEpoch);
+    this.advanceFetchOffset(until, leaderEpoch);
     // Not a no-op: the setters move an offset that lies in the gap to the end of the gap.
     this.position = this.#position;
     this.processed = this.#processed;
   }
 
   /** The offset after the last record for the reader, according to the last response: transaction markers may follow it. */
-  get end(): number {
+  get recordsEndOffset(): number {
     return this.#gap.until === this.highWatermark ? this.#gap.from : this.highWatermark;
   }
 
@@ -147,23 +147,23 @@ export class Partition {
   }
 
   /** Whether everything up to the end offset has been fetched. */
-  get exhausted(): boolean {
-    return this.located && !this.startsBeyondEnd && this.endOffset !== null && this.fetchOffset >= this.endOffset;
+  get isFullyFetched(): boolean {
+    return this.hasFetchOffset && !this.startsBeyondEnd && this.endOffset !== null && this.fetchOffset >= this.endOffset;
   }
 
   /** Whether everything up to the end offset has been delivered. */
   get finished(): boolean {
-    return this.exhausted && this.batches.length === 0 && this.undelivered === null;
+    return this.isFullyFetched && this.batches.length === 0 && this.undelivered === null;
   }
 
   /** Called when the group revokes the partition: records in progress are finished, but no new ones are started. */
-  leave(): void {
+  revoke(): void {
     this.suspended = true;
     this.#revoked.abort();
   }
 
   /** Aborts when the group revokes the partition. */
-  get leaving(): AbortSignal {
+  get revokedSignal(): AbortSignal {
     return this.#revoked.signal;
   }
 
@@ -171,7 +171,7 @@ export class Partition {
    * @returns how many bytes that freed in the buffer */
   seek(offset: number): number {
     const freed = this.clearPosition();
-    this.located = true;
+    this.hasFetchOffset = true;
     this.fetchOffset = offset;
     this.#epochs.reset(offset, offset === this.committed ? this.#committed.leaderEpoch : -1);
     this.position = offset;
@@ -194,9 +194,9 @@ export class Partition {
     const freed = this.bufferedBytes;
     this.generation++;
     this.#gap = { from: -1, until: -1 };
-    this.fetching.drop();
-    this.fetching.retryAtMs = Number.NEGATIVE_INFINITY;
-    this.located = false;
+    this.fetchState.drop();
+    this.fetchState.retryAtMs = Number.NEGATIVE_INFINITY;
+    this.hasFetchOffset = false;
     this.startsBeyondEnd = false;
     this.batches.length = 0;
     this.bufferedBytes = 0;
@@ -212,9 +212,9 @@ export class Partition {
    * @returns how many bytes that freed in the buffer */
   reset(offset: number): number {
     if (offset < this.fetchOffset) return this.seek(offset);
-    this.located = true;
+    this.hasFetchOffset = true;
     this.startsBeyondEnd = false;
-    this.fetched(offset, -1);
+    this.advanceFetchOffset(offset, -1);
     if (this.batches.length === 0 && this.undelivered === null) this.skipTo(offset);
     return 0;
   }

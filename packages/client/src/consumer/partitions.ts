@@ -40,16 +40,16 @@ export class Partitions {
     this.#fetcher = new Fetcher({
       cluster,
       settings,
-      arrived: (partition) => {
+      onArrived: (partition) => {
         this.#ready.add(partition);
         // Wakes the reader only in the next turn of the event loop, so that the next fetch is sent before the reader occupies the thread.
         cluster.host.clock.soon(() => this.#wake());
       },
-      outOfRange: (partition) => void this.#reset(partition),
-      diverged: (partition, offset) => this.#truncated(partition, offset),
-      failed: (partition, error) => this.#fail(partition, error),
+      onOutOfRange: (partition) => void this.#reset(partition),
+      onDiverged: (partition, offset) => this.#truncated(partition, offset),
+      onFailed: (partition, error) => this.#fail(partition, error),
     });
-    this.#ready = new ReadyPartitions(cluster.host.codecs, (bytes) => this.#fetcher.freed(bytes));
+    this.#ready = new ReadyPartitions(cluster.host.codecs, (bytes) => this.#fetcher.onBufferFreed(bytes));
     const close = (): void => {
       this.#fetcher.close();
       this.#wake();
@@ -62,8 +62,8 @@ export class Partitions {
   }
 
   /** Makes the reader get batches that decode their records on demand. See {@link Consumer.unread}. */
-  leaveUnread(): void {
-    this.#ready.leavesUnread = true;
+  enableLazyDecoding(): void {
+    this.#ready.decodesLazily = true;
   }
 
   /** Whether every partition has been delivered up to its end offset (`until: "end"`). */
@@ -97,8 +97,8 @@ export class Partitions {
     this.#all = this.#all.filter((partition) => !removed.has(partition));
     this.#fetcher.remove(removed);
     for (const partition of partitions) {
-      partition.leave();
-      this.#fetcher.freed(partition.clearPosition());
+      partition.revoke();
+      this.#fetcher.onBufferFreed(partition.clearPosition());
     }
     this.onChange();
     this.#wake();
@@ -132,7 +132,7 @@ export class Partitions {
   }
 
   /** Resolves when records arrive, the partitions change or {@link wake} is called, at the latest after `withinMs`. */
-  async woken(withinMs: number): Promise<void> {
+  async waitForWake(withinMs: number): Promise<void> {
     const { clock } = this.#options.cluster.host;
     await new Promise<void>((resolve) => {
       const timer = clock.after(withinMs, resolve);
@@ -148,16 +148,16 @@ export class Partitions {
     const { partition } = cursor;
     if (cursor.generation !== partition.generation || cursor.index >= cursor.records.length) return;
     partition.undelivered = cursor;
-    this.arrived(partition);
+    this.markReady(partition);
   }
 
   /** Delivers the records of the partition again from `offset` on, because the reader did not process them. */
   rewind(partition: Partition, offset: number): void {
-    this.#fetcher.freed(partition.rewind(offset));
+    this.#fetcher.onBufferFreed(partition.rewind(offset));
   }
 
   /** Called when the partition may have records to deliver. */
-  arrived(partition: Partition): void {
+  markReady(partition: Partition): void {
     this.#ready.add(partition);
     this.#wake();
   }
@@ -187,7 +187,7 @@ export class Partitions {
     for (const { topic, partition } of chosen ?? []) this.#pausedByLabel.set(`${topic}-${partition}`, paused);
     for (const partition of present ?? this.#all) {
       partition.paused = paused;
-      if (!paused) this.arrived(partition);
+      if (!paused) this.markReady(partition);
     }
     if (!paused) this.onChange();
     this.#fetcher.schedule();
@@ -196,7 +196,7 @@ export class Partitions {
   /** Discards the fetched records of the partitions, and continues at the targets.
    * @throws ConsumeError */
   async seek(targets: readonly PartitionTarget[]): Promise<void> {
-    for (const { partition } of targets) this.#fetcher.freed(partition.clearPosition());
+    for (const { partition } of targets) this.#fetcher.onBufferFreed(partition.clearPosition());
     await this.locate(targets);
   }
 
@@ -207,7 +207,7 @@ export class Partitions {
     const { cluster, settings, signal } = this.#options;
     for (const [partition, offset] of await locate(cluster, targets, settings.isolation, signal)) {
       if (partition.generation !== generations.get(partition)) continue;
-      this.#fetcher.freed(partition.seek(offset));
+      this.#fetcher.onBufferFreed(partition.seek(offset));
       this.start([partition]);
     }
     this.#wake();
@@ -219,7 +219,7 @@ export class Partitions {
   }
 
   /** Stops the partition with an error. A seek clears it. */
-  failed(partition: Partition, kind: ErrorName, error: unknown): void {
+  failPartition(partition: Partition, kind: ErrorName, error: unknown): void {
     const { topic, partition: number } = partition;
     this.#fail(partition, error instanceof ConsumeError ? error : new ConsumeError(kind, topic.name, number, messageOf(error), error));
   }
@@ -228,7 +228,7 @@ export class Partitions {
   async #reset(partition: Partition): Promise<void> {
     const { cluster, settings, signal } = this.#options;
     const { generation, fetchOffset, topic, partition: number } = partition;
-    partition.located = false;
+    partition.hasFetchOffset = false;
     try {
       const leadership = cluster.metadata.leadership(topic.id, number);
       const { leader = -1 } = cluster.metadata.partition(topic.id, number) ?? {};
@@ -237,13 +237,13 @@ export class Partitions {
       await abortable(cluster.metadata.refreshWithout(leader), signal).catch(() => {});
       const offset = await resetOffset(cluster, partition, settings.offsetReset, settings.isolation, signal);
       if (partition.generation !== generation) return;
-      this.#fetcher.freed(partition.reset(offset));
+      this.#fetcher.onBufferFreed(partition.reset(offset));
       // The offset is in range and the leader is unchanged. So the fetch failed only because the leader does not know the epoch of the last fetched record.
       if (offset === fetchOffset && cluster.metadata.leadership(topic.id, number) === leadership) partition.forgetEpochs();
       this.#wake();
     } catch (error) {
       if (signal.aborted || partition.generation !== generation) return;
-      this.failed(partition, "OFFSET_OUT_OF_RANGE", error);
+      this.failPartition(partition, "OFFSET_OUT_OF_RANGE", error);
     }
   }
 
@@ -267,12 +267,12 @@ export class Partitions {
         "the cluster has lost records that were already read; continuing with the records that replaced them",
       );
     // The seek discards the buffer, so it goes back to `position` if records before `offset` are not delivered yet.
-    this.#fetcher.freed(partition.seek(Math.min(offset, partition.position)));
+    this.#fetcher.onBufferFreed(partition.seek(Math.min(offset, partition.position)));
     this.#wake();
   }
 
   #fail(partition: Partition, error: ConsumeError): void {
-    partition.located = false;
+    partition.hasFetchOffset = false;
     partition.failure = error;
     this.#ready.addFailed(partition);
     this.#wake();

@@ -15,7 +15,7 @@ export class PreferredReadReplica {
   }
 
   /** Whether the leader must answer itself instead of naming a replica again. */
-  isAvoided(nowMs: number): boolean {
+  mustFetchFromLeader(nowMs: number): boolean {
     return nowMs < this.#fromLeaderUntilMs;
   }
 

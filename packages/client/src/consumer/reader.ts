@@ -25,11 +25,11 @@ export interface ReaderOptions {
   /** The signal of the caller, which closes the consumer too. */
   readonly signal: AbortSignal | undefined;
   /** Called when a loop or `run` begins and ends. */
-  readonly onRead: (isActive: boolean) => void;
+  readonly onActiveChange: (isActive: boolean) => void;
   /** Called by `runExactlyOnce` once every former process with the same transactional id is fenced. */
   readonly onFenced: (transactionalId: string) => void;
   /** Does the final commit of a closed consumer. Called once the last record is processed. */
-  readonly finished: () => Promise<void>;
+  readonly finishClose: () => Promise<void>;
 }
 
 /** Implements the ways to read from a consumer: `for await` loops, `run` and `runExactlyOnce`. Only one of them may be active at a time. */
@@ -58,8 +58,8 @@ export class Reader<R> {
   }
 
   /** The partition of the record in progress, if the group has reassigned it meanwhile; else null. */
-  get lost(): Partition | null {
-    return this.#delivery.lost;
+  get lostPartition(): Partition | null {
+    return this.#delivery.lostPartition;
   }
 
   /** Whether a {@link run} processes several records at the same time, so that an earlier record may still be unfinished when a later one is delivered. */
@@ -68,11 +68,11 @@ export class Reader<R> {
   }
 
   records(): AsyncIterator<R> {
-    return this.#iterator(() => this.#delivery.record());
+    return this.#iterator(() => this.#delivery.nextRecord());
   }
 
   batches(): AsyncIterator<ConsumerBatch<R>> {
-    return this.#iterator(() => this.#delivery.batch());
+    return this.#iterator(() => this.#delivery.nextBatch());
   }
 
   async run(options: RunOptions<R>): Promise<void> {
@@ -101,24 +101,24 @@ export class Reader<R> {
   }
 
   async #runAndCleanUp(run: () => Promise<void>): Promise<void> {
-    const { closing, finished } = this.#options;
+    const { closing, finishClose } = this.#options;
     try {
       await run();
     } finally {
       this.#end();
-      if (closing.aborted) await finished();
+      if (closing.aborted) await finishClose();
     }
   }
 
   async #runSequentially({ each, callback }: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { closing, source } = this.#options;
-    const take = each === "record" ? () => this.#delivery.record() : () => this.#delivery.batch();
+    const take = each === "record" ? () => this.#delivery.nextRecord() : () => this.#delivery.nextBatch();
     const stopListening = signal === undefined ? null : onAbort(signal, () => source.partitions.wake());
     try {
       while (signal?.aborted !== true && !closing.aborted) {
         const next = take();
         if (next === undefined) {
-          if (!(await this.#delivery.fill(signal))) return;
+          if (!(await this.#delivery.waitForRecords(signal))) return;
           continue;
         }
         try {
@@ -156,10 +156,10 @@ export class Reader<R> {
   }
 
   #iterator<T>(take: () => unknown): AsyncIterator<T> {
-    const { closing, finished, source } = this.#options;
+    const { closing, finishClose, source } = this.#options;
     this.#begin();
     const wake = (): void => source.partitions.wake();
-    return new LoopIterator({ delivery: this.#delivery, take, closing, finished, wake, onEnd: () => this.#end() });
+    return new LoopIterator({ delivery: this.#delivery, take, closing, finishClose, wake, onEnd: () => this.#end() });
   }
 
   #begin(): void {
@@ -168,12 +168,12 @@ export class Reader<R> {
     if (closing.aborted && signal?.aborted !== true) throw new ClosedError("read", "this consumer");
     if (this.#reading) throw new ClosedError("read", "this consumer", "already being read by another loop or run");
     this.#reading = true;
-    this.#options.onRead(true);
+    this.#options.onActiveChange(true);
   }
 
   #end(): void {
     this.#delivery.release();
     this.#reading = false;
-    this.#options.onRead(false);
+    this.#options.onActiveChange(false);
   }
 }

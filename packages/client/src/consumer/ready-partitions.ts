@@ -10,7 +10,7 @@ export class ReadyPartitions {
   readonly #ready = new Set<Partition>();
   readonly #failed = new Set<Partition>();
   /** Whether the consumer delivers {@link UnreadBatch}es, which decode their records on demand, instead of records. */
-  leavesUnread = false;
+  decodesLazily = false;
 
   /** @param freed called with the number of bytes that left the buffer */
   constructor(codecs: Codecs, freed: (bytes: number) => void) {
@@ -62,7 +62,7 @@ export class ReadyPartitions {
       return undelivered;
     }
     try {
-      const { cursor, bytes } = await decodeNext(partition, this.#codecs, this.leavesUnread);
+      const { cursor, bytes } = await decodeNext(partition, this.#codecs, this.decodesLazily);
       this.#freed(bytes);
       if (cursor.generation !== partition.generation) return "obsolete";
       if (cursor.records.length > 0) return cursor;

@@ -1,5 +1,5 @@
 import { OptionError } from "../errors.ts";
-import { oneOf, onlyKnown, show, wholeNumber } from "../options.ts";
+import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../options.ts";
 import { checkedName, type Topic } from "../topic/topic.ts";
 import type { Assignable, SeekTarget } from "./api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
@@ -66,9 +66,12 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     if (OPTIONS_OF_RUN.includes(name))
       throw new OptionError(name, `Cannot use ${name} here: it is an option of run, as in consumer.run({ ${name}: … })`);
     if (!isMember && OPTIONS_OF_MEMBERS.includes(name))
-      throw new OptionError(name, `Cannot use ${name} with assign: it applies only to members of a group; use the option topics instead of assign`);
+      throw new OptionError(
+        name,
+        `Cannot use ${name} with assign: it applies only to members of a group; use the option topics instead of assign`,
+      );
   }
-  onlyKnown("the consumer", options, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
+  rejectUnknownOptions("the consumer", options, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;
   if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${show(rack)}: it must be a name`);
   if (group !== null && (typeof group !== "string" || group === ""))
@@ -129,7 +132,7 @@ function assignments(assign: readonly Assignable[]): Assignment[] {
 function toAssignment(entry: Assignable): Assignment {
   if (typeof entry === "string") return { name: entry, codecs: null, partition: null, start: null };
   if ("name" in entry) return { name: entry.name, codecs: entry, partition: null, start: null };
-  onlyKnown("the assignment", entry, ["topic", "partition", "offset"]);
+  rejectUnknownOptions("the assignment", entry, ["topic", "partition", "offset"]);
   const { topic, partition = null, offset = null } = entry;
   if (partition !== null && !(Number.isInteger(partition) && partition >= 0))
     throw new OptionError("partition", `Cannot assign partition ${show(partition)}: it must be a whole number, at least 0`);

@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/host";
-import type { BatchHeader, RecordPlaces } from "@ottla/protocol";
+import type { BatchHeader, RecordCursor } from "@ottla/protocol";
 import { ConsumeError } from "../errors.ts";
 import { BatchText } from "./batch-text.ts";
 import type { Partition } from "./partition.ts";
@@ -17,12 +17,12 @@ export class UnreadBatch {
   readonly #partition: Partition;
   readonly #header: BatchHeader;
   /** A cursor over the encoded records. */
-  readonly #places: RecordPlaces;
+  readonly #places: RecordCursor;
   /** The consumer's position: records before this offset are skipped. */
   readonly #from: number;
   readonly #origin: Origin;
 
-  constructor(partition: Partition, header: BatchHeader, places: RecordPlaces) {
+  constructor(partition: Partition, header: BatchHeader, places: RecordCursor) {
     const { bytes } = places;
     this.offset = header.lastOffset;
     this.recordCount = header.recordCount;
@@ -47,12 +47,12 @@ export class UnreadBatch {
       while (places.next()) if (places.offset >= this.#from) return new UnreadRecord(this.#origin, places);
       return null;
     } catch (cause) {
-      throw corruptBatch(this.#partition, this.#header, cause);
+      throw corruptBatchError(this.#partition, this.#header, cause);
     }
   }
 }
 
-export function corruptBatch(
+export function corruptBatchError(
   { topic, partition, label }: Partition,
   { baseOffset, lastOffset }: BatchHeader,
   cause: unknown,

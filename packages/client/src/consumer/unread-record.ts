@@ -1,4 +1,4 @@
-import type { RecordPlaces } from "@ottla/protocol";
+import type { RecordCursor } from "@ottla/protocol";
 import type { Codec } from "../topic/codec.ts";
 import type { ReceivedRecord } from "./api.ts";
 import type { BatchText } from "./batch-text.ts";
@@ -23,7 +23,7 @@ export class UnreadRecord implements ReceivedRecord {
   readonly #valueFrom: number;
   readonly #valueUntil: number;
 
-  constructor(origin: Origin, place: RecordPlaces) {
+  constructor(origin: Origin, place: RecordCursor) {
     this.offset = place.offset;
     this.timestamp = place.timestamp;
     this.headers = headerBuffers(place.headers);

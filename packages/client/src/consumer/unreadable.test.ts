@@ -100,7 +100,9 @@ describe("a log that cannot be read", () => {
       await new Promise<void>((resolve) => cluster.clock.after(20, resolve));
     };
     const error = await failure(cluster, consumer.run({ eachRecord }));
-    expect(error.message).toBe("Cannot fetch t-0 from offset 0: as scripted (this error has lasted 10 s; seek past this offset to continue)");
+    expect(error.message).toBe(
+      "Cannot fetch t-0 from offset 0: as scripted (this error has lasted 10 s; seek past this offset to continue)",
+    );
     expect(last).toBeLessThan(1_000);
     const controller = new AbortController();
     cluster.clock.after(1_000, () => controller.abort());

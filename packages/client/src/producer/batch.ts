@@ -61,8 +61,8 @@ export class Batch {
   }
 
   /** Whether the record can be added without exceeding `maxBytes`, and its timestamp is close enough to those of the other records. */
-  takes(outgoing: Outgoing, maxBytes: number): boolean {
-    return this.bytes + outgoing.bytes <= maxBytes && this.#writer.takes(outgoing.timestamp);
+  canAdd(outgoing: Outgoing, maxBytes: number): boolean {
+    return this.bytes + outgoing.bytes <= maxBytes && this.#writer.acceptsTimestamp(outgoing.timestamp);
   }
 
   add(outgoing: Outgoing, delivery: Delivery, index: number, startedMs: number): void {

@@ -11,7 +11,7 @@ import { MAX_RECORD_BYTES } from "./settings.ts";
 const RECORD_OVERHEAD_BYTES = 32;
 const HEADER_OVERHEAD_BYTES = 10;
 /** Text keys of up to this length stay text until they are written into a batch. Longer ones become bytes at once, because their hash needs the bytes. */
-export const SHORT_KEY = 40;
+export const MAX_TEXT_KEY_LENGTH = 40;
 /** Up to this length, a string is estimated at three bytes per character, because computing its exact size is slower. */
 const MAX_ESTIMATED_LENGTH = 1_000;
 const MAX_CHARACTER_BYTES = 3;
@@ -40,7 +40,7 @@ export function toOutgoing(topic: string | Topic<unknown, unknown>, input: Outgo
   if (partition !== null && !(Number.isInteger(partition) && partition >= 0))
     throw new OptionError("partition", `Cannot send to "${name}" partition ${partition}: it must be a whole number, at least 0`);
   const encodedKey = encodeField(name, "key", typeof topic === "string" ? null : topic.key, input.key ?? null);
-  const key = typeof encodedKey === "string" && encodedKey.length > SHORT_KEY ? Buffer.from(encodedKey) : encodedKey;
+  const key = typeof encodedKey === "string" && encodedKey.length > MAX_TEXT_KEY_LENGTH ? Buffer.from(encodedKey) : encodedKey;
   const value = encodeField(name, "value", typeof topic === "string" ? null : topic.value, input.value);
   let bytes = RECORD_OVERHEAD_BYTES + maxBytesOf(key) + maxBytesOf(value);
   const given =

@@ -39,7 +39,7 @@ export class PartitionQueue {
   /** How many attempts have failed since the last acknowledgement. */
   failures = 0;
   /** The leader and its epoch at the last failure: a new leader is tried without waiting. */
-  failedUnder: string | null = null;
+  leadershipAtFailure: string | null = null;
   #nextSequence = 0;
   #nextOrder = 0;
   /** Whether the broker has acknowledged a batch of this producer id. Only then does it check that sequences follow each other. */
@@ -119,7 +119,7 @@ export class PartitionQueue {
 
   /** Marks the batch as acknowledged. It still counts against `MAX_IN_FLIGHT` until all earlier ones are acknowledged too:
    * the broker remembers only the last five batches and would not recognize a duplicate of an older one. */
-  acknowledged(batch: Batch): void {
+  markAcknowledged(batch: Batch): void {
     batch.acknowledged = true;
     this.#removeAcknowledged();
     this.#producerIdKnown = true;
@@ -136,7 +136,7 @@ export class PartitionQueue {
 
   /** Handles a batch that the broker refused as out of order, because earlier records are missing. The batch is certainly not in the log.
    * @returns whether an earlier batch of this queue explains the refusal */
-  outOfOrder(batch: Batch, error: ProtocolError): boolean {
+  onOutOfOrder(batch: Batch, error: ProtocolError): boolean {
     const [first] = this.#sent;
     if (first !== undefined && first !== batch) {
       this.markForRetry(batch, error, false);

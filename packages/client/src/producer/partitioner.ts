@@ -3,10 +3,10 @@ import { fieldBytes, murmur2 } from "@ottla/protocol";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
 import type { Partitioner } from "./api.ts";
-import { type Outgoing, SHORT_KEY } from "./outgoing.ts";
+import { type Outgoing, MAX_TEXT_KEY_LENGTH } from "./outgoing.ts";
 
 /** A scratch buffer for hashing short string keys, which is faster than allocating a Buffer for each key. */
-const shortKey = new Uint8Array(SHORT_KEY);
+const shortKey = new Uint8Array(MAX_TEXT_KEY_LENGTH);
 
 /** Chooses the partition of each record of one topic: the record's explicit partition, else the result of the caller's partitioner, else Kafka's hash
  * of the key. Records without a key go to one partition until its batch is sealed, then to the next (the sticky partitioner of KIP-480, but round-robin). */
@@ -66,7 +66,7 @@ export class TopicPartitioner {
   }
 }
 
-/** Kafka's murmur2 hash of a key. A string key has at most `SHORT_KEY` characters; if it is ASCII, it is hashed without an allocation. */
+/** Kafka's murmur2 hash of a key. A string key has at most `MAX_TEXT_KEY_LENGTH` characters; if it is ASCII, it is hashed without an allocation. */
 function keyHash(key: Uint8Array | string): number {
   if (typeof key !== "string") return murmur2(key);
   const { length } = key;

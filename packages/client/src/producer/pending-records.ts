@@ -25,7 +25,7 @@ export class PendingRecords {
    * @param baseOffset -1 if the broker did not return it
    * @param appendTimeMs -1 if records keep their own timestamps */
   acknowledge(queue: PartitionQueue, batch: Batch, baseOffset: number, appendTimeMs: number): void {
-    queue.acknowledged(batch);
+    queue.markAcknowledged(batch);
     const { name: topic } = queue.topic;
     const { partition } = queue;
     for (let index = 0; index < batch.deliveries.length; index++) {

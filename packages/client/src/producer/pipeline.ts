@@ -19,7 +19,7 @@ export interface PipelineOptions {
   /** null for a producer without transactions. */
   readonly transactionalId: TransactionalId | null;
   /** Called when the buffer has room again. */
-  readonly freed: () => void;
+  readonly onBufferFreed: () => void;
 }
 
 /** Sends the records of a producer: collects them into batches, sends these to the leaders and retries until each is acknowledged or has failed. */
@@ -38,7 +38,7 @@ export class Pipeline {
     this.#options = options;
     this.#cluster = options.cluster;
     this.#settings = options.settings;
-    const pendingRecords = new PendingRecords(options.freed);
+    const pendingRecords = new PendingRecords(options.onBufferFreed);
     const { clock, random } = options.cluster.host;
     this.#backoff = new RetryBackoff(clock, random, (queue) => this.wake(queue));
     this.#producerIds = new ProducerIds({
@@ -80,7 +80,7 @@ export class Pipeline {
     }
     const leadership = this.#cluster.metadata.leadership(queue.topic.id, queue.partition);
     // If the leader or its epoch has changed since the last failure, retry without waiting for the backoff.
-    if (leadership !== null && queue.failedUnder !== leadership) this.#backoff.cancel(queue);
+    if (leadership !== null && queue.leadershipAtFailure !== leadership) this.#backoff.cancel(queue);
     this.wake(queue);
   }
 
@@ -140,7 +140,7 @@ export class Pipeline {
       acks: this.#settings.acks,
       transactionalId: this.#settings.transactionalId ?? "",
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
-      take: (queue) => this.#nextBatch(queue, nodeId),
+      nextBatch: (queue) => this.#nextBatch(queue, nodeId),
       onResponse: (sent, answer, connection) => this.#responses.onResponse(sent, answer, connection),
       onConnectionError: (sent, error) => this.#responses.onConnectionError(sent, error),
       onUnreachable: (queues) => this.#onUnreachable(queues, nodeId),
@@ -196,7 +196,7 @@ export class Pipeline {
   }
 
   #pause(queue: PartitionQueue): void {
-    queue.failedUnder = this.#cluster.metadata.leadership(queue.topic.id, queue.partition);
+    queue.leadershipAtFailure = this.#cluster.metadata.leadership(queue.topic.id, queue.partition);
     if (!this.#closed) this.#backoff.start(queue);
   }
 

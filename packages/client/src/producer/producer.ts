@@ -16,7 +16,7 @@ import {
   tooManySends,
   unusableTopic,
 } from "./unsent-errors.ts";
-import { ManyCall, SingleCall, type SendCall } from "./send-call.ts";
+import { SendAllCall, SingleSendCall, type SendCall } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
 import { TopicQueues } from "./topic-queues.ts";
 import type { RecordSender } from "./transactions/open-transaction.ts";
@@ -57,7 +57,7 @@ export class Producer implements AsyncDisposable {
       cluster,
       settings: this.#settings,
       transactionalId: id,
-      freed: () => this.#waitingCalls > 0 && this.#topicQueues.admit(),
+      onBufferFreed: () => this.#waitingCalls > 0 && this.#topicQueues.admitWaitingCalls(),
     });
     this.#topicQueues = new TopicQueues(cluster, this.#settings, this.#pipeline);
   }
@@ -82,7 +82,7 @@ export class Producer implements AsyncDisposable {
       const { clock } = this.#cluster.host;
       this.#enqueue(
         topicName(topic),
-        new SingleCall(toOutgoing(topic, record, clock.wallMs()), clock.monotonicMs(), resolve, reject),
+        new SingleSendCall(toOutgoing(topic, record, clock.wallMs()), clock.monotonicMs(), resolve, reject),
         options.signal,
       );
     });
@@ -114,7 +114,7 @@ export class Producer implements AsyncDisposable {
       if (outgoing.length === 0) return resolve([]);
       this.#enqueue(
         topicName(topic),
-        new ManyCall(topicName(topic), outgoing, options.ignoresMetadata === true, clock.monotonicMs(), resolve, reject),
+        new SendAllCall(topicName(topic), outgoing, options.ignoresMetadata === true, clock.monotonicMs(), resolve, reject),
         options.signal,
       );
     });
@@ -172,7 +172,8 @@ export class Producer implements AsyncDisposable {
     } finally {
       limit.cancel();
       this.#timeoutCheck?.cancel();
-      for (const topicQueue of this.#topicQueues) topicQueue.refuse(Number.POSITIVE_INFINITY, () => producerClosed(topicQueue.name));
+      for (const topicQueue of this.#topicQueues)
+        topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => producerClosed(topicQueue.name));
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed after ${timeoutMs} ms of flushing`);
       this.#topicQueues.close();
       this.#onClosed();
@@ -185,7 +186,7 @@ export class Producer implements AsyncDisposable {
     if (isClosed || this.#cluster.closing.aborted) throw new ClosedError(`send to "${topic}"`, "this producer");
     signal?.throwIfAborted();
     if (this.#waitingCalls >= MAX_WAITING_CALLS) throw tooManySends(topic, this.#waitingCalls, this.#settings.maxBufferedBytes);
-    const topicQueue = this.#topicQueues.of(topic);
+    const topicQueue = this.#topicQueues.getOrCreate(topic);
     this.#timeoutCheck ??= this.#scheduleTimeoutCheck();
     // `add` returns false if the call has to wait. `call.admitted` then runs when the wait ends, whatever the result.
     if (topicQueue.add(call)) return;
@@ -213,7 +214,7 @@ export class Producer implements AsyncDisposable {
       discard: (reason) => {
         const error = abortedWith(reason);
         for (const topicQueue of this.#topicQueues)
-          topicQueue.refuse(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
+          topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
         for (const queue of this.#topicQueues.partitionQueues()) this.#pipeline.fail(queue, error);
       },
       resetSequences: () => {
@@ -231,7 +232,7 @@ export class Producer implements AsyncDisposable {
       const beforeMs = nowMs - deliveryTimeoutMs;
       const { metadata } = this.#cluster;
       for (const topicQueue of this.#topicQueues) {
-        topicQueue.refuse(beforeMs, () => {
+        topicQueue.rejectWaitingCalls(beforeMs, () => {
           const why =
             topicQueue.info === null || topicQueue.refreshing
               ? unknownTopicReason(this.#cluster)

@@ -50,7 +50,7 @@ export class RecordAccumulator {
   /** Adds the next record of a `send` or `sendAll` call. A full batch is sealed: it accepts no more records and is ready to be sent. */
   append(queue: PartitionQueue, outgoing: Outgoing, call: SendCall): void {
     const maxBytes = Math.min(this.#batchBytes, queue.topic.maxBatchBytes) - BATCH_HEADER_BYTES;
-    if (queue.open?.takes(outgoing, maxBytes) === false) this.#seal(queue);
+    if (queue.open?.canAdd(outgoing, maxBytes) === false) this.#seal(queue);
     const batch =
       queue.open ?? new Batch(call.startedMs, memory, Math.max(outgoing.bytes, Math.min(queue.lastBatchBytes, MAX_EXPECTED_BYTES)));
     const before = batch.bytes;

@@ -49,7 +49,7 @@ export class ResponseHandler {
       // The metadata has an outdated max.message.bytes.
       this.#options.cluster.metadata.requestRefresh();
     } else if (action === "out-of-order") {
-      const isCausedByEarlierBatch = queue.outOfOrder(batch, error);
+      const isCausedByEarlierBatch = queue.onOutOfOrder(batch, error);
       if (!isCausedByEarlierBatch) {
         this.#options.cluster.logger.warn(
           { topic: queue.topic.name, partition: queue.partition, error: error.message },
@@ -60,7 +60,7 @@ export class ResponseHandler {
     } else {
       queue.markForRetry(batch, error, !answer.notAppended);
       this.#options.pause(queue);
-      if (action === "find-leader") this.#options.cluster.metadata.hint(queue.topic.id, queue.partition, answer.leader);
+      if (action === "find-leader") this.#options.cluster.metadata.applyLeaderHint(queue.topic.id, queue.partition, answer.leader);
     }
     this.#options.wake(queue);
   }

@@ -20,7 +20,7 @@ test("a queue that fails again during its delay waits until the end of that dela
   );
   backoff.start(queue);
   const until = queue.retryAtMs;
-  queue.acknowledged(new Batch(0, new BatchMemory(), 0));
+  queue.markAcknowledged(new Batch(0, new BatchMemory(), 0));
   backoff.start(queue);
   expect(queue.retryAtMs).toBe(until);
   await clock.advance(1_000);

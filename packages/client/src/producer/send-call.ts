@@ -23,7 +23,7 @@ export interface SendCall extends Delivery {
 }
 
 /** A call of `Producer.send`, with one record. */
-export class SingleCall implements SendCall {
+export class SingleSendCall implements SendCall {
   readonly count = 1;
   next = 0;
   readonly startedMs: number;
@@ -65,7 +65,7 @@ export class SingleCall implements SendCall {
 const IGNORED_METADATA: RecordMetadata = { topic: "", partition: -1, offset: -1, timestamp: -1 };
 
 /** A call of `Producer.sendAll`, which settles once every record is acknowledged or has failed. */
-export class ManyCall implements SendCall {
+export class SendAllCall implements SendCall {
   readonly count: number;
   next = 0;
   readonly startedMs: number;

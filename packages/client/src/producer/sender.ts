@@ -33,7 +33,7 @@ export interface SenderOptions {
   readonly transactionalId: string;
   readonly timeoutMs: number;
   /** Returns the next batch to send, encoded. Null if there is none now; {@link Sender.add} is called once there is. */
-  readonly take: (queue: PartitionQueue) => Batch | null;
+  readonly nextBatch: (queue: PartitionQueue) => Batch | null;
   readonly onResponse: (sent: SentBatch, answer: pb.ProducedPartition, connection: BrokerConnection) => void;
   readonly onConnectionError: (sent: SentBatch, error: ConnectionError) => void;
   /** Called with the queues that have batches to send when the node cannot be reached. */
@@ -79,7 +79,7 @@ export class Sender {
     if (this.#ready.size === 0 || this.#closed) return;
     const connection = this.#options.connection();
     if (connection === undefined) this.#reportUnreachable();
-    else if (!connection.produce.open) this.#connect(connection);
+    else if (!connection.produce.isOpen) this.#connect(connection);
     else while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING && this.#sendOne(connection));
   }
 
@@ -113,7 +113,7 @@ export class Sender {
       const [queue] = this.#ready;
       if (queue === undefined) break;
       this.#ready.delete(queue);
-      const batch = this.#options.take(queue);
+      const batch = this.#options.nextBatch(queue);
       if (batch?.encoded == null) continue;
       // The queue may have more batches, so it goes to the end of the set.
       this.#ready.add(queue);

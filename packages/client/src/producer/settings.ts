@@ -1,5 +1,5 @@
 import { OptionError } from "../errors.ts";
-import { oneOf, onlyKnown, show, wholeNumber } from "../options.ts";
+import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../options.ts";
 import type { Partitioner, ProducerOptions } from "./api.ts";
 
 const KIB = 1024;
@@ -28,7 +28,7 @@ export interface ProducerSettings {
 
 /** @throws OptionError for an unknown option, an invalid value, or options that contradict each other */
 export function producerSettings(options: ProducerOptions): ProducerSettings {
-  onlyKnown("the producer", options, [
+  rejectUnknownOptions("the producer", options, [
     "acks",
     "lingerMs",
     "batchBytes",

@@ -64,7 +64,7 @@ export class TopicQueue {
       if (recreated) queue.topicRecreated(info);
       else queue.topic = info;
     }
-    this.admit();
+    this.admitWaitingCalls();
   }
 
   /** @returns whether all records of the call were appended at once; otherwise the call waits for its turn */
@@ -80,7 +80,7 @@ export class TopicQueue {
   }
 
   /** Appends the records of waiting calls as far as there is room. */
-  admit(): void {
+  admitWaitingCalls(): void {
     for (let call = this.#calls.first; call !== undefined && this.#admitCall(call); call = this.#calls.first) {
       this.#calls.shift();
       call.admitted?.();
@@ -88,7 +88,7 @@ export class TopicQueue {
   }
 
   /** Rejects the waiting calls that were made at `beforeMs` or earlier. */
-  refuse(beforeMs: number, reason: () => ProduceError): void {
+  rejectWaitingCalls(beforeMs: number, reason: () => ProduceError): void {
     for (let call = this.#calls.first; call !== undefined && call.startedMs <= beforeMs; call = this.#calls.first) {
       this.#calls.shift();
       call.refuse(reason());
@@ -127,7 +127,7 @@ export class TopicQueue {
       this.#metadata = "refreshing";
       void this.#options.refresh().then(() => {
         this.#metadata = "fresh";
-        this.admit();
+        this.admitWaitingCalls();
         this.#metadata = "cached";
       });
     }

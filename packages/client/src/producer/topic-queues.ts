@@ -32,7 +32,7 @@ export class TopicQueues {
   }
 
   /** @throws OptionError for an empty name */
-  of(name: string): TopicQueue {
+  getOrCreate(name: string): TopicQueue {
     const existing = this.#topicQueues.get(name);
     if (existing !== undefined) return existing;
     checkedName(name);
@@ -59,8 +59,8 @@ export class TopicQueues {
   }
 
   /** Adds the records of waiting `send` calls to the producer's buffer. Called when the buffer has room again. */
-  admit(): void {
-    for (const topicQueue of this.#topicQueues.values()) if (topicQueue.calls.length > 0) topicQueue.admit();
+  admitWaitingCalls(): void {
+    for (const topicQueue of this.#topicQueues.values()) if (topicQueue.calls.length > 0) topicQueue.admitWaitingCalls();
   }
 
   /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are acknowledged or have failed. */
@@ -89,7 +89,7 @@ export class TopicQueues {
       const error = metadata.topicError(topicQueue.name);
       const info = metadata.topic(topicQueue.name);
       if (error !== null) {
-        topicQueue.refuse(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
+        topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
         for (const queue of topicQueue.queues) this.#pipeline.fail(queue, error);
       } else if (info !== undefined) {
         topicQueue.update(info);

@@ -4,7 +4,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import type { HeldRecord, NamedPartition } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
-import type { Outcomes } from "./outcomes.ts";
+import type { Acknowledger } from "./outcomes.ts";
 import { readRecords } from "./read-records.ts";
 
 /** How long a broker waits for a record before it answers. */
@@ -19,7 +19,7 @@ export interface FetchingOptions {
   readonly settings: ShareSettings;
   readonly memberId: string;
   /** Sends acknowledgements to the brokers. */
-  readonly outcomes: Outcomes;
+  readonly outcomes: Acknowledger;
   /** How many more records the consumer can accept now. */
   readonly room: () => number;
   readonly onRecords: (records: readonly HeldRecord[], lockMs: number) => void;
@@ -28,7 +28,7 @@ export interface FetchingOptions {
 /** Fetches records of a share group from the brokers that lead its partitions. While the consumer has room for records, each broker has one fetch in flight.
  * A second fetch is sent only if the broker has become the leader of another partition meanwhile. A new assignment waits for the next fetch: in a large
  * group every member that joins changes the assignments of the others, and their extra fetches would overload the brokers. */
-export class Fetching {
+export class ShareFetcher {
   readonly #options: FetchingOptions;
   /** The brokers with a fetch in flight, each with the metadata from which its newest fetch was made. */
   readonly #inFlight = new Map<number, ReadonlyMap<Uuid, TopicInfo>>();
@@ -132,7 +132,7 @@ export class Fetching {
       if (fetched.errorCode !== 0) {
         isRefused = true;
         const error = errorName(fetched.errorCode);
-        cluster.metadata.hint(topicId, fetched.partition, fetched.leader);
+        cluster.metadata.applyLeaderHint(topicId, fetched.partition, fetched.leader);
         if (!new ProtocolError(error, fetched.errorMessage).retriable)
           cluster.logger.error(
             { group: settings.group, partition: fetched.partition, error: fetched.errorMessage },

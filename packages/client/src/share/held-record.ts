@@ -9,7 +9,7 @@ export interface NamedPartition {
 }
 
 /** Identifies a record that this share consumer has acquired from a broker. */
-export interface HeldPlace {
+export interface HeldRecordId {
   /** The record's partition. */
   readonly at: NamedPartition;
   readonly offset: number;
@@ -18,7 +18,7 @@ export interface HeldPlace {
 }
 
 /** A record whose lock this consumer holds, until it acknowledges the record or the lock expires. */
-export class HeldRecord implements HeldPlace {
+export class HeldRecord implements HeldRecordId {
   readonly at: NamedPartition;
   readonly offset: number;
   readonly node: number;
@@ -33,7 +33,7 @@ export class HeldRecord implements HeldPlace {
   #lost: ProtocolError | null = null;
   #controller: AbortController | null = null;
 
-  constructor(id: HeldPlace, record: RawRecord, { attempt, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "isLast" | "sinceMs">) {
+  constructor(id: HeldRecordId, record: RawRecord, { attempt, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "isLast" | "sinceMs">) {
     this.at = id.at;
     this.offset = id.offset;
     this.node = id.node;
@@ -54,7 +54,7 @@ export class HeldRecord implements HeldPlace {
     return this.#controller.signal;
   }
 
-  lose(why: ProtocolError): void {
+  markLost(why: ProtocolError): void {
     this.#lost = why;
     this.#controller?.abort(why);
   }

@@ -3,7 +3,7 @@ import { type Clock, ThreadFile, type Timer } from "@ottla/host";
 import type { OttlaOptions } from "../ottla.ts";
 
 /** What the thread needs to renew locks on behalf of a member of a share group. */
-export interface BusyMember {
+export interface MemberInfo {
   readonly options: OttlaOptions;
   readonly group: string;
   readonly memberId: string;
@@ -44,7 +44,7 @@ class LockThread {
   }
 
   /** Sends the current details of a registered member to the thread. */
-  tell(id: number, member: BusyMember): void {
+  update(id: number, member: MemberInfo): void {
     this.#worker?.postMessage({ id, member });
   }
 

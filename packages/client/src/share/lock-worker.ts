@@ -1,18 +1,18 @@
 // The thread that renews the record locks of share consumers while the event loop of their program is blocked. Started by lock-thread.ts.
 import { parentPort, workerData } from "node:worker_threads";
 import type { Ottla } from "@ottla/client";
-import type { BusyMember, LockThreadData } from "./lock-thread.ts";
+import type { MemberInfo, LockThreadData } from "./lock-thread.ts";
 
 // `beats` is a counter in shared memory, which the main thread increments as long as its event loop runs.
 const { beats } = workerData as LockThreadData;
-const members = new Map<number, BusyMember>();
+const members = new Map<number, MemberInfo>();
 /** A client for each member, created when the main event loop is first found blocked. */
 const clients = new Map<number, Ottla>();
 let lastBeat = -1;
 let timer: NodeJS.Timeout | undefined;
 
 // A message adds or updates a member; `member: null` removes it.
-parentPort?.on("message", ({ id, member }: { readonly id: number; readonly member: BusyMember | null }) => {
+parentPort?.on("message", ({ id, member }: { readonly id: number; readonly member: MemberInfo | null }) => {
   if (member) members.set(id, member);
   else {
     members.delete(id);
@@ -39,7 +39,7 @@ function scheduleCheck(): void {
   timer = setTimeout(renewIfBlocked, lockMs / 4);
 }
 
-async function renewLocks(id: number, { options, group, memberId, nodes }: BusyMember): Promise<void> {
+async function renewLocks(id: number, { options, group, memberId, nodes }: MemberInfo): Promise<void> {
   const { Ottla } = await import("@ottla/client");
   if (!members.has(id)) return;
   const client = clients.get(id) ?? new Ottla({ ...options, logger: false });

@@ -2,7 +2,7 @@ import { delay } from "@ottla/host";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { HeldRecord } from "./held-record.ts";
-import type { Outcome, Outcomes } from "./outcomes.ts";
+import type { Outcome, Acknowledger } from "./outcomes.ts";
 
 /** How many rounds of renewals take place within one lock duration. */
 const ROUNDS_PER_LOCK = 3;
@@ -10,7 +10,7 @@ const ROUNDS_PER_LOCK = 3;
 /** Renews the locks of a share consumer's records while they are processed, and aborts a record's signal when its lock is lost. */
 export class Locks {
   readonly #cluster: Cluster;
-  readonly #outcomes: Outcomes;
+  readonly #outcomes: Acknowledger;
   readonly #held = new Set<HeldRecord>();
   /** Records whose renewal the broker has not granted yet, each with the round in which it was requested. */
   readonly #renewing = new WeakMap<HeldRecord, number>();
@@ -19,7 +19,7 @@ export class Locks {
   #lockMs = 30_000;
   #lockMsChanged = new AbortController();
 
-  constructor(cluster: Cluster, outcomes: Outcomes) {
+  constructor(cluster: Cluster, outcomes: Acknowledger) {
     this.#cluster = cluster;
     this.#outcomes = outcomes;
   }
@@ -36,13 +36,13 @@ export class Locks {
   }
 
   /** Stops renewing the lock of a record and acknowledges it. Resolves as {@link Acknowledger.acknowledge} does. */
-  end(held: HeldRecord, outcome: Outcome): Promise<ProtocolError | null> {
+  acknowledge(held: HeldRecord, outcome: Outcome): Promise<ProtocolError | null> {
     this.#held.delete(held);
-    return this.#outcomes.tell(held, outcome, this.#lockMs);
+    return this.#outcomes.acknowledge(held, outcome, this.#lockMs);
   }
 
   /** Renews locks until the signal aborts. */
-  async keep(signal: AbortSignal): Promise<void> {
+  async renewUntilAborted(signal: AbortSignal): Promise<void> {
     const { clock } = this.#cluster.host;
     while (!signal.aborted) {
       const pauseMs = this.#lockMs / ROUNDS_PER_LOCK;
@@ -67,19 +67,22 @@ export class Locks {
 
   /** Call this when the metadata has changed. A new leader of a partition does not know the former leader's locks and redelivers those records at once, so
    * their locks count as lost. */
-  loseToNewLeaders(): void {
+  dropLocksOfFormerLeaders(): void {
     for (const held of this.#held) {
       const { topicId, topic, partition } = held.at;
       const leader = this.#cluster.metadata.partition(topicId, partition)?.leader;
       if (leader !== held.node)
-        this.#markLost(held, new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${held.node} does not lead ${topic}-${partition} any more`));
+        this.#markLost(
+          held,
+          new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${held.node} does not lead ${topic}-${partition} any more`),
+        );
     }
   }
 
   async #renew(held: HeldRecord): Promise<void> {
     this.#renewing.set(held, this.#round);
     // The renewal is retried until the broker responds or is no longer the leader; `renewUntilAborted` notices when that takes too long.
-    const error = await this.#outcomes.tell(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
+    const error = await this.#outcomes.acknowledge(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
     // The group allows no renewals. The lock holds until it expires, which `renewUntilAborted` notices.
     if (error?.error === "INVALID_REQUEST") return;
     this.#renewing.delete(held);
@@ -88,6 +91,6 @@ export class Locks {
 
   /** Signals to the record's callback that the lock is lost, unless the record was acknowledged or lost meanwhile. */
   #markLost(held: HeldRecord, why: ProtocolError): void {
-    if (this.#held.delete(held)) held.lose(why);
+    if (this.#held.delete(held)) held.markLost(why);
   }
 }

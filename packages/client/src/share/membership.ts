@@ -3,7 +3,7 @@ import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protoc
 import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
-import { DEATHS, type ShareSettings, type WorkSettings } from "./options.ts";
+import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type WorkSettings } from "./options.ts";
 
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
 const JOIN_EPOCH = 0;
@@ -29,14 +29,14 @@ export class Membership {
       { name: "share.auto.offset.reset", value: settings.offsetReset },
       { name: "share.isolation.level", value: "read_committed" },
       { name: "share.order", value: keepsOrder ? "key" : "none" },
-      { name: "share.delivery.count.limit", value: String(attempts + DEATHS) },
+      { name: "share.delivery.count.limit", value: String(attempts + EXTRA_DELIVERIES_FOR_CRASHES) },
     ];
   }
 
   /** Sends heartbeats until the signal aborts.
    * @param onAssigned called with the partitions to fetch from, when they have changed
    * @throws GroupError when the cluster refuses to let the consumer join the group */
-  async keep(onAssigned: (topics: readonly pb.TopicPartitions[]) => void, signal: AbortSignal): Promise<void> {
+  async heartbeatUntilAborted(onAssigned: (topics: readonly pb.TopicPartitions[]) => void, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#cluster.host;
     for (let failures = 0; !signal.aborted;) {
       let pauseMs: number;

@@ -1,10 +1,10 @@
 import type { ReceivedRecord, RetryOptions } from "../consumer/api.ts";
 import { OptionError } from "../errors.ts";
-import { oneOf, onlyKnown, show, wholeNumber } from "../options.ts";
+import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../options.ts";
 import { checkedName, topicName, type Topic } from "../topic/topic.ts";
 
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */
-export const DEATHS = 5;
+export const EXTRA_DELIVERIES_FOR_CRASHES = 5;
 
 /** The options of a consumer in a share group (KIP-932). */
 export interface ShareConsumerOptions<T extends string | Topic<unknown, unknown> = string> {
@@ -72,7 +72,7 @@ export function shareSettings(options: ShareConsumerOptions<string | Topic<unkno
       conflictingOption,
       `Cannot use ${conflictingOption} together with shareGroup: a share group distributes single records, while group and assign read whole partitions`,
     );
-  onlyKnown("the consumer", options, ["shareGroup", "topics", "offsetReset", "signal"]);
+  rejectUnknownOptions("the consumer", options, ["shareGroup", "topics", "offsetReset", "signal"]);
   if (typeof group !== "string" || group === "")
     throw new OptionError("shareGroup", `Cannot use shareGroup: ${show(group)}: it must be a name`);
   const expression = [topics].flat().find((each: unknown) => each instanceof RegExp);
@@ -92,13 +92,13 @@ export function shareSettings(options: ShareConsumerOptions<string | Topic<unkno
 
 /** @throws OptionError */
 export function workSettings<R>(options: ShareRunOptions<R>): WorkSettings {
-  onlyKnown("run", options, ["eachRecord", "concurrency", "order", "retry", "deadLetterTopic", "signal"]);
+  rejectUnknownOptions("run", options, ["eachRecord", "concurrency", "order", "retry", "deadLetterTopic", "signal"]);
   const { eachRecord, retry, deadLetterTopic } = options;
   if (typeof eachRecord !== "function")
     throw new OptionError("eachRecord", "Cannot run without a function: pass eachRecord, which is called for each record");
   if (retry !== undefined && (typeof retry !== "object" || retry === null))
     throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
-  if (retry !== undefined) onlyKnown("retry", retry, ["attempts", "backoffMs"]);
+  if (retry !== undefined) rejectUnknownOptions("retry", retry, ["attempts", "backoffMs"]);
   return {
     // `R` is derived from the codecs of the topics, which have decoded the record.
     callback: (record, delivery) => eachRecord(record as R & ReceivedRecord, delivery),

@@ -1,7 +1,7 @@
 import { errors, pb, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { Cluster } from "../connection/cluster.ts";
-import { Outcomes } from "./outcomes.ts";
+import { Acknowledger } from "./outcomes.ts";
 
 const topicId = "00000000000000000000000000000001" as Uuid;
 
@@ -18,9 +18,9 @@ test("records that are told again, because another one was lost, do not wait for
     return new Promise((resolve) => answers.push(() => resolve(answer)));
   };
   const cluster = { host: { clock: { monotonicMs: () => 0 } }, call } as unknown as Cluster;
-  const outcomes = new Outcomes(cluster, "workers", "one");
+  const outcomes = new Acknowledger(cluster, "workers", "one");
   const at = { topicId, topic: "jobs", partition: 0 };
-  const told = [0, 1, 2, 3].map((offset) => outcomes.tell({ at, node: 1, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT }));
+  const told = [0, 1, 2, 3].map((offset) => outcomes.acknowledge({ at, node: 1, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT }));
   await expect.poll(() => answers.length).toBe(1);
   answers.splice(0).forEach((answer) => answer());
   await expect.poll(() => answers.length).toBe(4);
@@ -40,9 +40,9 @@ test("records that are done count, also if the broker refuses a renewal that was
     });
   };
   const cluster = { host: { clock: { monotonicMs: () => 0 } }, call } as unknown as Cluster;
-  const outcomes = new Outcomes(cluster, "workers", "one");
+  const outcomes = new Acknowledger(cluster, "workers", "one");
   const at = { topicId, topic: "jobs", partition: 0 };
-  const told = [ACCEPT, RENEW, ACCEPT].map((kind, offset) => outcomes.tell({ at, node: 1, offset }, { kind }));
+  const told = [ACCEPT, RENEW, ACCEPT].map((kind, offset) => outcomes.acknowledge({ at, node: 1, offset }, { kind }));
   expect((await Promise.all(told)).map((error) => error?.error ?? null)).toEqual([null, "INVALID_REQUEST", null]);
   expect(sent).toEqual([
     [ACCEPT, RENEW, ACCEPT],

@@ -1,7 +1,7 @@
 import { delay, messageOf } from "@ottla/host";
 import { errorName, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import type { HeldPlace } from "./held-record.ts";
+import type { HeldRecordId } from "./held-record.ts";
 
 /** The timeout of one ShareAcknowledge request. */
 const TIMEOUT_MS = 10_000;
@@ -12,7 +12,7 @@ export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutco
 
 /** An acknowledgement that the broker has not confirmed yet. */
 interface PendingAck {
-  readonly held: HeldPlace;
+  readonly held: HeldRecordId;
   readonly outcome: Outcome;
   /** The deadline for retries while the broker is unreachable, on the monotonic clock. */
   readonly untilMs: number;
@@ -22,7 +22,7 @@ interface PendingAck {
 
 /** Sends the acknowledgements of a share consumer (KIP-932). One batch is in flight to each broker at a time, and acknowledgements made meanwhile go into the
  * next. */
-export class Outcomes {
+export class Acknowledger {
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #memberId: string;
@@ -39,7 +39,7 @@ export class Outcomes {
 
   /** Acknowledges a record. Resolves with null once the broker has applied that, otherwise with the error, as when the lock was lost before.
    * @param withinMs how long to retry while the broker is unreachable and still leads the partition */
-  tell(held: HeldPlace, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
+  acknowledge(held: HeldRecordId, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
     const untilMs = this.#cluster.host.clock.monotonicMs() + withinMs;
     return new Promise((settle) => {
       const waiting = this.#waiting.get(held.node) ?? [];

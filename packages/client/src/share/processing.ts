@@ -7,12 +7,12 @@ import { DeadLetters } from "../consumer/run/dead-letters.ts";
 import { RecordDecodeError } from "../errors.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { Locks } from "./locks.ts";
-import { DEATHS, type ShareSettings, type WorkSettings } from "./options.ts";
+import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type WorkSettings } from "./options.ts";
 
 const { ACCEPT, REJECT, RELEASE } = pb.ShareOutcome_Kind;
 const MAX_BACKOFF_MS = 60_000;
 
-export interface ProcessingParts {
+export interface RecordProcessorOptions {
   readonly cluster: Cluster;
   readonly subscription: ShareSettings;
   readonly work: WorkSettings;
@@ -22,7 +22,7 @@ export interface ProcessingParts {
 }
 
 /** Runs a share consumer's callback for records and acknowledges them. A record that fails is released for a retry, dead-lettered or rejected. */
-export class Processing {
+export class RecordProcessor {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
   readonly #work: WorkSettings;
@@ -34,7 +34,7 @@ export class Processing {
   /** Whether any record has been processed yet, successfully or not. */
   #hasProcessedAny = false;
 
-  constructor({ cluster, subscription, work, locks, onDone }: ProcessingParts) {
+  constructor({ cluster, subscription, work, locks, onDone }: RecordProcessorOptions) {
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#work = work;
@@ -49,7 +49,7 @@ export class Processing {
 
   /** Whether the record may be a poison pill. A delivery count above `attempts` means that workers crashed while holding it, because an ordinary failure of
    * the last attempt would have rejected it. Any of the records that those workers held may be the cause. */
-  mayKillWorker({ attempt }: HeldRecord): boolean {
+  mayBePoisonPill({ attempt }: HeldRecord): boolean {
     return attempt > this.#work.attempts;
   }
 
@@ -59,7 +59,7 @@ export class Processing {
     try {
       const codecs = this.#subscription.codecs.get(record.topic) ?? null;
       // The last delivery of a suspected poison pill skips the callback. After another crash, the broker would discard the record without a dead letter.
-      if (this.mayKillWorker(held) && held.isLast)
+      if (this.mayBePoisonPill(held) && held.isLast)
         throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       await this.#work.callback(decodeRecord({ codecs }, record), held);
       this.#finish(held, ACCEPT);
@@ -71,7 +71,7 @@ export class Processing {
   /** Acknowledges the record without waiting for the broker: the next record may begin meanwhile. */
   #finish(held: HeldRecord, kind: typeof ACCEPT | typeof REJECT): void {
     this.#hasProcessedAny = true;
-    void this.#locks.end(held, { kind }).then((error) => {
+    void this.#locks.acknowledge(held, { kind }).then((error) => {
       if (error === null) return this.#onDone(held.record);
       this.#failedAcks.push(held);
       if (this.#failedAcks.length === 1) this.#cluster.host.clock.soon(() => this.#logFailedAcks(error));
@@ -112,14 +112,14 @@ export class Processing {
         { topic, partition, offset, error: messageOf(error) },
         `processing failed; attempt ${attempt + 1} of ${attempts} follows in ${pauseMs} ms`,
       );
-      void this.#locks.end(held, { kind: RELEASE, pauseMs });
+      void this.#locks.acknowledge(held, { kind: RELEASE, pauseMs });
       return;
     }
     if (held.isLast && attempt < attempts) {
       const { group } = this.#subscription;
       logger.error(
         { topic, partition, offset },
-        `retry.attempts is ${attempts}, but share group "${group}" delivers a record at most ${attempt} times; to raise the limit, run ottla group config ${group} --set share.delivery.count.limit=${attempts + DEATHS}`,
+        `retry.attempts is ${attempts}, but share group "${group}" delivers a record at most ${attempt} times; to raise the limit, run ottla group config ${group} --set share.delivery.count.limit=${attempts + EXTRA_DELIVERIES_FOR_CRASHES}`,
       );
     }
     if (this.#deadLetters === null) {
@@ -127,7 +127,7 @@ export class Processing {
         { topic, partition, offset, error: messageOf(error) },
         `the record of ${topic}-${partition} at offset ${offset} is discarded after ${attempt} attempts: ${messageOf(error)}. Set the option deadLetterTopic to keep such records`,
       );
-      void this.#locks.end(held, { kind: REJECT });
+      void this.#locks.acknowledge(held, { kind: REJECT });
       return;
     }
     try {
@@ -136,7 +136,7 @@ export class Processing {
     } catch (failure) {
       logger.error({ topic, partition, offset, error: messageOf(failure) }, messageOf(failure));
       // The record is redelivered later. `untouched` keeps this delivery from counting, so the broker does not discard the record without a dead letter.
-      void this.#locks.end(held, { kind: RELEASE, untouched: true, pauseMs: MAX_BACKOFF_MS });
+      void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true, pauseMs: MAX_BACKOFF_MS });
     }
   }
 }

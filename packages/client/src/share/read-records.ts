@@ -2,9 +2,9 @@ import { messageOf } from "@ottla/host";
 import { batches, openBatch, pb, view } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { bufferView, headerBuffers, Received } from "../consumer/record.ts";
-import { type HeldPlace, HeldRecord } from "./held-record.ts";
+import { type HeldRecordId, HeldRecord } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
-import type { Outcomes } from "./outcomes.ts";
+import type { Acknowledger } from "./outcomes.ts";
 
 /** The pause after which other members may try a record that this consumer cannot read. */
 const UNREADABLE_PAUSE_MS = 60_000;
@@ -12,7 +12,7 @@ const UNREADABLE_PAUSE_MS = 60_000;
 interface ReadContext {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
-  readonly outcomes: Outcomes;
+  readonly outcomes: Acknowledger;
 }
 
 /** Decodes the records that this share consumer has acquired from a broker. Records that cannot be read are released to other members.
@@ -20,7 +20,7 @@ interface ReadContext {
  * @param deliveryLimit the highest delivery count that the group allows */
 export async function readRecords(
   { cluster, settings, outcomes }: ReadContext,
-  { at, node }: Pick<HeldPlace, "at" | "node">,
+  { at, node }: Pick<HeldRecordId, "at" | "node">,
   { records, taken }: pb.SharedPartition,
   deliveryLimit: number,
 ): Promise<HeldRecord[]> {
@@ -69,11 +69,11 @@ export async function readRecords(
       for (const offset of attempts.keys()) {
         if (offset < header.baseOffset || offset > header.lastOffset) continue;
         attempts.delete(offset);
-        void outcomes.tell({ at, node, offset }, { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS });
+        void outcomes.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS });
       }
     }
   }
   // The remaining offsets have no record, because compaction has removed it. They are acknowledged as accepted.
-  for (const offset of attempts.keys()) void outcomes.tell({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });
+  for (const offset of attempts.keys()) void outcomes.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });
   return read;
 }

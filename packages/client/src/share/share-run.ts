@@ -3,16 +3,16 @@ import { pb } from "@ottla/protocol";
 import { abortable, onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { RawRecord } from "../consumer/partition.ts";
-import { MissingWatch } from "../consumer/group/missing-watch.ts";
+import { MissingTopicsWatch } from "../consumer/group/missing-watch.ts";
 import type { OttlaOptions } from "../ottla.ts";
-import { Fetching } from "./fetching.ts";
+import { ShareFetcher } from "./fetching.ts";
 import type { HeldRecord } from "./held-record.ts";
 import { lockThread } from "./lock-thread.ts";
 import { Locks } from "./locks.ts";
 import { Membership } from "./membership.ts";
 import type { ShareSettings, WorkSettings } from "./options.ts";
-import { Outcomes } from "./outcomes.ts";
-import { Processing } from "./processing.ts";
+import { Acknowledger } from "./outcomes.ts";
+import { RecordProcessor } from "./processing.ts";
 
 /** Records are prefetched only if callbacks typically take less than this. With slower callbacks, a prefetched record would wait here while another member
  * could process it. */
@@ -26,10 +26,10 @@ export class ShareRun {
   readonly #subscription: ShareSettings;
   readonly #concurrency: number;
   readonly #membership: Membership;
-  readonly #outcomes: Outcomes;
+  readonly #outcomes: Acknowledger;
   readonly #locks: Locks;
-  readonly #fetching: Fetching;
-  readonly #processing: Processing;
+  readonly #fetching: ShareFetcher;
+  readonly #processing: RecordProcessor;
   /** Records that wait for a callback. */
   readonly #queue: HeldRecord[] = [];
   readonly #running = new Set<Promise<void>>();
@@ -49,10 +49,10 @@ export class ShareRun {
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;
     this.#membership = new Membership(cluster, subscription, work);
-    this.#outcomes = new Outcomes(cluster, subscription.group, this.#membership.id);
+    this.#outcomes = new Acknowledger(cluster, subscription.group, this.#membership.id);
     this.#locks = new Locks(cluster, this.#outcomes);
-    this.#processing = new Processing({ cluster, subscription, work, locks: this.#locks, onDone });
-    this.#fetching = new Fetching({
+    this.#processing = new RecordProcessor({ cluster, subscription, work, locks: this.#locks, onDone });
+    this.#fetching = new ShareFetcher({
       cluster,
       settings: subscription,
       memberId: this.#membership.id,
@@ -69,19 +69,19 @@ export class ShareRun {
       this.#thread = { id: lockThread.add(host.clock), options: threadOptions, lastSent: "" };
     const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
     const stopListening = metadata.onChange(() => {
-      this.#locks.loseToNewLeaders();
+      this.#locks.dropLocksOfFormerLeaders();
       this.#fetching.refresh();
     });
     // A callback may stop the consumer: no record is started after that.
     const stopListeningForAbort = onAbort(stop.signal, () => (this.#isEnding = true));
     const stopRenewing = new AbortController();
-    const renewing = this.#locks.keep(stopRenewing.signal);
+    const renewing = this.#locks.renewUntilAborted(stopRenewing.signal);
     try {
       await abortable(metadata.refresh(), stop.signal).catch(() => {}); // if no broker responds, the heartbeats report it
       if (stop.signal.aborted) return;
       // Logs subscribed topics that do not exist.
-      new MissingWatch(this.#cluster, { ...this.#subscription, expression: null }, stop.signal).start();
-      await this.#membership.keep((topics) => this.#fetching.assign(topics), stop.signal);
+      new MissingTopicsWatch(this.#cluster, { ...this.#subscription, expression: null }, stop.signal).start();
+      await this.#membership.heartbeatUntilAborted((topics) => this.#fetching.assign(topics), stop.signal);
     } finally {
       stop.abort();
       stopListeningForAbort();
@@ -150,7 +150,13 @@ export class ShareRun {
     const summary = `${lockMs} ${nodes.join()}`;
     if (thread === null || thread.lastSent === summary) return;
     thread.lastSent = summary;
-    lockThread.tell(thread.id, { options: thread.options, group: this.#subscription.group, memberId: this.#membership.id, nodes, lockMs });
+    lockThread.update(thread.id, {
+      options: thread.options,
+      group: this.#subscription.group,
+      memberId: this.#membership.id,
+      nodes,
+      lockMs,
+    });
   }
 
   #startNext(): void {
@@ -158,7 +164,7 @@ export class ShareRun {
       const held = this.#queue.shift();
       if (held === undefined) break;
       if (held.isLost) continue;
-      const work = this.#processing.mayKillWorker(held) ? this.#processSuspect(held) : this.#process(held);
+      const work = this.#processing.mayBePoisonPill(held) ? this.#processSuspect(held) : this.#process(held);
       const running = work.finally(() => {
         this.#running.delete(running);
         this.#startNext();
@@ -186,6 +192,6 @@ export class ShareRun {
 
   async #release(held: HeldRecord): Promise<void> {
     // With `untouched` the broker does not count this delivery.
-    await this.#locks.end(held, { kind: pb.ShareOutcome_Kind.RELEASE, untouched: true });
+    await this.#locks.acknowledge(held, { kind: pb.ShareOutcome_Kind.RELEASE, untouched: true });
   }
 }

@@ -38,7 +38,11 @@ test.for<[string, Partial<pb.QuotaChange>, string]>([
   ["an address and a user", { entity: [alice, { type: "ip", name: "::1" }] }, "a quota is for"],
   ["a network", { entity: [{ type: "ip", name: "10.0.0.0/8" }] }, '"10.0.0.0/8" is not an IP address'],
   ["a name of 1 025 characters", { entity: [{ type: "user", name: "x".repeat(1025) }] }, "1 to 1024 characters, not 1025"],
-  ["connections of a user", { set: [{ key: "connection_creation_rate", value: "1" }] }, 'no quota "connection_creation_rate" for this entity'],
+  [
+    "connections of a user",
+    { set: [{ key: "connection_creation_rate", value: "1" }] },
+    'no quota "connection_creation_rate" for this entity',
+  ],
   ["nothing", { set: [{ key: "producer_byte_rate", value: "0" }] }, 'above 0, not "0"'],
   ["endlessly much", { set: [{ key: "producer_byte_rate", value: "Infinity" }] }, "above 0"],
 ])("%s cannot be limited", ([, change, message]) => {

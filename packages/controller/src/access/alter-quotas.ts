@@ -26,7 +26,10 @@ export function alterQuotas({ draft }: Context, { changes, validateOnly }: pb.Al
         const before = draft.state.quotas.get(entity);
         const values = changedValues(checkEntity(entity), before?.values ?? [], change);
         if (before === undefined && values.length > 0 && draft.state.quotas.size >= MAX_QUOTAS)
-          throw new ProtocolError("POLICY_VIOLATION", `The cluster allows at most ${MAX_QUOTAS} quotas: remove some, or set a default quota instead`);
+          throw new ProtocolError(
+            "POLICY_VIOLATION",
+            `The cluster allows at most ${MAX_QUOTAS} quotas: remove some, or set a default quota instead`,
+          );
         if (validateOnly) return;
         if (values.length > 0) draft.write({ case: "quota", value: { entity, values } });
         else if (before !== undefined) draft.write({ case: "removeQuota", value: { entity } });

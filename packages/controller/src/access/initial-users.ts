@@ -1,7 +1,7 @@
 import type { DeriveKey, Host } from "@ottla/host";
 import { LEVEL_OF_ACCESS } from "@ottla/metadata";
 import { credentialChanges, type InitialUser, type pb } from "@ottla/protocol";
-import { levelOf } from "../cluster/metadata-version.ts";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
 import { alterCredential } from "./alter-users.ts";
@@ -27,7 +27,7 @@ export class InitialUsers {
   tick(): void {
     const { host, users, state, proposer } = this.#options;
     // Users can be stored only from the metadata.version LEVEL_OF_ACCESS on.
-    const needsUsers = (): boolean => state.credentials.userCount === 0 && levelOf(state) >= LEVEL_OF_ACCESS;
+    const needsUsers = (): boolean => state.credentials.userCount === 0 && metadataVersionOf(state) >= LEVEL_OF_ACCESS;
     if (users.length === 0 || this.#changes !== null || !needsUsers()) return;
     this.#changes = Promise.all(users.map((user) => credentialChanges(host, user))).then((changes) => changes.flat());
     void this.#changes.then((changes) => {

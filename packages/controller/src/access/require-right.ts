@@ -10,7 +10,7 @@ const permissionsByOperation: Readonly<Partial<Record<string, Needs>>> = needs;
 /** Checks that the client has the cluster-level permission that its command requires. The broker has checked this already, but its ACLs may be stale.
  * Commands that brokers send on their own behalf have no requester and are not checked.
  * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED */
-export function requireRight({ draft, config, requester }: Context, command: Command): void {
+export function requireClusterPermission({ draft, config, requester }: Context, command: Command): void {
   // `instead` is another permission on the cluster that is sufficient by itself.
   const { cluster: required, instead } = permissionsFor(command) ?? {};
   if (required === undefined || requester === undefined || config.authorizerClassName === "") return;

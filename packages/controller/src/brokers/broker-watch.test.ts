@@ -28,9 +28,9 @@ test("a broker that comes back while the controllers are too busy to fence it st
     for (const run of waiting.splice(0)) decisions.entry(run);
   };
 
-  watch.heard(session(1), brokerEpoch, 0);
+  watch.onHeartbeat(session(1), brokerEpoch, 0);
   await pass(1_000);
-  watch.heard(session(2), brokerEpoch, 0);
+  watch.onHeartbeat(session(2), brokerEpoch, 0);
   catchUp();
   expect(state.brokers.get(1)?.fenced).toBe(false);
   await pass(1_000);

@@ -58,7 +58,7 @@ export class BrokerWatch {
     for (const { nodeId, brokerEpoch, fenced } of this.#state.brokers.values()) {
       if (fenced) continue;
       this.#liveSinceMs.set(nodeId, nowMs);
-      this.#liveness.expect(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
+      this.#liveness.expectSession(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
       this.#probe(nodeId, brokerEpoch);
     }
   }
@@ -71,7 +71,7 @@ export class BrokerWatch {
   }
 
   /** Every message of a broker counts as a heartbeat. */
-  heard(session: BrokerSession, brokerEpoch: number, appliedIndex: number): void {
+  onHeartbeat(session: BrokerSession, brokerEpoch: number, appliedIndex: number): void {
     const { nodeId } = session;
     const broker = this.#state.brokers.get(nodeId);
     if (!broker || broker.brokerEpoch !== brokerEpoch) return;
@@ -79,15 +79,15 @@ export class BrokerWatch {
     if (session.order < (this.#newestSessionOrder.get(nodeId) ?? 0)) return session.close();
     this.#newestSessionOrder.set(nodeId, session.order);
     const former = this.#liveness.sessionOf(nodeId);
-    this.#liveness.heard(nodeId, brokerEpoch, session, this.#host.clock.monotonicMs());
+    this.#liveness.recordHeartbeat(nodeId, brokerEpoch, session, this.#host.clock.monotonicMs());
     this.#lastMessageMs.set(session, this.#host.clock.monotonicMs());
     if (former && former !== session) former.close();
-    this.applied(nodeId, appliedIndex);
+    this.onApplied(nodeId, appliedIndex);
   }
 
   /** Called when a broker has applied the log up to `appliedIndex`. A fenced broker is unfenced once that includes its own registration,
    * whose log index is its broker epoch. */
-  applied(nodeId: number, appliedIndex: number): void {
+  onApplied(nodeId: number, appliedIndex: number): void {
     const broker = this.#state.brokers.get(nodeId);
     if (!broker?.fenced || broker.shuttingDown || appliedIndex < broker.brokerEpoch || !this.isConnected(nodeId)) return;
     const { brokerEpoch } = broker;
@@ -99,7 +99,7 @@ export class BrokerWatch {
   }
 
   /** Called when a broker's session has closed. Checks whether its process is still there. */
-  closed(session: BrokerSession): void {
+  onSessionClosed(session: BrokerSession): void {
     const lost = this.#liveness.closed(session);
     if (lost) this.#probe(lost.nodeId, lost.brokerEpoch);
   }
@@ -146,7 +146,7 @@ export class BrokerWatch {
       this.#fence(nodeId, brokerEpoch, "its session ended and its process accepts no connections");
     };
     if (!address) return fenceAsDead();
-    const leftMs = this.#liveness.leftMs(nodeId, this.#host.clock.monotonicMs());
+    const leftMs = this.#liveness.remainingMs(nodeId, this.#host.clock.monotonicMs());
     void refusesConnections(this.#host, address, leftMs, signal).then((refuses) => {
       if (refuses) fenceAsDead();
     });
@@ -160,7 +160,7 @@ export class BrokerWatch {
       this.#liveSinceMs.delete(nodeId);
     };
     // If the records cannot be appended, the broker gets a new deadline, at which `tick` fences it again.
-    const refused = (): void => this.#liveness.expect(nodeId, brokerEpoch, RETRY_MS, this.#host.clock.monotonicMs());
+    const refused = (): void => this.#liveness.expectSession(nodeId, brokerEpoch, RETRY_MS, this.#host.clock.monotonicMs());
     this.#proposer.decide(run, { refused });
   }
 }

@@ -6,7 +6,13 @@ import { nameOf, writeEvent } from "../cluster/events.ts";
 import { failure } from "../commands/outcome.ts";
 import type { PartitionChange } from "../partitions/partition-change.ts";
 import { placeOneMore } from "../topics/placement.ts";
-import { move, obstacle, cancelReassignment, targetOf, writeMoveEvents } from "../partitions/reassign-partitions.ts";
+import {
+  startReassignment,
+  reassignmentObstacle,
+  cancelReassignment,
+  targetReplicas,
+  writeMoveEvents,
+} from "../partitions/reassign-partitions.ts";
 
 /** How many partitions move off one broker at the same time. */
 const MAX_MOVING = 100;
@@ -72,7 +78,7 @@ function moveOff(draft: Draft, environment: Environment, nodeId: number, rate: n
       }
       const target = targetWithout(draft, before, nodeId);
       if (movingCount >= MAX_MOVING) continue;
-      const change = move(draft, environment, before, target, rate);
+      const change = startReassignment(draft, environment, before, target, rate);
       if (!change) continue;
       changes.push(change);
       movingCount++;
@@ -97,10 +103,10 @@ function requireLiveDestinations(draft: Draft, partition: pb.PartitionRecord): v
 
 /** The replicas that the partition should have, with the one on `nodeId` replaced by one on another broker. */
 function targetWithout(draft: Draft, before: pb.PartitionRecord, nodeId: number): number[] {
-  const why = obstacle(draft, before);
+  const why = reassignmentObstacle(draft, before);
   if (why) throw why;
   const { name } = draft.state.topics.of(before);
-  const target = targetOf(before);
+  const target = targetReplicas(before);
   const at = target.indexOf(nodeId);
   const others = target.filter((each) => each !== nodeId);
   // The new replica takes the old one's position in the list: the first position is that of the preferred leader.

@@ -25,12 +25,12 @@ export class Liveness<Session> {
     this.#lastTickMs = nowMs;
   }
 
-  heard(nodeId: number, brokerEpoch: number, session: Session, nowMs: number): void {
+  recordHeartbeat(nodeId: number, brokerEpoch: number, session: Session, nowMs: number): void {
     this.#brokers.set(nodeId, { brokerEpoch, session, deadlineMs: nowMs - this.#pausedMs + this.#sessionTimeoutMs });
   }
 
   /** Gives a broker that has no session with this controller `withinMs` to open one. */
-  expect(nodeId: number, brokerEpoch: number, withinMs: number, nowMs: number): void {
+  expectSession(nodeId: number, brokerEpoch: number, withinMs: number, nowMs: number): void {
     if (this.#brokers.get(nodeId)?.brokerEpoch !== brokerEpoch)
       this.#brokers.set(nodeId, { brokerEpoch, session: null, deadlineMs: nowMs - this.#pausedMs + withinMs });
   }
@@ -51,7 +51,7 @@ export class Liveness<Session> {
   }
 
   /** The time until the broker's deadline; it is fenced if no heartbeat arrives by then. */
-  leftMs(nodeId: number, nowMs: number): number {
+  remainingMs(nodeId: number, nowMs: number): number {
     const deadlineMs = this.#brokers.get(nodeId)?.deadlineMs ?? 0;
     return Math.max(0, deadlineMs - (nowMs - this.#pausedMs));
   }

@@ -33,13 +33,13 @@ export class LowSpace {
     this.#environment = o.environment;
   }
 
-  has(nodeId: number): boolean {
+  isLowOnSpace(nodeId: number): boolean {
     return this.#low.has(nodeId);
   }
 
   /** Called with every message of a live broker.
    * @param report undefined when the broker's disk has enough space */
-  heard(nodeId: number, report: pb.LowSpace | undefined, nowMs: number): void {
+  onHeartbeat(nodeId: number, report: pb.LowSpace | undefined, nowMs: number): void {
     if (report === undefined) return;
     const previous = this.#low.get(nodeId);
     this.#low.set(nodeId, { report, untilMs: nowMs + LOW_SPACE_HOLD_MS, reported: previous?.reported ?? false });

@@ -16,7 +16,10 @@ export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall
       `Cannot remove broker ${nodeId}: it holds ${replicaCount} ${replicaCount === 1 ? "replica" : "replicas"}; drain it first, and remove it once it holds none`,
     );
   if (!broker.fenced)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot remove broker ${nodeId}: it is still running and would register again; stop its process first`);
+    throw new ProtocolError(
+      "INVALID_REQUEST",
+      `Cannot remove broker ${nodeId}: it is still running and would register again; stop its process first`,
+    );
   // The cluster remembers a deleted topic until every broker has deleted its logs of it. Stop waiting for this broker to do so.
   for (const deleted of [...deletedTopics.values()]) forgetReplicas(draft, deleted, (replica) => replica.nodeId === nodeId);
   // The broker's cached replies are no longer needed: they only serve to answer commands that it resends.

@@ -76,7 +76,10 @@ export class Checkpoints {
       if (!(await checkpoint.directory.exists())) continue;
       if (checkpoint.directory.path === badCheckpoint)
         this.#reject(badCheckpoint, "the state restored from it does not match the controller's log");
-      else await this.#readOrReject(checkpoint, async () => present.push({ checkpoint, appliedIndex: (await checkpoint.directory.header()).appliedIndex }));
+      else
+        await this.#readOrReject(checkpoint, async () =>
+          present.push({ checkpoint, appliedIndex: (await checkpoint.directory.header()).appliedIndex }),
+        );
     }
     present.sort((one, other) => other.appliedIndex - one.appliedIndex);
     for (const { checkpoint } of present) {

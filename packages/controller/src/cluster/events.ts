@@ -76,7 +76,7 @@ export function nameOf(draft: Draft, partition: pb.PartitionRecord): string {
 }
 
 /** Formats node ids for events and errors: "[1, 2, 3]". */
-export function list(nodes: readonly number[]): string {
+export function formatNodeIds(nodes: readonly number[]): string {
   return `[${nodes.join(", ")}]`;
 }
 

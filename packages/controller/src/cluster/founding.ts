@@ -13,7 +13,7 @@ export function foundingEntry(host: Host, config: NodeConfig, ownAddress: Addres
   const listed = config.controllerQuorumVoters;
   // A draft collects the records of one log entry, here the entry at index 1.
   const draft = new Draft(new State(), host.random, 1, host.clock.wallMs(), 0);
-  found(
+  writeFoundingRecords(
     draft,
     voters.map(({ nodeId, directoryId }) => {
       const address = voters.length === 1 ? ownAddress : listed.find((peer) => peer.nodeId === nodeId)?.address;
@@ -27,7 +27,7 @@ export function foundingEntry(host: Host, config: NodeConfig, ownAddress: Addres
 
 /** Writes the records that bootstrap ("found") a new cluster. Does nothing if the state already has a cluster.
  * @param level the highest metadata.version that all voters support */
-export function found(draft: Draft, voters: readonly pb.Voter[], config: NodeConfig, level: number): void {
+export function writeFoundingRecords(draft: Draft, voters: readonly pb.Voter[], config: NodeConfig, level: number): void {
   if (draft.state.cluster) return;
   draft.write({ case: "cluster", value: { clusterId: newClusterId(draft), voters: [...voters] } });
   draft.write({ case: "feature", value: { name: METADATA_VERSION, level } });

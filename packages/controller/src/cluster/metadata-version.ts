@@ -6,7 +6,7 @@ import type { State } from "../state/state.ts";
 export const METADATA_VERSION = "metadata.version";
 
 /** The level of metadata.version at which the cluster runs. */
-export function levelOf({ features }: State): number {
+export function metadataVersionOf({ features }: State): number {
   return features.get(METADATA_VERSION) ?? 1;
 }
 
@@ -14,7 +14,7 @@ export function levelOf({ features }: State): number {
  * @param what the start of the error message, such as "Group membership is supported"
  * @throws ProtocolError UNSUPPORTED_VERSION, or `error`, while the cluster runs a lower level */
 export function requireLevel(state: State, level: number, what: string, error: ErrorName = "UNSUPPORTED_VERSION"): void {
-  const currentLevel = levelOf(state);
+  const currentLevel = metadataVersionOf(state);
   if (currentLevel >= level) return;
   throw new ProtocolError(
     error,

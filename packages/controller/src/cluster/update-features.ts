@@ -7,7 +7,8 @@ import { writeEvent } from "./events.ts";
  * @throws ProtocolError INVALID_REQUEST, FEATURE_UPDATE_FAILED */
 export function updateFeatures(context: Context, { name, level, validateOnly }: pb.UpdateFeaturesCall): pb.UpdateFeaturesAnswer {
   const { draft } = context;
-  if (name !== METADATA_VERSION) throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; the only feature is ${METADATA_VERSION}`);
+  if (name !== METADATA_VERSION)
+    throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; the only feature is ${METADATA_VERSION}`);
   const { features } = draft.state;
   const currentLevel = features.get(METADATA_VERSION) ?? context.metadataVersions.min;
   const refuse = (why: string): never => {
@@ -18,7 +19,9 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
   const incompatible = ranges.find(({ min, max }) => level < min || level > max);
   const unknownVoter = level === currentLevel ? undefined : voterWithUnknownLevels(context);
   if (unknownVoter !== undefined)
-    refuse(`the levels that controller ${unknownVoter} supports are unknown because it is not connected; start it, or remove it if it is gone`);
+    refuse(
+      `the levels that controller ${unknownVoter} supports are unknown because it is not connected; start it, or remove it if it is gone`,
+    );
   if (incompatible && ranges.every(({ max }) => max < level))
     refuse(`no node supports it; ${incompatible.who} supports ${incompatible.min} to ${incompatible.max}`);
   if (incompatible)

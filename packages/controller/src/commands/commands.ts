@@ -1,7 +1,7 @@
 import type { Host, Logger } from "@ottla/host";
 import { type ErrorName, pb, uuidFromBytes } from "@ottla/protocol";
 import { decideCommand, refusal } from "./decide-command.ts";
-import { type Context, NotYet, type Environment } from "./context.ts";
+import { type Context, RetryLaterError, type Environment } from "./context.ts";
 import type { QuorumView } from "./quorum-view.ts";
 import { beforeRegistration } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
@@ -63,7 +63,7 @@ export class Commands {
 
   /** Queues a command. If it removes a voter, the leader first finds out which other voters are alive. If it is a registration that affects very many
    * partitions, part of its work is queued first, as separate decisions. */
-  take(session: BrokerSession, request: pb.SessionRequest, command: pb.Command, bytes: number): void {
+  enqueue(session: BrokerSession, request: pb.SessionRequest, command: pb.Command, bytes: number): void {
     const { state, environment, proposer, brokerWatch, confirmAlive } = this.#options;
     const task = this.#task(session, request, command, bytes);
     const submit = (): void => {
@@ -89,19 +89,17 @@ export class Commands {
 
   #submit(session: BrokerSession, command: pb.Command, task: Task): void {
     if (this.#options.proposer.submit(task)) return;
-    session.reply(
-      refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", 0),
-    );
+    session.reply(refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", 0));
   }
 
   /** Retries the commands that wait for the key `awaited`, such as a group or the set of live brokers, which has changed. */
-  changed(awaited: string): void {
-    this.#waiting.changed(awaited);
+  retryWaitingFor(awaited: string): void {
+    this.#waiting.notifyChanged(awaited);
     this.#retryDeferred();
   }
 
-  closed(session: BrokerSession): void {
-    this.#waiting.closed(session);
+  onSessionClosed(session: BrokerSession): void {
+    this.#waiting.forgetSession(session);
   }
 
   #retryDeferred(): void {
@@ -158,7 +156,7 @@ export class Commands {
       return () => this.#answer(session, reply);
     } catch (error) {
       if (isOrdinaryBug(error)) return this.#refuseAfterBug(session, command, error);
-      if (!(error instanceof NotYet)) throw error;
+      if (!(error instanceof RetryLaterError)) throw error;
       // A broker that sets `mayWait`, to either value, understands the answer `waiting`. The command of an older broker is retried here.
       if (command.mayWait !== undefined) return this.#waiting.add(error.awaited, session, command.sequence, host.clock.monotonicMs());
       this.#deferred.push(deferred);
@@ -172,7 +170,7 @@ export class Commands {
     return {
       config: environment.config,
       metadataVersions: environment.metadataVersions,
-      lastResort: environment.lastResort,
+      lastResortLeaders: environment.lastResortLeaders,
       draft,
       nodeId,
       quorum,
@@ -204,7 +202,7 @@ export class Commands {
     if (reply.reply.case === "register") {
       this.#options.appliedWaits.forget(session.nodeId);
       this.#options.onRegistered(session.nodeId);
-      this.#options.brokerWatch.heard(session, reply.reply.value.brokerEpoch, 0);
+      this.#options.brokerWatch.onHeartbeat(session, reply.reply.value.brokerEpoch, 0);
     }
     const brokers = this.#awaitedBrokers(session.nodeId, reply);
     if (brokers.length === 0) return session.reply(reply);

@@ -12,7 +12,7 @@ export interface Environment {
   /** The levels of metadata.version that this node supports. */
   readonly metadataVersions: MetadataVersions;
   /** Brokers that are elected leader only if no other replica can lead, because their metadata lags or their disk is nearly full. */
-  readonly lastResort: { has(nodeId: number): boolean };
+  readonly lastResortLeaders: { has(nodeId: number): boolean };
 }
 
 /** The inputs for deciding one command. */
@@ -42,7 +42,7 @@ export interface Context extends Environment {
 }
 
 /** Thrown when a command cannot be decided yet. The command is retried once `awaited` has changed. */
-export class NotYet extends Error {
+export class RetryLaterError extends Error {
   override readonly name = "RetryLaterError";
   /** The wait key, which names the thing that must change, such as {@link LIVE_BROKERS} or a group. */
   readonly awaited: string;

@@ -22,7 +22,7 @@ const MAX_COMMAND_BYTES = 4 * 1024 * 1024;
 /** Decides one command of a broker: runs its handler, which writes records to `draft`, the log entry being built. If the command wrote records, its reply
  * is cached in the state, so that a resent command gets the same reply instead of running twice.
  * A refused command is decided again each time.
- * @throws NotYet when it cannot be decided yet; nothing is written then */
+ * @throws RetryLaterError when it cannot be decided yet; nothing is written then */
 export function decideCommand(context: Context, origin: Origin, command: pb.Command): pb.CommandReply {
   const { draft, nodeId } = context;
   const savepoint = draft.mark();

@@ -4,7 +4,7 @@ import { testConfig, uuidFromBytes, type NodeConfig, type pb } from "@ottla/prot
 import { unfence } from "../brokers/fencing.ts";
 import { decideCommand } from "./decide-command.ts";
 import { Draft } from "../state/draft.ts";
-import { found } from "../cluster/founding.ts";
+import { writeFoundingRecords } from "../cluster/founding.ts";
 import type { Environment, Context } from "./context.ts";
 import { register } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
@@ -44,7 +44,7 @@ export class Decisions {
 
   constructor(config: Partial<NodeConfig> = {}, level = metadataVersions.max) {
     this.config = testConfig(config);
-    this.entry((draft) => found(draft, [], this.config, level));
+    this.entry((draft) => writeFoundingRecords(draft, [], this.config, level));
   }
 
   /** All decided entries, in order. */
@@ -115,11 +115,11 @@ export class Decisions {
   silentMs = 0;
   readonly expectedMembers = new Set<string>();
   memberWatch: MemberWatch = {
-    heard: () => {},
-    silentMs: () => this.silentMs,
-    joined: () => {},
-    expect: (_, memberId) => void this.expectedMembers.add(memberId),
-    isExpected: (_, memberId) => this.expectedMembers.has(memberId),
+    restartSessionTimeout: () => {},
+    sinceHeartbeatMs: () => this.silentMs,
+    delayFirstGeneration: () => {},
+    addPendingMemberId: (_, memberId) => void this.expectedMembers.add(memberId),
+    isPendingMemberId: (_, memberId) => this.expectedMembers.has(memberId),
   };
   /** The producers whose last transaction has ended everywhere, in order, with the broker that was told. */
   readonly endedProducers: [nodeId: number, producerId: number][] = [];
@@ -128,7 +128,7 @@ export class Decisions {
   newVoters: pb.VotersRecord = { voters: [], replacing: [] };
 
   get environment(): Environment {
-    return { config: this.config, metadataVersions: this.metadataVersions, lastResort: this.lastResort };
+    return { config: this.config, metadataVersions: this.metadataVersions, lastResortLeaders: this.lastResort };
   }
 
   context(draft: Draft, nodeId: number, asked: Asked = {}): Context {

@@ -3,7 +3,7 @@ import { alterQuotas } from "../access/alter-quotas.ts";
 import { alterUsers } from "../access/alter-users.ts";
 import { createAcls } from "../access/create-acls.ts";
 import { deleteAcls } from "../access/delete-acls.ts";
-import { requireRight } from "../access/require-right.ts";
+import { requireClusterPermission } from "../access/require-right.ts";
 import { shutdown } from "../brokers/fencing.ts";
 import { removeBroker } from "../brokers/remove-broker.ts";
 import { alterConfigs } from "../configs/alter-configs.ts";
@@ -114,7 +114,7 @@ export function decide(context: Context, command: AnyCommand): AnyReply {
       "UNSUPPORTED_VERSION",
       "This controller does not know the command; run brokers and controllers of the same version",
     );
-  requireRight(context, command);
+  requireClusterPermission(context, command);
   const { case: kind, value } = command;
   const decision = decisions[kind] as (context: Context, command: unknown) => unknown;
   return { case: kind, value: decision(context, value) } as AnyReply;

@@ -6,7 +6,7 @@ import { Confirmations } from "./confirmations.ts";
 import { Draft } from "../state/draft.ts";
 import type { InFlight } from "../state/in-flight.ts";
 import type { State } from "../state/state.ts";
-import { ownTask, TaskQueue, type Task } from "./task.ts";
+import { internalTask, TaskQueue, type Task } from "./task.ts";
 
 type ProposerQuorum = Pick<Quorum, "propose" | "transferring" | "readIndex">;
 
@@ -71,7 +71,7 @@ export class Proposer {
   /** Queues a decision that the controller makes by itself. The queue always has room for it.
    * @param o.refused called when the records could not be appended */
   decide(run: (draft: Draft) => void, o: { place?: "first"; refused?: (error: ProtocolError) => void } = {}): void {
-    this.#queue.add(ownTask(run, o.refused), o.place ?? "last");
+    this.#queue.add(internalTask(run, o.refused), o.place ?? "last");
     this.#schedule();
   }
 

@@ -17,7 +17,7 @@ export interface QuorumView {
   changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecord): pb.VotersRecord;
 }
 
-export function viewOf(quorum: Quorum, nodeId: number): QuorumView {
+export function quorumViewOf(quorum: Quorum, nodeId: number): QuorumView {
   return {
     nodeId,
     get term() {

@@ -24,7 +24,7 @@ const noop = (): void => {};
 
 /** Wraps a decision that the controller initiates itself in a task, which has no deadline and sends no answer.
  * @param refused called when the records could not be appended */
-export function ownTask(run: (draft: Draft) => void, refused: (error: ProtocolError) => void = noop): Task {
+export function internalTask(run: (draft: Draft) => void, refused: (error: ProtocolError) => void = noop): Task {
   return {
     bytes: 0,
     deadlineMs: Infinity,

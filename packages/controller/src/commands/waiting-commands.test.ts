@@ -18,7 +18,7 @@ test("a broker is told that a command is ready only after it was told to wait", 
   const early = waiting.add("brokers", broker, 1, 0);
   const late = waiting.add("brokers", broker, 2, 0);
   late();
-  waiting.changed("brokers");
+  waiting.notifyChanged("brokers");
   early();
   expect(told).toEqual(["2 waits", "2 ready", "1 waits", "1 ready"]);
 });
@@ -32,6 +32,6 @@ test("a command that its broker sends again and again is kept once", () => {
   }
   expect(waiting.count).toBeLessThanOrEqual(10);
   told.length = 0;
-  waiting.changed("assignment");
+  waiting.notifyChanged("assignment");
   expect(told.at(-1)).toBe("100 ready");
 });

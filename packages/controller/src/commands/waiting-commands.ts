@@ -54,14 +54,14 @@ export class WaitingCommands {
   }
 
   /** Tells the brokers to resend the commands that wait for the key `awaited`. */
-  changed(awaited: string): void {
+  notifyChanged(awaited: string): void {
     const waiting = this.#byAwaited.get(awaited);
     if (!waiting) return;
     this.#byAwaited.delete(awaited);
     for (const each of waiting) each.markReady();
   }
 
-  closed(session: BrokerSession): void {
+  forgetSession(session: BrokerSession): void {
     this.#keep((each) => each.session !== session);
   }
 

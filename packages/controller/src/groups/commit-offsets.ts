@@ -1,14 +1,14 @@
 import { LEVEL_OF_CONSUMER_GROUPS, type Topic } from "@ottla/metadata";
 import { NO_OFFSET, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { levelOf } from "../cluster/metadata-version.ts";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById, requirePartition } from "../topics/find.ts";
 import { joinTransaction } from "../transactions/join-transaction.ts";
 import { addPendingOffset, dropOlderPendingOffsets } from "../transactions/pending-offsets.ts";
 import { checkGroupId } from "./group-id.ts";
-import { keepGroup, writeOffsets } from "./write-offsets.ts";
-import { rebalancing, refuseShareGroup, requireMember } from "./members.ts";
+import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
+import { rebalanceInProgress, throwIfShareGroup, requireMember } from "./members.ts";
 
 /** Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own. */
 export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.CommitOffsetsAnswer {
@@ -56,7 +56,7 @@ class Commit {
     const { draft, config, allowEmptyGroup, member } = context;
     const { group, transaction: producer, retentionMs } = call;
     checkGroupId(group, allowEmptyGroup);
-    refuseShareGroup(draft.state, group);
+    throwIfShareGroup(draft.state, group);
     // A transactional commit adds the group to the producer's transaction.
     if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false });
     // Older clients do not name the member when they commit in a transaction.
@@ -64,7 +64,7 @@ class Commit {
     this.#context = context;
     this.#call = call;
     // 0 means that offsets.retention.minutes applies. Below this metadata.version an offset cannot have a retention time of its own.
-    this.#retentionMs = levelOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS ? 0 : retentionMs;
+    this.#retentionMs = metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS ? 0 : retentionMs;
     this.#mayExceedLimit = draft.state.offsets.count + count > config.offsetsMaxCount;
   }
 
@@ -92,7 +92,7 @@ class Commit {
     const { transaction } = this.#call;
     if (!transaction) {
       writeOffsets(draft, this.#accepted);
-      if (this.#accepted.length > 0) keepGroup(draft, this.#call.group);
+      if (this.#accepted.length > 0) ensureGroupExists(draft, this.#call.group);
     }
     for (const offset of this.#accepted) {
       if (transaction) addPendingOffset(draft, transaction.transactionalId, offset);
@@ -135,7 +135,7 @@ function requireMayCommit(context: Context, id: string, inTransaction: boolean):
     // The member epoch of a consumer (KIP-848) is checked per partition instead: see checkEpoch.
     const isConsumer = group?.members.get(member.memberId)?.consumer !== undefined;
     requireMember(context, id, member, isConsumer ? undefined : member.generation);
-    if (group?.record.phase === pb.GroupRecord_Phase.COMPLETING && !inTransaction) throw rebalancing(id);
+    if (group?.record.phase === pb.GroupRecord_Phase.COMPLETING && !inTransaction) throw rebalanceInProgress(id);
   } else if (group && group.members.size > 0)
     throw new ProtocolError(
       "UNKNOWN_MEMBER_ID",

@@ -7,7 +7,7 @@ import { hasPendingOffsets, dropOlderPendingOffsets } from "../transactions/pend
 import { checkGroupId } from "./group-id.ts";
 import { CONSUMER_PROTOCOL } from "./consumer/group-type.ts";
 import { unknownGroup } from "./delete-groups.ts";
-import { keepGroup, removeOffsets } from "./write-offsets.ts";
+import { ensureGroupExists, removeOffsets } from "./write-offsets.ts";
 import { topicsReadBy } from "./consumer/subscriptions.ts";
 
 /** Deletes a group's committed offsets of single partitions, unless a member subscribes to their topic.
@@ -33,7 +33,7 @@ export function deleteOffsets({ draft }: Context, { group, partitions }: pb.Dele
       dropOlderPendingOffsets(draft, deleted, draft.index);
     }),
   }));
-  keepGroup(draft, group);
+  ensureGroupExists(draft, group);
   return { offsets: outcomes };
 }
 

@@ -10,7 +10,7 @@ export function endSession({ draft, memberWatch }: Context, command: pb.EndSessi
   const { group, memberId, silentMs, transactionalId } = command;
   const member = draft.state.groups.get(group)?.members.get(memberId);
   if (!member) return { ended: true };
-  if (memberWatch.silentMs(member) < silentMs) return { ended: false };
+  if (memberWatch.sinceHeartbeatMs(member) < silentMs) return { ended: false };
   const why = `its connection broke, and it did not come back within ${inSeconds(silentMs)}`;
   removeMember(draft, group, memberId, pb.GroupEvent_Kind.TIMED_OUT, why, silentMs);
   const transaction = draft.state.transactions.get(transactionalId);

@@ -4,7 +4,7 @@ import type { Proposer } from "../commands/proposer.ts";
 import type { Draft } from "../state/draft.ts";
 import type { State } from "../state/state.ts";
 import { TimeLimits } from "../commands/time-limits.ts";
-import { followTopics } from "./consumer/assign.ts";
+import { reassignAfterTopicChange } from "./consumer/assign.ts";
 import { groupTimeLimits, sessionKey } from "./time-limits.ts";
 import type { MemberWatch } from "./members.ts";
 import { completeJoin } from "./rebalance.ts";
@@ -47,7 +47,7 @@ export class GroupWatch implements MemberWatch {
   }
 
   leadershipGained(): void {
-    for (const { record } of this.#state.groups.all()) if (isNew(record)) this.joined(record);
+    for (const { record } of this.#state.groups.all()) if (isNew(record)) this.delayFirstGeneration(record);
   }
 
   leadershipLost(): void {
@@ -58,31 +58,33 @@ export class GroupWatch implements MemberWatch {
     this.#nextTimeout?.cancel();
   }
 
-  heard(member: pb.GroupMemberRecord): void {
+  restartSessionTimeout(member: pb.GroupMemberRecord): void {
     this.#timeLimits.restart(sessionKey(member));
   }
 
-  silentMs(member: pb.GroupMemberRecord): number {
+  sinceHeartbeatMs(member: pb.GroupMemberRecord): number {
     return this.#timeLimits.sinceRestartMs(sessionKey(member));
   }
 
-  expect(group: string, memberId: string, withinMs: number): void {
+  addPendingMemberId(group: string, memberId: string, withinMs: number): void {
     let ids = this.#pendingMemberIds.get(group);
     if (!ids) this.#pendingMemberIds.set(group, (ids = new Map()));
     ids.set(memberId, this.#clock.monotonicMs() + withinMs);
   }
 
-  isExpected(group: string, memberId: string): boolean {
+  isPendingMemberId(group: string, memberId: string): boolean {
     return this.#pendingMemberIds.get(group)?.has(memberId) === true;
   }
 
-  joined({ group, generation }: pb.GroupRecord): void {
+  delayFirstGeneration({ group, generation }: pb.GroupRecord): void {
     const nowMs = this.#clock.monotonicMs();
     const before = this.#newGroups.get(group);
     before?.timer.cancel();
     const sinceMs = before?.generation === generation ? before.sinceMs : nowMs;
     const waitMs = Math.min(QUIET_MS, sinceMs + this.#config.groupInitialRebalanceDelayMs - nowMs);
-    const timer = this.#clock.after(Math.max(0, waitMs), () => this.#proposer.decide((draft) => this.#beginFirstGeneration(draft, group, newGroup)));
+    const timer = this.#clock.after(Math.max(0, waitMs), () =>
+      this.#proposer.decide((draft) => this.#beginFirstGeneration(draft, group, newGroup)),
+    );
     const newGroup = { generation, sinceMs, timer };
     this.#newGroups.set(group, newGroup);
   }
@@ -129,7 +131,7 @@ export class GroupWatch implements MemberWatch {
       if (record.type !== pb.GroupType.CONSUMER || members.size === 0) continue;
       const dependsOnAcls = [...members.values()].some(({ consumer }) => consumer?.reader !== undefined);
       if (!haveTopicsChanged && !dependsOnAcls) continue;
-      this.#proposer.decide((draft) => followTopics(draft, record.group));
+      this.#proposer.decide((draft) => reassignAfterTopicChange(draft, record.group));
     }
   }
 }

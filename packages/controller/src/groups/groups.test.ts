@@ -1,6 +1,6 @@
 import { errorName, kafka, pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { NotYet } from "../commands/context.ts";
+import { RetryLaterError } from "../commands/context.ts";
 import { Decisions } from "../commands/decisions.test.kit.ts";
 import { expireOffsets } from "./expire-offsets.ts";
 import { completeJoin } from "./rebalance.ts";
@@ -28,7 +28,7 @@ class GroupRig {
       if (reply.errorCode !== 0 || reply.reply.case === undefined) return errorName(reply.errorCode);
       return reply.reply.value as R;
     } catch (error) {
-      if (error instanceof NotYet) return "waits";
+      if (error instanceof RetryLaterError) return "waits";
       throw error;
     }
   }

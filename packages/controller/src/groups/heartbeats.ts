@@ -22,7 +22,7 @@ function acceptConsumerHeartbeat({ draft, memberWatch }: Context, { group: id, m
   if (reconcile(group, member, null) !== member) return false;
   // The batch reply carries only the default heartbeat interval, so a group that overrides it needs individual answers.
   if (draft.state.groupConfigs.of(id).has("consumer.heartbeat.interval.ms")) return false;
-  memberWatch.heard(member);
+  memberWatch.restartSessionTimeout(member);
   return true;
 }
 

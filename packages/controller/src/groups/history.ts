@@ -1,6 +1,6 @@
 import { LEVEL_OF_CONSUMER_GROUPS } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
-import { levelOf, requireLevel } from "../cluster/metadata-version.ts";
+import { metadataVersionOf, requireLevel } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { unknownGroup } from "./delete-groups.ts";
@@ -27,7 +27,7 @@ export function writeGroupEvent(
   o: Details = {},
 ): void {
   const group = draft.state.groups.get(groupId);
-  if (!group || levelOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS) return;
+  if (!group || metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS) return;
   const event: pb.GroupEvent = {
     number: group.history.last + 1,
     timeMs: draft.decidedAtMs,

@@ -4,10 +4,10 @@ import { requireLevel } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import { checkGroupId } from "./group-id.ts";
-import { joinAsClassic, joinedAsClassic } from "./consumer/classic-member.ts";
+import { joinAsClassic, classicJoinResponse } from "./consumer/classic-member.ts";
 import { writeGroupEvent } from "./history.ts";
-import { refuseShareGroup, requireMember, requireRoom, staticMember, untilChanged } from "./members.ts";
-import { commonProtocols, completeIfAllJoined, prepare } from "./rebalance.ts";
+import { throwIfShareGroup, requireMember, requireGroupNotFull, staticMember, retryAfterGroupChange } from "./members.ts";
+import { commonProtocols, completeIfAllJoined, prepareRebalance } from "./rebalance.ts";
 
 const { CONSUMER } = pb.GroupType;
 const { EMPTY, PREPARING, STABLE } = pb.GroupRecord_Phase;
@@ -27,20 +27,20 @@ export function joinGroup(context: Context, call: pb.JoinGroupCommand): pb.JoinG
   const member = group?.members.get(call.memberId);
   if (group && member) return joinAgain(context, call, group, member);
   // An id that belongs to no member must be one that was just issued (KIP-394). For any other id, requireMember throws.
-  if (!context.memberWatch.isExpected(call.group, call.memberId)) requireMember(context, call.group, call);
+  if (!context.memberWatch.isPendingMemberId(call.group, call.memberId)) requireMember(context, call.group, call);
   // The reason is dropped: on this second JoinGroup, Kafka's clients only say that they were given a member id, which tells an operator nothing.
   return addMember(context, { ...call, reason: "" }, call.memberId);
 }
 
 /** The second half of JoinGroup: waits until all members have joined, then returns the new generation. The group leader also gets the member list.
- * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID; NotYet */
+ * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID; RetryLaterError */
 export function awaitGroup(context: Context, { group: id, memberId, instanceId }: pb.AwaitGroupCommand): pb.AwaitGroupReply {
   const { group, member } = requireMember(context, id, { memberId, instanceId });
   // A member has `consumer` if the controllers assign the partitions of its group (KIP-848).
-  if (member.consumer) return joinedAsClassic(member);
+  if (member.consumer) return classicJoinResponse(member);
   const { generation, phase, protocolType, protocol, leader } = group.record;
   // A member that has rejoined already has the next generation, and waits until the group has it too.
-  if (phase === PREPARING && member.generation === generation + 1) throw untilChanged(id);
+  if (phase === PREPARING && member.generation === generation + 1) throw retryAfterGroupChange(id);
   const members =
     leader === memberId
       ? [...group.members.values()].map((each) => ({
@@ -55,7 +55,7 @@ export function awaitGroup(context: Context, { group: id, memberId, instanceId }
 function check({ draft, config, allowEmptyGroup }: Context, call: pb.JoinGroupCommand): void {
   checkGroupId(call.group, allowEmptyGroup);
   requireLevel(draft.state, LEVEL_OF_GROUPS, "Group membership is supported");
-  refuseShareGroup(draft.state, call.group);
+  throwIfShareGroup(draft.state, call.group);
   const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = config;
   if (call.sessionTimeoutMs < min || call.sessionTimeoutMs > max)
     throw new ProtocolError(
@@ -96,9 +96,9 @@ function joinConsumerGroup(context: Context, call: pb.JoinGroupCommand, group: G
   const classic = [...group.members.values()].filter(({ protocols }) => protocols.length > 0);
   checkCommonProtocol(call, classic);
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
-  if (!former && !group.members.has(call.memberId)) requireRoom(group, context.config);
+  if (!former && !group.members.has(call.memberId)) requireGroupNotFull(group, context.config);
   if (call.memberId === "" && call.instanceId === undefined && call.knowsRequiredId) return joinWithoutId(context, call);
-  if (call.memberId !== "" && !memberWatch.isExpected(call.group, call.memberId)) requireMember(context, call.group, call);
+  if (call.memberId !== "" && !memberWatch.isPendingMemberId(call.group, call.memberId)) requireMember(context, call.group, call);
   const memberId = call.memberId === "" ? newMemberId(context, call) : call.memberId;
   if (former && former.memberId !== memberId)
     draft.write({ case: "removeGroupMember", value: { group: call.group, memberId: former.memberId } });
@@ -115,7 +115,7 @@ function joinWithoutId(context: Context, call: pb.JoinGroupCommand): pb.JoinGrou
   // Static members, and older clients that do not understand MEMBER_ID_REQUIRED, are added at once.
   if (!call.knowsRequiredId || call.instanceId !== undefined) return addMember(context, call, memberId);
   // The client must join again with the id. If it is gone by then, it leaves no member behind that the others would wait for (KIP-394).
-  context.memberWatch.expect(call.group, memberId, call.sessionTimeoutMs);
+  context.memberWatch.addPendingMemberId(call.group, memberId, call.sessionTimeoutMs);
   return { memberId, idRequired: true, generation: 0, skipAssignment: false };
 }
 
@@ -158,7 +158,7 @@ function replaceStaticMember(context: Context, call: pb.JoinGroupCommand, group:
     return writeMember(context, call, memberId, { held: former.assignment });
   const member = { ...memberRecord(call, memberId, generation), assignment: former.assignment };
   draft.write({ case: "groupMember", value: member });
-  memberWatch.heard(member);
+  memberWatch.restartSessionTimeout(member);
   return { memberId, idRequired: false, generation, skipAssignment: isLeader };
 }
 
@@ -197,11 +197,11 @@ function writeMember(
   const member = { ...memberRecord(call, memberId, generation), assignment: held };
   const isNew = !group.members.has(memberId);
   if (isNew || group.record.phase !== PREPARING) writeGroupEvent(draft, call.group, isNew ? JOINED : SUBSCRIBED, member, { reason });
-  prepare(draft, group);
+  prepareRebalance(draft, group);
   draft.write({ case: "groupMember", value: member });
-  memberWatch.heard(member);
+  memberWatch.restartSessionTimeout(member);
   // A group without a protocol is new: a timer begins its first generation, so that further members can join first.
-  if (group.record.protocol === "") memberWatch.joined(group.record);
+  if (group.record.protocol === "") memberWatch.delayFirstGeneration(group.record);
   completeIfAllJoined(draft, group);
   return { memberId, idRequired: false, generation, skipAssignment: false };
 }

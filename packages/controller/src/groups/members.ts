@@ -1,5 +1,5 @@
 import { type NodeConfig, pb, ProtocolError } from "@ottla/protocol";
-import { type Context, NotYet } from "../commands/context.ts";
+import { type Context, RetryLaterError } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import type { State } from "../state/state.ts";
 
@@ -7,14 +7,14 @@ import type { State } from "../state/state.ts";
  * leader restarts all session timeouts. */
 export interface MemberWatch {
   /** Restarts the session timeout of a member that has sent a heartbeat. */
-  heard(member: pb.GroupMemberRecord): void;
+  restartSessionTimeout(member: pb.GroupMemberRecord): void;
   /** The time since the member's last heartbeat, or since this controller began to lead if that is shorter. */
-  silentMs(member: pb.GroupMemberRecord): number;
+  sinceHeartbeatMs(member: pb.GroupMemberRecord): number;
   /** Remembers a member id that was given to a client, which must rejoin with it within `withinMs` (KIP-394). */
-  expect(group: string, memberId: string, withinMs: number): void;
-  isExpected(group: string, memberId: string): boolean;
+  addPendingMemberId(group: string, memberId: string, withinMs: number): void;
+  isPendingMemberId(group: string, memberId: string): boolean;
   /** Called when a member has joined a new group. Starts or extends the short wait for further members before the first generation. */
-  joined(group: pb.GroupRecord): void;
+  delayFirstGeneration(group: pb.GroupRecord): void;
 }
 
 /** Returns the member that sent the command, and restarts its session timeout.
@@ -40,13 +40,13 @@ export function requireMember(
       member.consumer && member.protocols.length === 0 ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION",
       `Group "${groupId}" is in generation ${expected}, but member "${memberId}" is in generation ${generation}; join again`,
     );
-  memberWatch.heard(member);
+  memberWatch.restartSessionTimeout(member);
   return { group, member };
 }
 
 /** Throws if `id` is a share group. Guards operations that share groups do not support, such as committing offsets.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, as in Kafka */
-export function refuseShareGroup({ groups }: State, id: string): void {
+export function throwIfShareGroup({ groups }: State, id: string): void {
   if (groups.get(id)?.record.type !== pb.GroupType.SHARE) return;
   throw new ProtocolError(
     "GROUP_ID_NOT_FOUND",
@@ -74,8 +74,8 @@ export function staticMember({ members }: Group, instanceId: string): pb.GroupMe
 }
 
 /** The error that a command throws to wait until the group has changed. */
-export function untilChanged(group: string): NotYet {
-  return new NotYet(groupChangeKey(group));
+export function retryAfterGroupChange(group: string): RetryLaterError {
+  return new RetryLaterError(groupChangeKey(group));
 }
 
 /** The wait key of commands that wait for a change of the group. */
@@ -83,13 +83,13 @@ export function groupChangeKey(group: string): string {
   return `group ${group}`;
 }
 
-export function rebalancing(group: string): ProtocolError {
+export function rebalanceInProgress(group: string): ProtocolError {
   return new ProtocolError("REBALANCE_IN_PROGRESS", `Group "${group}" is rebalancing; join again`);
 }
 
 /** Checks that a group whose partitions the controllers assign has room for another member, of either protocol.
  * @throws ProtocolError GROUP_MAX_SIZE_REACHED */
-export function requireRoom({ record, members }: Group, { groupConsumerMaxSize }: NodeConfig): void {
+export function requireGroupNotFull({ record, members }: Group, { groupConsumerMaxSize }: NodeConfig): void {
   if (members.size >= groupConsumerMaxSize)
     throw new ProtocolError(
       "GROUP_MAX_SIZE_REACHED",

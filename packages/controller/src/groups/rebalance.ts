@@ -7,7 +7,7 @@ const { EMPTY, PREPARING, COMPLETING } = pb.GroupRecord_Phase;
 const { TOO_SLOW } = pb.GroupEvent_Kind;
 
 /** Starts a rebalance of a classic group (Kafka's PreparingRebalance), in which all members must rejoin. */
-export function prepare(draft: Draft, group: Group): void {
+export function prepareRebalance(draft: Draft, group: Group): void {
   if (group.record.phase !== PREPARING) write(draft, group, { phase: PREPARING });
 }
 
@@ -37,9 +37,9 @@ export function completeJoin(draft: Draft, group: Group): void {
 }
 
 /** Starts a rebalance after a member was removed, so that the others take over its partitions. */
-export function rebalanceWithout(draft: Draft, group: Group): void {
+export function rebalanceAfterRemoval(draft: Draft, group: Group): void {
   if (group.members.size === 0) return becomeEmptyOrWait(draft, group);
-  prepare(draft, group);
+  prepareRebalance(draft, group);
   completeIfAllJoined(draft, group);
 }
 
@@ -63,7 +63,7 @@ function chosenProtocol(members: readonly pb.GroupMemberRecord[]): string {
 
 /** Marks a group without members as empty. If static members remain that have not rejoined, the group keeps waiting for them. */
 function becomeEmptyOrWait(draft: Draft, group: Group): void {
-  if (group.members.size > 0) return prepare(draft, group);
+  if (group.members.size > 0) return prepareRebalance(draft, group);
   write(draft, group, { phase: EMPTY, generation: group.record.generation + 1, protocol: "", leader: "" });
 }
 

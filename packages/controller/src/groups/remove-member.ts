@@ -1,9 +1,9 @@
 import type { pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
-import { shareOut } from "./consumer/assign.ts";
-import { becomeClassic, isClassicAgain } from "./consumer/group-type.ts";
+import { assignTargets } from "./consumer/assign.ts";
+import { becomeClassic, hasOnlyClassicMembers } from "./consumer/group-type.ts";
 import { writeGroupEvent } from "./history.ts";
-import { rebalanceWithout } from "./rebalance.ts";
+import { rebalanceAfterRemoval } from "./rebalance.ts";
 
 /** Removes a member from its group, and rebalances its partitions among the remaining members.
  * @param kind the kind of the event in the group's history
@@ -24,10 +24,10 @@ export function removeMember(
   const details = { reason, ...(idleMs !== undefined && { idleMs }) };
   // Either the controllers reassign the partitions (KIP-848), or a classic group rebalances, or only classic members are left and the group is converted.
   const isClassic = member.consumer === undefined;
-  if (!isClassic && !isClassicAgain(group)) shareOut(draft, groupId, { kind, member, ...details });
+  if (!isClassic && !hasOnlyClassicMembers(group)) assignTargets(draft, groupId, { kind, member, ...details });
   else {
     writeGroupEvent(draft, groupId, kind, member, details);
-    if (isClassic) rebalanceWithout(draft, group);
+    if (isClassic) rebalanceAfterRemoval(draft, group);
     else becomeClassic(draft, group);
   }
   return true;

@@ -1,14 +1,14 @@
 import { kafka, pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
-import { checkPartitions, syncAsClassic } from "./consumer/classic-member.ts";
+import { throwIfMustRejoin, syncAsClassic } from "./consumer/classic-member.ts";
 import { writeRebalanced } from "./history.ts";
-import { rebalancing, requireMember, untilChanged } from "./members.ts";
+import { rebalanceInProgress, requireMember, retryAfterGroupChange } from "./members.ts";
 
 const { PREPARING, COMPLETING, STABLE } = pb.GroupRecord_Phase;
 
 /** Handles SyncGroup: stores the assignments that the group leader sends, and returns the caller's own. The other members wait for the leader's request.
- * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, INCONSISTENT_GROUP_PROTOCOL; NotYet */
+ * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, INCONSISTENT_GROUP_PROTOCOL; RetryLaterError */
 export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncGroupReply {
   const { draft } = context;
   const { group, member } = requireCurrent(context, call);
@@ -20,9 +20,9 @@ export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncG
       "INCONSISTENT_GROUP_PROTOCOL",
       `Group "${call.group}" uses protocol ${protocol} of type ${protocolType}, but member "${member.memberId}" uses ${call.protocol} of type ${call.protocolType}`,
     );
-  if (phase === PREPARING) throw rebalancing(call.group);
+  if (phase === PREPARING) throw rebalanceInProgress(call.group);
   if (phase === COMPLETING) {
-    if (leader !== member.memberId) throw untilChanged(call.group);
+    if (leader !== member.memberId) throw retryAfterGroupChange(call.group);
     const assignments = new Map(call.assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     const moved = countMoved(group, assignments);
     for (const each of [...group.members.values()])
@@ -37,8 +37,8 @@ export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncG
  * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION; REBALANCE_IN_PROGRESS if the member must rejoin */
 export function heartbeatGroup(context: Context, call: pb.HeartbeatGroupCommand): pb.HeartbeatGroupReply {
   const { group, member } = requireCurrent(context, call);
-  if (member.consumer) checkPartitions(group, member);
-  else if (group.record.phase === PREPARING) throw rebalancing(call.group);
+  if (member.consumer) throwIfMustRejoin(group, member);
+  else if (group.record.phase === PREPARING) throw rebalanceInProgress(call.group);
   return {};
 }
 

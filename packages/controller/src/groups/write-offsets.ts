@@ -1,6 +1,6 @@
 import { LEVEL_OF_GROUPS, LEVEL_OF_MANY_GROUPS } from "@ottla/metadata";
 import { NO_OFFSET, pb, uuidFromBytes } from "@ottla/protocol";
-import { levelOf } from "../cluster/metadata-version.ts";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Draft } from "../state/draft.ts";
 import { appendOffset, blockOf, emptyBlock } from "../state/offset-blocks.ts";
 
@@ -11,7 +11,7 @@ const LONG_METADATA = 1024;
  * {@link NO_OFFSET} removes the partition's committed offset. */
 export function writeOffsets(draft: Draft, offsets: readonly pb.OffsetRecord[]): void {
   // Below this metadata.version there are no blocks: each offset has a record of its own.
-  if (levelOf(draft.state) < LEVEL_OF_MANY_GROUPS) {
+  if (metadataVersionOf(draft.state) < LEVEL_OF_MANY_GROUPS) {
     for (const value of offsets)
       if (value.offset === NO_OFFSET) removeOwnRecord(draft, value);
       else draft.write({ case: "offset", value });
@@ -35,33 +35,33 @@ export function writeOffsets(draft: Draft, offsets: readonly pb.OffsetRecord[]):
   }
 }
 
-function hasOffset({ state }: Draft, { group, topicId, partition }: OffsetPlace): boolean {
+function hasOffset({ state }: Draft, { group, topicId, partition }: GroupPartition): boolean {
   return state.offsets.get(group, uuidFromBytes(topicId), partition) !== undefined;
 }
 
 /** Writes an empty group record if the group has neither a record nor offsets and would otherwise vanish. As in Kafka, the group stays until the next check
  * for expired offsets, so tools can still describe or delete it. */
-export function keepGroup(draft: Draft, group: string): void {
+export function ensureGroupExists(draft: Draft, group: string): void {
   const { groups, offsets } = draft.state;
-  if (groups.get(group) || offsets.ofGroup(group) || levelOf(draft.state) < LEVEL_OF_GROUPS) return;
+  if (groups.get(group) || offsets.ofGroup(group) || metadataVersionOf(draft.state) < LEVEL_OF_GROUPS) return;
   const record = { group, generation: 0, phase: pb.GroupRecord_Phase.EMPTY, protocolType: "", protocol: "", leader: "" };
   draft.write({ case: "group", value: { ...record, changedMs: draft.decidedAtMs, type: pb.GroupType.CLASSIC } });
 }
 
-export type OffsetPlace = Pick<pb.OffsetRecord, "group" | "topicId" | "partition">;
+export type GroupPartition = Pick<pb.OffsetRecord, "group" | "topicId" | "partition">;
 
-export function removeOffsets(draft: Draft, offsets: readonly OffsetPlace[]): void {
+export function removeOffsets(draft: Draft, offsets: readonly GroupPartition[]): void {
   // As a side effect, this filter deletes the offsets that have a record of their own. The remaining ones are stored in blocks.
   const inBlocks = offsets.filter((offset) => !removeOwnRecord(draft, offset));
   for (const blockOffsets of byBlock(inBlocks)) {
     const removed = blockOffsets.map(({ partition }) => partition);
-    draft.write({ case: "groupOffsets", value: { ...emptyBlock(blockOffsets[0] as OffsetPlace), removed } });
+    draft.write({ case: "groupOffsets", value: { ...emptyBlock(blockOffsets[0] as GroupPartition), removed } });
   }
 }
 
 /** Removes an offset that has a record of its own.
  * @returns whether there was one */
-function removeOwnRecord(draft: Draft, key: OffsetPlace): boolean {
+function removeOwnRecord(draft: Draft, key: GroupPartition): boolean {
   const hasOwnRecord = draft.state.offsets.hasSingle(key);
   const { group, topicId, partition } = key;
   if (hasOwnRecord) draft.write({ case: "removeOffset", value: { group, topicId, partition } });
@@ -76,7 +76,7 @@ function lastPerPartition(offsets: readonly pb.OffsetRecord[]): readonly pb.Offs
 }
 
 /** Groups offsets by the blocks in which the state stores them. */
-function byBlock<Offset extends OffsetPlace>(offsets: readonly Offset[]): Iterable<Offset[]> {
+function byBlock<Offset extends GroupPartition>(offsets: readonly Offset[]): Iterable<Offset[]> {
   const blocks = new Map<string, Offset[]>();
   let last: Offset[] = [];
   for (const offset of offsets) {

@@ -3,7 +3,7 @@ import { ProtocolError, type pb } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
 import type { Context } from "../commands/context.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
-import { describePartitions, list, nameOf, writeEvent, writePartitionEvents, type PartitionEvent } from "../cluster/events.ts";
+import { describePartitions, formatNodeIds, nameOf, writeEvent, writePartitionEvents, type PartitionEvent } from "../cluster/events.ts";
 import { failure, success } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { changePartition, type PartitionChange } from "./partition-change.ts";
@@ -76,10 +76,10 @@ function checkedIsr({ draft, nodeId }: Context, before: pb.PartitionRecord, requ
   if (nonReplica !== undefined)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Broker ${nonReplica} cannot be in sync with ${name}: its replicas are ${list(before.replicas)}`,
+      `Broker ${nonReplica} cannot be in sync with ${name}: its replicas are ${formatNodeIds(before.replicas)}`,
     );
   if (new Set(isr).size !== isr.length)
-    throw new ProtocolError("INVALID_REQUEST", `The in-sync replicas ${list(isr)} of ${name} contain a broker twice`);
+    throw new ProtocolError("INVALID_REQUEST", `The in-sync replicas ${formatNodeIds(isr)} of ${name} contain a broker twice`);
   const damagedInIsr = request.damaged.find((member) => isr.includes(member));
   if (damagedInIsr !== undefined)
     throw new ProtocolError("INVALID_REQUEST", `Broker ${damagedInIsr} cannot be in sync with ${name} and damaged at once`);
@@ -111,11 +111,11 @@ function eventText(name: string, { before, after }: PartitionChange, reason: str
   const movesText = moves.filter((each) => each !== "").join(" and ");
   const inSync =
     movesText === ""
-      ? `The in-sync replicas of ${name} are still ${list(after.isr)}`
-      : `${(joined.length || left.length) === 1 ? "Broker" : "Brokers"} ${movesText} the in-sync replicas of ${name}, now ${list(after.isr)}`;
+      ? `The in-sync replicas of ${name} are still ${formatNodeIds(after.isr)}`
+      : `${(joined.length || left.length) === 1 ? "Broker" : "Brokers"} ${movesText} the in-sync replicas of ${name}, now ${formatNodeIds(after.isr)}`;
   // `elr`: the eligible leader replicas (KIP-966), which are out of sync but have all committed records.
-  const eligible = after.elr.length > 0 ? `; ${list(after.elr)} may lead if those are lost` : "";
-  const moved = before.replicas.length === after.replicas.length ? "" : `; it has moved to ${list(after.replicas)}`;
+  const eligible = after.elr.length > 0 ? `; ${formatNodeIds(after.elr)} may lead if those are lost` : "";
+  const moved = before.replicas.length === after.replicas.length ? "" : `; it has moved to ${formatNodeIds(after.replicas)}`;
   return `${inSync}${eligible}${moved}${reason === "" ? "" : `: ${reason}`}`;
 }
 

@@ -7,7 +7,7 @@ import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById } from "../topics/find.ts";
 import type { PartitionChange } from "./partition-change.ts";
 import { placeOneMore } from "../topics/placement.ts";
-import { baseOf, isMovedTo, move, writeMoveEvents } from "./reassign-partitions.ts";
+import { originalReplicas, hasTargetReplicas, startReassignment, writeMoveEvents } from "./reassign-partitions.ts";
 
 /** Adds replicas to every partition of a topic, or removes some. The partitions stay available meanwhile.
  * @throws ProtocolError UNKNOWN_TOPIC_ID, INVALID_REPLICATION_FACTOR */
@@ -21,7 +21,7 @@ export function alterReplicationFactor(
   const usableBrokers = brokers.notDraining().filter(isActive).length;
   if (factor < 1)
     throw new ProtocolError("INVALID_REPLICATION_FACTOR", `Cannot give topic "${topic.name}" ${factor} replicas: it needs at least 1`);
-  if (factor > usableBrokers && topic.partitions.some((partition) => baseOf(partition).length < factor))
+  if (factor > usableBrokers && topic.partitions.some((partition) => originalReplicas(partition).length < factor))
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
       `Cannot give topic "${topic.name}" ${factor} replicas: ${usableBrokers} of ${brokers.size} registered brokers can accept new replicas; start more brokers or ask for at most ${Math.max(1, usableBrokers)}`,
@@ -33,7 +33,7 @@ export function alterReplicationFactor(
     partition: before.partition,
     ...outcomeOf(() => {
       const target = targetFor(draft, before, factor);
-      const change = isMovedTo(before, target) ? null : move(draft, context, before, target, rate);
+      const change = hasTargetReplicas(before, target) ? null : startReassignment(draft, context, before, target, rate);
       if (change) changes.push(change);
     }),
   }));
@@ -44,11 +44,14 @@ export function alterReplicationFactor(
 
 /** The partition's replicas after adding or removing enough of them to reach `factor`. */
 function targetFor(draft: Draft, partition: pb.PartitionRecord, factor: number): number[] {
-  const target = baseOf(partition);
+  const target = originalReplicas(partition);
   while (target.length < factor) {
     const next = placeOneMore(draft.state, target);
     if (next === undefined)
-      throw new ProtocolError("INVALID_REPLICATION_FACTOR", `Only ${target.length} of ${factor} replicas can be placed: every live broker already has one`);
+      throw new ProtocolError(
+        "INVALID_REPLICATION_FACTOR",
+        `Only ${target.length} of ${factor} replicas can be placed: every live broker already has one`,
+      );
     target.push(next);
   }
   while (target.length > factor) target.splice(target.indexOf(leastNeeded(draft.state, partition, target)), 1);

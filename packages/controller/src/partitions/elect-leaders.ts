@@ -30,7 +30,9 @@ export function electLeaders(context: Context, { partitions, unclean }: pb.Elect
           partition,
           ...outcomeOf(() => elect(findPartition(state, topicId, partition))),
         }))
-      : limitOutcomes([...candidates].map((each) => ({ topicId: each.topicId, partition: each.partition, ...outcomeOf(() => elect(each)) })));
+      : limitOutcomes(
+          [...candidates].map((each) => ({ topicId: each.topicId, partition: each.partition, ...outcomeOf(() => elect(each)) })),
+        );
   writeLeaderEvents(draft, changes, "an operator asked for the preferred leader");
   return { partitions: outcomes };
 }
@@ -51,7 +53,7 @@ function electPreferred(context: Context, before: pb.PartitionRecord): Partition
       "PREFERRED_LEADER_NOT_AVAILABLE",
       `Broker ${preferred}, the preferred leader of ${name}, is not in sync: the in-sync replicas are [${before.isr.join(", ")}]; wait until it has caught up`,
     );
-  if (context.lastResort.has(preferred))
+  if (context.lastResortLeaders.has(preferred))
     throw new ProtocolError(
       "PREFERRED_LEADER_NOT_AVAILABLE",
       `Broker ${preferred}, the preferred leader of ${name}, has outdated metadata or too little free space (log.min.free.bytes); it becomes leader again automatically once it has recovered`,

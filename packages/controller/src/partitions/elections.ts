@@ -55,7 +55,7 @@ export function electPreferredLeaders(draft: Draft, environment: Environment, is
   for (const partition of [...partitions.imbalanced]) {
     const [preferred] = partition.replicas;
     const broker = preferred === undefined ? undefined : brokers.get(preferred);
-    if (!broker || broker.draining || environment.lastResort.has(broker.nodeId) || !isSettled(broker.nodeId)) continue;
+    if (!broker || broker.draining || environment.lastResortLeaders.has(broker.nodeId) || !isSettled(broker.nodeId)) continue;
     if (!partition.isr.includes(broker.nodeId) || partition.removing.includes(broker.nodeId)) continue;
     const change = changePartition(draft, environment, partition, { leader: broker.nodeId });
     if (change) changes.push(change);
@@ -91,6 +91,6 @@ export function updateEligibleReplicas(draft: Draft, environment: Environment, p
 }
 
 /** The replica that can take over from the current leader, if there is one. */
-function successorOf({ replicas, removing, isr, leader }: pb.PartitionRecord, { lastResort }: Environment): number | undefined {
-  return replicas.find((each) => each !== leader && isr.includes(each) && !removing.includes(each) && !lastResort.has(each));
+function successorOf({ replicas, removing, isr, leader }: pb.PartitionRecord, { lastResortLeaders }: Environment): number | undefined {
+  return replicas.find((each) => each !== leader && isr.includes(each) && !removing.includes(each) && !lastResortLeaders.has(each));
 }

@@ -1,5 +1,5 @@
 import type { pb } from "@ottla/protocol";
-import { describePartitions, list, nameOf, writeEvent, writePartitionEvents } from "../cluster/events.ts";
+import { describePartitions, formatNodeIds, nameOf, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import type { Draft } from "../state/draft.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
@@ -21,7 +21,7 @@ export function writeLeaderEvents(draft: Draft, changes: readonly PartitionChang
   });
   const leaderlessEvents = leaderless.map(({ after }) => ({
     partition: after,
-    text: () => `${nameOf(draft, after)} has no leader until one of brokers ${list(after.lastEligible)} is back: ${why}`,
+    text: () => `${nameOf(draft, after)} has no leader until one of brokers ${formatNodeIds(after.lastEligible)} is back: ${why}`,
   }));
   writePartitionEvents(draft, "elected", leaderlessEvents, () => {
     const partitionList = describePartitions(

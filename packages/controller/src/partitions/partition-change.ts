@@ -109,7 +109,7 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
  * the first that has neither lagging metadata nor a nearly full disk, else any. */
 function chooseLeader(
   state: State,
-  { lastResort }: Environment,
+  { lastResortLeaders }: Environment,
   { replicas, isr, elr, leader, leaderBrokerEpoch }: pb.PartitionRecord,
   requested: number | undefined,
 ): pb.BrokerRecord | undefined {
@@ -120,7 +120,7 @@ function chooseLeader(
   return (
     candidates.find(({ nodeId }) => nodeId === requested) ??
     candidates.find(({ nodeId, brokerEpoch }) => nodeId === leader && brokerEpoch === leaderBrokerEpoch) ??
-    candidates.find(({ nodeId }) => !lastResort.has(nodeId)) ??
+    candidates.find(({ nodeId }) => !lastResortLeaders.has(nodeId)) ??
     candidates[0]
   );
 }

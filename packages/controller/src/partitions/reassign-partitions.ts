@@ -1,12 +1,12 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 import type { Environment, Context } from "../commands/context.ts";
-import { describePartitions, list, nameOf, writeEvent, writePartitionEvents } from "../cluster/events.ts";
+import { describePartitions, formatNodeIds, nameOf, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
 import { changePartition, hasLeader, minInSyncOf, sameList, type PartitionChange } from "./partition-change.ts";
-import { checkCount } from "../topics/placement.ts";
+import { checkReplicaCount } from "../topics/placement.ts";
 
 /** Starts or cancels the reassignment of each given partition. Each partition succeeds or fails on its own. */
 export function reassignPartitions(context: Context, call: pb.ReassignPartitionsCall): pb.ReassignPartitionsAnswer {
@@ -19,7 +19,7 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
       const before = findPartition(draft.state, topicId, partition);
       const change = cancel
         ? checkedCancel(context, before, replicas)
-        : move(draft, context, before, checkedTarget(context, before, replicas), call.rate);
+        : startReassignment(draft, context, before, checkedTarget(context, before, replicas), call.rate);
       if (change) changes.push(change);
     }),
   }));
@@ -31,14 +31,14 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
  * @param target the final replicas; those that already hold the whole log are kept
  * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
-export function move(
+export function startReassignment(
   draft: Draft,
   environment: Environment,
   before: pb.PartitionRecord,
   target: readonly number[],
   rate: number,
 ): PartitionChange | null {
-  const original = baseOf(before);
+  const original = originalReplicas(before);
   const adding = target.filter((nodeId) => !original.includes(nodeId));
   const removing = original.filter((nodeId) => !target.includes(nodeId));
   const replicas = [...target, ...removing];
@@ -49,18 +49,18 @@ export function move(
 /** Returns to the replicas from before the reassignment and removes those that it had added.
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
 export function cancelReassignment(draft: Draft, environment: Environment, before: pb.PartitionRecord): PartitionChange | null {
-  const replicas = baseOf(before);
+  const replicas = originalReplicas(before);
   checkRemoved(draft, environment, before, replicas);
   return changePartition(draft, environment, before, { replicas, adding: [], removing: [], addingRate: 0 });
 }
 
 /** The replicas as they were before the reassignment in progress. */
-export function baseOf({ replicas, adding }: pb.PartitionRecord): number[] {
+export function originalReplicas({ replicas, adding }: pb.PartitionRecord): number[] {
   return replicas.filter((nodeId) => !adding.includes(nodeId));
 }
 
 /** The replicas as they will be after the reassignment in progress. */
-export function targetOf({ replicas, removing }: pb.PartitionRecord): number[] {
+export function targetReplicas({ replicas, removing }: pb.PartitionRecord): number[] {
   return replicas.filter((nodeId) => !removing.includes(nodeId));
 }
 
@@ -70,8 +70,8 @@ export function writeMoveEvents(draft: Draft, changes: readonly PartitionChange[
     const inProgress = adding.length > 0 || removing.length > 0;
     const text = (): string =>
       inProgress
-        ? `${nameOf(draft, after)} moves to brokers ${list(targetOf(after))}, adding ${list(adding)}, then removing ${list(removing)}: ${why}`
-        : `${nameOf(draft, after)} now has replicas on brokers ${list(replicas)}: ${why}`;
+        ? `${nameOf(draft, after)} moves to brokers ${formatNodeIds(targetReplicas(after))}, adding ${formatNodeIds(adding)}, then removing ${formatNodeIds(removing)}: ${why}`
+        : `${nameOf(draft, after)} now has replicas on brokers ${formatNodeIds(replicas)}: ${why}`;
     return { partition: after, text };
   });
   writePartitionEvents(draft, "reassigned", events, () => {
@@ -90,18 +90,21 @@ function checkedCancel(context: Context, before: pb.PartitionRecord, replicas: r
   if (replicas.length > 0)
     throw new ProtocolError(
       "INVALID_REQUEST",
-      `Cannot cancel the reassignment of ${name} and name replicas ${list(replicas)} for it at once`,
+      `Cannot cancel the reassignment of ${name} and name replicas ${formatNodeIds(replicas)} for it at once`,
     );
   if (before.adding.length === 0 && before.removing.length === 0)
-    throw new ProtocolError("NO_REASSIGNMENT_IN_PROGRESS", `${name} is not being reassigned: its replicas are ${list(before.replicas)}`);
+    throw new ProtocolError(
+      "NO_REASSIGNMENT_IN_PROGRESS",
+      `${name} is not being reassigned: its replicas are ${formatNodeIds(before.replicas)}`,
+    );
   return cancelReassignment(draft, context, before);
 }
 
 function checkedTarget({ draft }: Context, before: pb.PartitionRecord, target: readonly number[]): readonly number[] {
   const { state } = draft;
-  checkCount(state, `move ${nameOf(draft, before)}`, target);
+  checkReplicaCount(state, `move ${nameOf(draft, before)}`, target);
   const refuse = (why: string): never => {
-    throw new ProtocolError("INVALID_REPLICA_ASSIGNMENT", `Cannot move ${nameOf(draft, before)} to ${list(target)}: ${why}`);
+    throw new ProtocolError("INVALID_REPLICA_ASSIGNMENT", `Cannot move ${nameOf(draft, before)} to ${formatNodeIds(target)}: ${why}`);
   };
   if (target.length === 0) refuse("it needs at least one replica");
   const duplicate = target.find((nodeId, at) => target.indexOf(nodeId) !== at);
@@ -109,7 +112,7 @@ function checkedTarget({ draft }: Context, before: pb.PartitionRecord, target: r
   for (const nodeId of target) {
     const broker = state.brokers.get(nodeId);
     if (!broker) return refuse(`broker ${nodeId} is not registered`);
-    if (broker.draining && !baseOf(before).includes(nodeId))
+    if (broker.draining && !originalReplicas(before).includes(nodeId))
       refuse(`broker ${nodeId} is being drained; cancel the drain first or choose another broker`);
   }
   return target;
@@ -124,7 +127,7 @@ function checkRemoved(draft: Draft, environment: Environment, before: pb.Partiti
   if (removedEligible.length > 0)
     throw new ProtocolError(
       "NOT_ENOUGH_REPLICAS",
-      `Cannot remove replicas ${list(removedEligible)} from ${nameOf(draft, before)}: too few replicas are in sync, and acknowledged records may exist nowhere else; start ${list(removedEligible)} again and wait until more are in sync`,
+      `Cannot remove replicas ${formatNodeIds(removedEligible)} from ${nameOf(draft, before)}: too few replicas are in sync, and acknowledged records may exist nowhere else; start ${formatNodeIds(removedEligible)} again and wait until more are in sync`,
     );
   const remainingIsr = isr.filter((nodeId) => replicas.includes(nodeId));
   if (remainingIsr.length === isr.length) return;
@@ -133,19 +136,19 @@ function checkRemoved(draft: Draft, environment: Environment, before: pb.Partiti
   if (remainingIsr.length < min || remainingIsr.length === 0)
     throw new ProtocolError(
       "NOT_ENOUGH_REPLICAS",
-      `Cannot remove replicas ${list(isr.filter((nodeId) => !replicas.includes(nodeId)))} from ${name}: ${remainingIsr.length} of its in-sync replicas ${list(isr)} would stay, and min.insync.replicas is ${min}; wait until more are in sync`,
+      `Cannot remove replicas ${formatNodeIds(isr.filter((nodeId) => !replicas.includes(nodeId)))} from ${name}: ${remainingIsr.length} of its in-sync replicas ${formatNodeIds(isr)} would stay, and min.insync.replicas is ${min}; wait until more are in sync`,
     );
 }
 
 /** Returns why a reassignment of the partition could not make progress now; null when it can. */
-export function obstacle(draft: Draft, partition: pb.PartitionRecord): ProtocolError | null {
+export function reassignmentObstacle(draft: Draft, partition: pb.PartitionRecord): ProtocolError | null {
   if (hasLeader(draft.state, partition)) return null;
   return new ProtocolError(
     "LEADER_NOT_AVAILABLE",
-    `${nameOf(draft, partition)} has no leader to copy from: it waits for one of brokers ${list(partition.lastEligible)}`,
+    `${nameOf(draft, partition)} has no leader to copy from: it waits for one of brokers ${formatNodeIds(partition.lastEligible)}`,
   );
 }
 
-export function isMovedTo(partition: pb.PartitionRecord, target: readonly number[]): boolean {
-  return sameList(targetOf(partition), target);
+export function hasTargetReplicas(partition: pb.PartitionRecord, target: readonly number[]): boolean {
+  return sameList(targetReplicas(partition), target);
 }

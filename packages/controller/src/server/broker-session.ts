@@ -81,7 +81,7 @@ export class BrokerSession {
   }
 
   /** Tells the broker that all partitions have written the markers of a producer's last transaction. */
-  ended(producerId: number): void {
+  notifyTransactionEnded(producerId: number): void {
     if (!this.#open) return;
     this.#endedProducers.push(producerId);
     this.#sendSoon();

@@ -8,7 +8,7 @@ import { writeEvent } from "../cluster/events.ts";
 import type { Draft } from "../state/draft.ts";
 import { ShareMembers } from "../groups/share/members.ts";
 import { GroupWatch } from "../groups/group-watch.ts";
-import { endedWaits } from "../groups/awaited.ts";
+import { changedWaitKeys } from "../groups/awaited.ts";
 import { TimeLimits } from "../commands/time-limits.ts";
 import { EndingTransactions } from "../transactions/ending-transactions.ts";
 import { transactionTimeLimits } from "../transactions/time-limits.ts";
@@ -20,7 +20,7 @@ import { Housekeeping } from "./housekeeping.ts";
 import { LowSpace } from "../brokers/low-space.ts";
 import { MetadataLag } from "../brokers/metadata-lag.ts";
 import { MetadataPublisher } from "./metadata-publisher.ts";
-import { viewOf } from "../commands/quorum-view.ts";
+import { quorumViewOf } from "../commands/quorum-view.ts";
 
 /** The leader ticks often, to notice brokers that have stopped sending heartbeats. */
 const TICK_MS = 250;
@@ -49,7 +49,7 @@ export class Server {
   readonly #shareMembers: ShareMembers;
   readonly #transactionTimeLimits: TimeLimits;
   readonly #endingTransactions = new EndingTransactions((nodeId, producerId) => {
-    for (const session of this.#sessions) if (session.nodeId === nodeId) session.ended(producerId);
+    for (const session of this.#sessions) if (session.nodeId === nodeId) session.notifyTransactionEnded(producerId);
   });
   readonly #housekeeping: Housekeeping;
   readonly #initialUsers: InitialUsers;
@@ -73,7 +73,7 @@ export class Server {
       config,
       metadataVersions,
       // Brokers with lagging metadata or a nearly full disk are elected partition leader only as a last resort.
-      lastResort: { has: (nodeId) => this.#metadataLag.lagging.has(nodeId) || this.#lowSpace.has(nodeId) },
+      lastResortLeaders: { has: (nodeId) => this.#metadataLag.lagging.has(nodeId) || this.#lowSpace.isLowOnSpace(nodeId) },
     };
     this.#lowSpace = new LowSpace({ state, proposer, environment: () => environment });
     this.#brokerWatch = new BrokerWatch({
@@ -83,13 +83,13 @@ export class Server {
       environment,
       sessionTimeoutMs: config.brokerSessionTimeoutMs,
       tickMs: TICK_MS,
-      onUnfenced: () => this.#commands.changed(LIVE_BROKERS),
+      onUnfenced: () => this.#commands.retryWaitingFor(LIVE_BROKERS),
     });
     this.#commands = new Commands({
       host,
       logger,
       environment,
-      quorum: viewOf(replica.quorum, options.nodeId),
+      quorum: quorumViewOf(replica.quorum, options.nodeId),
       state,
       proposer,
       brokerWatch: this.#brokerWatch,
@@ -141,7 +141,7 @@ export class Server {
   committed(index: number, records: readonly pb.MetadataRecord[]): void {
     this.#publisher.committed(index, records);
     this.#endingTransactions.committed(records);
-    for (const awaited of endedWaits(this.#replica.state, records)) this.#commands.changed(awaited);
+    for (const awaited of changedWaitKeys(this.#replica.state, records)) this.#commands.retryWaitingFor(awaited);
   }
 
   /** Called after all entries that were committed together have been passed to {@link committed}. */
@@ -180,7 +180,7 @@ export class Server {
   }
 
   /** Called when another controller leads. Redirects all sessions to it, so that commands that wait here reach it without delay. */
-  otherLeads(): void {
+  redirectToLeader(): void {
     const { leader } = this.#replica.quorum.status;
     if (this.#replica.proposer.leading || leader === -1 || leader === this.#options.nodeId) return;
     for (const session of this.#sessions) session.redirect(leader);
@@ -205,8 +205,8 @@ export class Server {
     await broker.receive((request, bytes) => this.#handleRequest(broker, request, bytes));
     await broker.closed;
     this.#sessions.delete(broker);
-    this.#commands.closed(broker);
-    if (!this.#closed) this.#brokerWatch.closed(broker);
+    this.#commands.onSessionClosed(broker);
+    if (!this.#closed) this.#brokerWatch.onSessionClosed(broker);
   }
 
   #handleRequest(session: BrokerSession, request: pb.SessionRequest, bytes: number): void {
@@ -215,21 +215,21 @@ export class Server {
     this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
     if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);
     if (request.commands.length === 0) session.acknowledge();
-    for (const command of request.commands) this.#commands.take(session, request, command, Math.ceil(bytes / request.commands.length));
+    for (const command of request.commands) this.#commands.enqueue(session, request, command, Math.ceil(bytes / request.commands.length));
   }
 
   #recordHeartbeat(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace }: pb.SessionRequest): void {
     const { nodeId } = session;
-    this.#brokerWatch.heard(session, brokerEpoch, appliedIndex);
+    this.#brokerWatch.onHeartbeat(session, brokerEpoch, appliedIndex);
     const broker = this.#replica.state.brokers.get(nodeId);
-    if (broker?.brokerEpoch === brokerEpoch) this.#lowSpace.heard(nodeId, lowSpace, this.#options.host.clock.monotonicMs());
+    if (broker?.brokerEpoch === brokerEpoch) this.#lowSpace.onHeartbeat(nodeId, lowSpace, this.#options.host.clock.monotonicMs());
   }
 
   #recordAppliedIndex(nodeId: number, index: number): void {
     this.#appliedWaits.applied(nodeId, index);
     if (!this.#replica.proposer.leading) return;
     this.#metadataLag.applied(nodeId, index);
-    this.#brokerWatch.applied(nodeId, index);
+    this.#brokerWatch.onApplied(nodeId, index);
   }
 
   #scheduleTick(): void {
@@ -253,7 +253,7 @@ export class Server {
     this.#lowSpace.tick(nowMs);
     this.#housekeeping.tick(nowMs);
     const { groupConfigs } = this.#replica.state;
-    this.#shareMembers.removeSilent((group) => groupConfig(this.#options.config, groupConfigs.of(group)).shareSessionTimeoutMs);
+    this.#shareMembers.removeExpired((group) => groupConfig(this.#options.config, groupConfigs.of(group)).shareSessionTimeoutMs);
     this.#initialUsers.tick();
     this.#groupWatch.tick();
     this.#transactionTimeLimits.tick();

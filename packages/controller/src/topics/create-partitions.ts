@@ -5,7 +5,7 @@ import { MAX_PARTITIONS_PER_CLUSTER, MAX_PARTITIONS_PER_COMMAND } from "./create
 import { findTopic } from "./find.ts";
 import { failure, success } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
-import { targetOf } from "../partitions/reassign-partitions.ts";
+import { targetReplicas } from "../partitions/reassign-partitions.ts";
 
 /** Adds partitions to existing topics. Each topic succeeds or fails on its own. */
 export function createPartitions(context: Context, call: pb.CreatePartitionsCall): pb.CreatePartitionsAnswer {
@@ -55,7 +55,7 @@ function addPartitions(
   const [first] = topic.partitions;
   assert(first !== undefined, `topic ${topic.name} has no partitions`);
   // New partitions get the replication factor that partition 0 will have after any reassignment in progress.
-  const factor = targetOf(first).length;
+  const factor = targetReplicas(first).length;
   wanted.assignments.forEach(({ nodes }, at) => checkAssignment(state, currentCount + at, nodes, factor));
   const replicas = wanted.assignments.length > 0 ? wanted.assignments.map(({ nodes }) => nodes) : placeReplicas(state, added, factor);
   budget.partitions -= added;

@@ -1,6 +1,6 @@
 import { isActive } from "@ottla/metadata";
 import { checkTopicConfig, checkTopicName, ProtocolError, uuidFromBytes, pb } from "@ottla/protocol";
-import { LIVE_BROKERS, NotYet, type Context } from "../commands/context.ts";
+import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
 import { failure } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 
@@ -11,7 +11,7 @@ export const MAX_PARTITIONS_PER_CLUSTER = 200_000;
 const MAX_VOTER_SILENCE_MS = 1000;
 
 /** Creates topics. Brokers that are down are assigned replicas too, and catch up when they return.
- * @throws NotYet to have the command retried later, while brokers that a topic needs are still starting */
+ * @throws RetryLaterError to have the command retried later, while brokers that a topic needs are still starting */
 export function createTopics(context: Context, call: pb.CreateTopicsCall): pb.CreateTopicsAnswer {
   const budget = { partitions: MAX_PARTITIONS_PER_COMMAND };
   const plans = call.topics.map((topic) => planOrRefuse(context, topic, budget));
@@ -76,7 +76,7 @@ function planOf(context: Context, topic: pb.NewTopic): Plan {
 }
 
 /** Returns the replication factor of a new topic. If neither the request nor the configuration gives one (-1), it is 3, or the size of a smaller cluster.
- * @throws NotYet while too few brokers are live and more are starting; ProtocolError INVALID_REPLICATION_FACTOR */
+ * @throws RetryLaterError while too few brokers are live and more are starting; ProtocolError INVALID_REPLICATION_FACTOR */
 function replicationFactor(context: Context, { name, replicationFactor }: pb.NewTopic): number {
   const { brokers } = context.draft.state;
   const requested = replicationFactor === -1 ? context.config.defaultReplicationFactor : replicationFactor;
@@ -92,7 +92,7 @@ function replicationFactor(context: Context, { name, replicationFactor }: pb.New
   const unregistered = countUnregisteredVoters(context);
   const moreBrokersExpected =
     unregistered > 0 || eligible.some((broker) => broker.fenced && !broker.shuttingDown && context.isConnected(broker.nodeId));
-  if (context.mayWait && moreBrokersExpected && factor <= eligible.length + unregistered) throw new NotYet(LIVE_BROKERS);
+  if (context.mayWait && moreBrokersExpected && factor <= eligible.length + unregistered) throw new RetryLaterError(LIVE_BROKERS);
   // Brokers that are down may get replicas too, as long as one broker is live to lead.
   if (live > 0 && factor <= eligible.length) return factor;
   const draining = brokers.size - eligible.length;
@@ -108,7 +108,8 @@ function countUnregisteredVoters({ draft, quorum }: Context): number {
   return quorum
     .members()
     .filter(
-      ({ nodeId, voter, silentMs }) => voter && silentMs >= 0 && silentMs < MAX_VOTER_SILENCE_MS && draft.state.brokers.get(nodeId) === undefined,
+      ({ nodeId, voter, silentMs }) =>
+        voter && silentMs >= 0 && silentMs < MAX_VOTER_SILENCE_MS && draft.state.brokers.get(nodeId) === undefined,
     ).length;
 }
 

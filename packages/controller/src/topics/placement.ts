@@ -74,7 +74,7 @@ function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidat
 /** Checks the replicas that a request assigns to a new partition.
  * @throws ProtocolError INVALID_REPLICA_ASSIGNMENT */
 export function checkAssignment(state: State, partition: number, nodes: readonly number[], factor: number): void {
-  checkCount(state, `place partition ${partition}`, nodes);
+  checkReplicaCount(state, `place partition ${partition}`, nodes);
   const refuse = (why: string): never => {
     throw new ProtocolError("INVALID_REPLICA_ASSIGNMENT", `Cannot place partition ${partition} on brokers [${nodes.join(", ")}]: ${why}`);
   };
@@ -91,7 +91,7 @@ export function checkAssignment(state: State, partition: number, nodes: readonly
 
 /** Checks the length of a list of replicas before any loop over it, because a request may name millions.
  * @throws ProtocolError INVALID_REPLICA_ASSIGNMENT when more replicas are named than there are brokers */
-export function checkCount({ brokers }: State, action: string, nodes: readonly number[]): void {
+export function checkReplicaCount({ brokers }: State, action: string, nodes: readonly number[]): void {
   if (nodes.length > brokers.size)
     throw new ProtocolError(
       "INVALID_REPLICA_ASSIGNMENT",

@@ -2,7 +2,7 @@ import { errorName, pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions, idOf, newTopic } from "../commands/decisions.test.kit.ts";
 import { fence } from "../brokers/fencing.ts";
-import { NotYet } from "../commands/context.ts";
+import { RetryLaterError } from "../commands/context.ts";
 import { MAX_PARTITIONS_PER_COMMAND } from "./create-topics.ts";
 
 function cluster(brokers = 1, racks: readonly string[] = []): Decisions {
@@ -94,14 +94,14 @@ test("a creation waits for brokers that are about to be live, and is refused at 
   const three = (): pb.CreatedTopic | undefined => decisions.create({ name: "t", replicationFactor: 3 })[0];
   expect(three()?.errorMessage).toContain("2 of 2 registered brokers are live");
   decisions.members.push(member(4, 5));
-  expect(three).toThrow(NotYet);
+  expect(three).toThrow(RetryLaterError);
   decisions.mayWait = false;
   expect(three()?.errorMessage).toContain("2 of 2 registered brokers are live");
   decisions.members.pop();
   kill(decisions, 3);
   decisions.connected.add(3);
   decisions.mayWait = true;
-  expect(three).toThrow(NotYet);
+  expect(three).toThrow(RetryLaterError);
   decisions.command(1, { case: "drainBroker", value: { nodeId: 3, rate: 0, cancel: false } });
   expect(three()?.errorMessage).toContain("2 of 3 registered brokers are live, 1 being drained");
 });

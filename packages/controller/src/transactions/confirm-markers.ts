@@ -14,7 +14,7 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
     confirmed.set(record, partitions.add(uuidFromBytes(topicId), partition));
   }
   for (const [record, partitions] of confirmed) {
-    const confirmedSoFar = endingTransactions.confirmed(record, partitions);
+    const confirmedSoFar = endingTransactions.addConfirmations(record, partitions);
     const unconfirmed = PartitionSet.of(record.partitions).filter((topic, partition) => !confirmedSoFar.has(topic, partition));
     // With `tellsNextLeader` the broker repeats its confirmations to the next leader of the controllers, so partial progress need not be written.
     if (unconfirmed.size === 0 || !tellsNextLeader) writeProgress(context, record, unconfirmed);
@@ -37,7 +37,7 @@ export function forgetMarkersOf(context: Context, topicId: Uuid): void {
 function writeProgress({ draft, endingTransactions }: Context, record: pb.MarkersRecord, unconfirmed: PartitionSet): void {
   if (unconfirmed.size > 0) return draft.write({ case: "markers", value: { ...record, partitions: unconfirmed.toTopics() } });
   draft.write({ case: "removeMarkers", value: { producerId: record.producerId } });
-  endingTransactions.ended(record.producerId);
+  endingTransactions.notifyEnded(record.producerId);
   const transaction = draft.state.transactions.get(record.transactionalId);
   // The producer may have got a new producer id since, and its next transaction may be in progress.
   if (transaction?.state !== (record.committed ? pb.TransactionState.COMMITTING : pb.TransactionState.ABORTING)) return;

@@ -2,13 +2,13 @@ import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { awaitEnd, checkTransactionalId, isEnding, transactionOf } from "./find.ts";
-import { identityOf, isFormer, successorOf } from "./identity.ts";
+import { identityOf, isFormerIdentity, nextIdentity } from "./identity.ts";
 import { completePendingOffsets } from "./pending-offsets.ts";
 
 const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionState;
 
 /** Commits or aborts a producer's transaction. A repeated request waits until the leaders of all its partitions have written the marker.
- * @throws NotYet to have the command retried later; ProtocolError INVALID_TXN_STATE, and the errors of {@link transactionOf} */
+ * @throws RetryLaterError to have the command retried later; ProtocolError INVALID_TXN_STATE, and the errors of {@link transactionOf} */
 export function endTransaction(context: Context, { producer, commit, raiseEpoch }: pb.EndTransactionCommand): pb.EndTransactionReply {
   const { draft } = context;
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot end a transaction: the request names no producer");
@@ -17,12 +17,12 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
   // timeout. With `raiseEpoch` it may continue, because this response tells it the current epoch. Without `raiseEpoch` it would not learn that, so it is
   // fenced.
   const sameOutcome: readonly pb.TransactionState[] = commit ? [COMMITTING, COMMITTED] : [ABORTING, ABORTED];
-  const isRepeated = raiseEpoch && existing && isFormer(existing, producer) && sameOutcome.includes(existing.state);
+  const isRepeated = raiseEpoch && existing && isFormerIdentity(existing, producer) && sameOutcome.includes(existing.state);
   const record = isRepeated ? existing : transactionOf(context, producer);
   // `ending` in the reply means that the outcome is decided, but not all partitions have written their marker yet.
   if (record.state === ONGOING) {
     const ended = endTransactionOf(draft, record, { commit, raiseEpoch });
-    if (isEnding(ended)) context.endingTransactions.awaited(record.producerId, context.nodeId);
+    if (isEnding(ended)) context.endingTransactions.addWaitingBroker(record.producerId, context.nodeId);
     return { ending: isEnding(ended), ...identityOf(ended) };
   }
   if (raiseEpoch && !isRepeated && !commit) return abortEmptyTransaction(context, record);
@@ -38,12 +38,12 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
 }
 
 /** Raises the epoch of a producer that aborts before any of its batches has arrived. Otherwise a late batch would count in its next transaction.
- * @throws NotYet */
+ * @throws RetryLaterError */
 function abortEmptyTransaction(context: Context, record: pb.TransactionRecord): pb.EndTransactionReply {
   const { draft } = context;
   if (isEnding(record)) awaitEnd(context, record);
   const { producerId: formerProducerId, producerEpoch: formerProducerEpoch } = record;
-  const next = { ...successorOf(draft, record), number: 0, formerProducerId, formerProducerEpoch };
+  const next = { ...nextIdentity(draft, record), number: 0, formerProducerId, formerProducerEpoch };
   const after = { ...record, ...next, state: ABORTED, changedMs: draft.decidedAtMs };
   draft.write({ case: "transaction", value: after });
   return { ending: false, ...identityOf(after) };
@@ -77,7 +77,7 @@ export function endTransactionOf(
     const marker = o.raiseEpoch ? { producerEpoch: producerEpoch + 1, number: 0 } : { producerEpoch, number };
     draft.write({ case: "markers", value: { producerId, ...marker, committed: o.commit, transactionalId, partitions } });
   }
-  const next = o.raiseEpoch ? { ...successorOf(draft, record), number: 0 } : { producerId, producerEpoch, number };
+  const next = o.raiseEpoch ? { ...nextIdentity(draft, record), number: 0 } : { producerId, producerEpoch, number };
   const after: pb.TransactionRecord = {
     ...record,
     ...next,

@@ -22,13 +22,13 @@ export class EndingTransactions {
   }
 
   /** Records that a client of this broker waits until all partitions have confirmed the end of the producer's transaction. */
-  awaited(producerId: number, nodeId: number): void {
+  addWaitingBroker(producerId: number, nodeId: number): void {
     this.#waiting.set(producerId, nodeId);
   }
 
   /** Records partitions that have confirmed the end of the transaction.
    * @returns all partitions that have confirmed so far */
-  confirmed({ producerId, producerEpoch, number }: pb.MarkersRecord, partitions: PartitionSet): PartitionSet {
+  addConfirmations({ producerId, producerEpoch, number }: pb.MarkersRecord, partitions: PartitionSet): PartitionSet {
     let confirmed = this.#confirmed.get(producerId);
     if (confirmed?.producerEpoch !== producerEpoch || confirmed.number !== number) {
       confirmed = { producerEpoch, number, partitions: new PartitionSet() };
@@ -38,7 +38,7 @@ export class EndingTransactions {
   }
 
   /** Notifies the waiting broker, if any, that all partitions have confirmed the marker of the producer's transaction. */
-  ended(producerId: number): void {
+  notifyEnded(producerId: number): void {
     const nodeId = this.#waiting.get(producerId);
     this.#waiting.delete(producerId);
     if (nodeId !== undefined) this.#notify(nodeId, producerId);

@@ -1,7 +1,7 @@
 import { LEVEL_OF_TRANSACTIONS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { requireLevel } from "../cluster/metadata-version.ts";
-import { type Context, NotYet } from "../commands/context.ts";
+import { type Context, RetryLaterError } from "../commands/context.ts";
 import type { State } from "../state/state.ts";
 
 const { COMMITTING, ABORTING } = pb.TransactionState;
@@ -43,9 +43,9 @@ export function isEnding({ state }: pb.TransactionRecord): boolean {
 }
 
 /** Makes the command wait until all partitions have confirmed the marker of the producer's last transaction.
- * @throws NotYet to have the command retried later; ProtocolError CONCURRENT_TRANSACTIONS once the command has waited long enough */
+ * @throws RetryLaterError to have the command retried later; ProtocolError CONCURRENT_TRANSACTIONS once the command has waited long enough */
 export function awaitEnd({ mayWait }: Pick<Context, "mayWait">, { transactionalId }: pb.TransactionRecord): never {
-  if (mayWait) throw new NotYet(transactionEndKey(transactionalId));
+  if (mayWait) throw new RetryLaterError(transactionEndKey(transactionalId));
   throw new ProtocolError(
     "CONCURRENT_TRANSACTIONS",
     `The last transaction of "${transactionalId}" is decided, but not all of its partitions have a reachable leader to write the marker; try again`,

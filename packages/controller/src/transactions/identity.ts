@@ -8,7 +8,7 @@ const MAX_EPOCH = 32_766;
 type Identity = Pick<pb.TransactionRecord, "producerId" | "producerEpoch">;
 
 /** Whether the producer had this id and epoch before its last request raised the epoch. */
-export function isFormer(record: pb.TransactionRecord, { producerId, producerEpoch }: pb.TransactionalProducer): boolean {
+export function isFormerIdentity(record: pb.TransactionRecord, { producerId, producerEpoch }: pb.TransactionalProducer): boolean {
   const isCurrent = record.producerId === producerId && record.producerEpoch === producerEpoch;
   return !isCurrent && record.formerProducerId === producerId && record.formerProducerEpoch === producerEpoch;
 }
@@ -18,7 +18,7 @@ export function identityOf({ producerId, producerEpoch }: pb.TransactionRecord):
 }
 
 /** The next epoch, or a new producer id with epoch 0 once the epochs are used up. */
-export function successorOf(draft: Draft, { producerId, producerEpoch }: pb.TransactionRecord): Identity {
+export function nextIdentity(draft: Draft, { producerId, producerEpoch }: pb.TransactionRecord): Identity {
   if (producerEpoch < MAX_EPOCH) return { producerId, producerEpoch: producerEpoch + 1 };
   return { producerId: newProducerId(draft), producerEpoch: 0 };
 }

@@ -3,11 +3,11 @@ import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { endTransactionOf } from "./end-transaction.ts";
 import { awaitEnd, checkTransactionalId, isEnding } from "./find.ts";
-import { identityOf, isFormer, newProducerId, successorOf } from "./identity.ts";
+import { identityOf, isFormerIdentity, newProducerId, nextIdentity } from "./identity.ts";
 
 /** Handles InitProducerId: gives the producer the next epoch of its transactional id, which fences all earlier producers. A transaction that they left open
  * is aborted first.
- * @throws NotYet to have the command retried later; ProtocolError INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, POLICY_VIOLATION */
+ * @throws RetryLaterError to have the command retried later; ProtocolError INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, POLICY_VIOLATION */
 export function initProducer(context: Context, { transactionalId, timeoutMs, former }: pb.InitProducerCommand): pb.InitProducerReply {
   const { draft, config, requester } = context;
   const { transactions } = draft.state;
@@ -22,7 +22,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
     evictIdleId(draft, transactionalId, config.transactionalIdMaxCount);
   // `former` is the id and epoch of a producer that starts again after an error (KIP-360). If it repeats that request, it gets the same answer.
   if (existing && former) {
-    if (isFormer(existing, former) && existing.state === pb.TransactionState.NO_TRANSACTION)
+    if (isFormerIdentity(existing, former) && existing.state === pb.TransactionState.NO_TRANSACTION)
       return { ending: false, ...identityOf(existing) };
     if (former.producerId !== existing.producerId || former.producerEpoch !== existing.producerEpoch)
       throw new ProtocolError(
@@ -34,7 +34,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
   if (existing?.state === pb.TransactionState.ONGOING)
     return { ending: true, ...identityOf(endTransactionOf(draft, existing, { commit: false, raiseEpoch: true })) };
   if (existing && isEnding(existing)) awaitEnd(context, existing);
-  const next = existing ? successorOf(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
+  const next = existing ? nextIdentity(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
   const record: pb.TransactionRecord = {
     transactionalId,
     ...next,

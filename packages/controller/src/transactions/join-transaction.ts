@@ -1,13 +1,13 @@
 import { LEVEL_OF_NUMBERED_TRANSACTIONS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
-import { levelOf } from "../cluster/metadata-version.ts";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import { findPartition } from "../topics/find.ts";
 import { awaitEnd, isEnding, transactionOf } from "./find.ts";
 
 /** Adds partitions and a group to a producer's transaction (Kafka's AddPartitionsToTxn and AddOffsetsToTxn). The first addition begins the transaction.
- * @throws NotYet while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and the errors of
+ * @throws RetryLaterError while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and the errors of
  * {@link transactionOf} */
 export function joinTransaction(context: Context, command: pb.JoinTransactionCommand): pb.JoinTransactionReply {
   const { draft, requester } = context;
@@ -34,7 +34,7 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
     );
   const number = isOpen ? record.number : record.number + 1;
   // `formerState` keeps how the previous transaction ended, for findOutcomes. Below this metadata.version it is not recorded.
-  const lastState = levelOf(draft.state) < LEVEL_OF_NUMBERED_TRANSACTIONS ? pb.TransactionState.NO_TRANSACTION : record.state;
+  const lastState = metadataVersionOf(draft.state) < LEVEL_OF_NUMBERED_TRANSACTIONS ? pb.TransactionState.NO_TRANSACTION : record.state;
   draft.write({
     case: "transaction",
     value: {

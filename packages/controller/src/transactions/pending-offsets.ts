@@ -1,5 +1,5 @@
 import { type pb, uuidFromBytes } from "@ottla/protocol";
-import { writeOffsets, type OffsetPlace } from "../groups/write-offsets.ts";
+import { writeOffsets, type GroupPartition } from "../groups/write-offsets.ts";
 import type { Draft } from "../state/draft.ts";
 import type { PendingOffset } from "../state/pending-offsets.ts";
 import type { State } from "../state/state.ts";
@@ -23,7 +23,7 @@ export function completePendingOffsets(draft: Draft, transactionalId: string, co
 /** Drops the pending offsets that were accepted before the offset that is now being committed or deleted. Otherwise their transaction would overwrite the
  * newer offset when it commits later.
  * @param index the entry that accepted the newer offset or its deletion */
-export function dropOlderPendingOffsets(draft: Draft, { group, topicId, partition }: OffsetPlace, index: number): void {
+export function dropOlderPendingOffsets(draft: Draft, { group, topicId, partition }: GroupPartition, index: number): void {
   const { pendingOffsets } = draft.state;
   if (pendingOffsets.isEmpty) return;
   for (const pending of [...pendingOffsets.at(group, uuidFromBytes(topicId), partition)])

@@ -13,7 +13,7 @@ import {
 } from "../network.ts";
 
 /** The simulated network has only sessions. A session with this service name stands in for a raw TCP byte stream. */
-export const BYTES = "bytes";
+export const BYTE_STREAM_SERVICE = "bytes";
 
 /** Reading pauses while this many received bytes wait for the reader. */
 const MAX_UNREAD_BYTES = 65_536;

@@ -21,7 +21,13 @@ export class MemoryLink {
     dialling: { readonly machine: MemoryNetwork; readonly wire: MemoryWire; readonly maxFrameBytes: number },
     accepting: { readonly machine: MemoryNetwork; readonly wire: MemoryWire; readonly maxFrameBytes: number },
   ) {
-    const diallingSession = new PairedSession(service, dialledAddress, "dialling", (deliver) => dialling.wire.carry(deliver), dialling.maxFrameBytes);
+    const diallingSession = new PairedSession(
+      service,
+      dialledAddress,
+      "dialling",
+      (deliver) => dialling.wire.carry(deliver),
+      dialling.maxFrameBytes,
+    );
     const acceptingSession = new PairedSession(
       service,
       dialling.machine.hostName,
@@ -35,7 +41,7 @@ export class MemoryLink {
   }
 
   /** The end that is not on `machine`; the accepting end if both ends are on it. */
-  far(machine: MemoryNetwork): End {
+  remoteEnd(machine: MemoryNetwork): End {
     return this.accepting.machine === machine ? this.dialling : this.accepting;
   }
 

@@ -1,4 +1,4 @@
-import { aborted } from "../aborted.ts";
+import { dialAbortedError } from "../aborted.ts";
 import { acceptSession } from "../accept-session.ts";
 import {
   type Address,
@@ -13,7 +13,7 @@ import {
   type Session,
 } from "../network.ts";
 import type { ManualClock } from "./manual-clock.ts";
-import { BYTES, MemoryFramedConnection } from "./memory-framed.ts";
+import { BYTE_STREAM_SERVICE, MemoryFramedConnection } from "./memory-framed.ts";
 import { MemoryLink } from "./memory-link.ts";
 import { addressText, cannotListen, ListenerRegistry, MemoryListener, rejection } from "./memory-listener.ts";
 import { MemoryWire, type NetworkFault } from "./memory-wire.ts";
@@ -48,12 +48,13 @@ export class MemoryNetwork implements Network {
   /** Breaks the sessions with one machine, or with all. Both sides see a reset, and messages in flight are lost. */
   reset(withHost?: string): void {
     for (const link of this.#links)
-      if (withHost === undefined || link.far(this).machine.hostName === withHost) link.breakOff("the connection was reset");
+      if (withHost === undefined || link.remoteEnd(this).machine.hostName === withHost) link.breakOff("the connection was reset");
   }
 
   /** Breaks the sessions with a machine, as keepalives do when it no longer answers. */
   timeOut(withHost: string): void {
-    for (const link of this.#links) if (link.far(this).machine.hostName === withHost) link.breakOff(`${withHost} went silent`, "ETIMEDOUT");
+    for (const link of this.#links)
+      if (link.remoteEnd(this).machine.hostName === withHost) link.breakOff(`${withHost} went silent`, "ETIMEDOUT");
   }
 
   async dial(peer: Address, service: string, { attributes, maxFrameBytes, signal }: DialOptions): Promise<Session> {
@@ -122,7 +123,7 @@ export class MemoryNetwork implements Network {
   async listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
     let connections = 0;
     const service: Service = {
-      name: BYTES,
+      name: BYTE_STREAM_SERVICE,
       accept: (session) => {
         if (connections === options.maxConnections) {
           options.onConnectionLimit(session.peer);
@@ -140,7 +141,7 @@ export class MemoryNetwork implements Network {
 
   /** Opens a byte stream to a listener of {@link listenFramed}. The frames of the session are pieces of the stream of any size. */
   dialBytes(peer: Address, signal: AbortSignal): Promise<Session> {
-    return this.dial(peer, BYTES, { attributes: {}, maxFrameBytes: Infinity, signal });
+    return this.dial(peer, BYTE_STREAM_SERVICE, { attributes: {}, maxFrameBytes: Infinity, signal });
   }
 
   /** Closes the sessions that were dialled here, gracefully: messages already sent are still delivered. */
@@ -156,7 +157,7 @@ export class MemoryNetwork implements Network {
 
   /** Simulates a killed process: its connections are reset at once, except where the network to the peer is stalled. */
   kill(): void {
-    const cutOff = (link: MemoryLink): boolean => this.#faultTo(link.far(this).machine.hostName).stalled === true;
+    const cutOff = (link: MemoryLink): boolean => this.#faultTo(link.remoteEnd(this).machine.hostName).stalled === true;
     this.#disconnectAll("this process was killed", (link) => (cutOff(link) ? CRASH_DETECTION_MS : 0));
   }
 
@@ -164,7 +165,7 @@ export class MemoryNetwork implements Network {
     this.#closedReason = why;
     for (const [key, listener] of this.registry.listeners) if (listener.machine === this) this.registry.listeners.delete(key);
     for (const link of this.#links) {
-      const far = link.far(this);
+      const far = link.remoteEnd(this);
       link.dialling.wire.cut();
       link.accepting.wire.cut();
       for (const end of [link.dialling, link.accepting]) if (end.machine === this) end.session.end({ kind: "reset", message: why });
@@ -213,7 +214,7 @@ export class MemoryNetwork implements Network {
     let onAbort: () => void = () => {};
     try {
       await new Promise<void>((resolve, reject) => {
-        onAbort = () => reject(aborted(peer, signal));
+        onAbort = () => reject(dialAbortedError(peer, signal));
         signal.addEventListener("abort", onAbort, { once: true });
         if (signal.aborted) onAbort();
         else wire.carry(resolve);
@@ -223,7 +224,7 @@ export class MemoryNetwork implements Network {
       wire.cut();
       this.#wires.delete(wire);
     }
-    if (signal.aborted) throw aborted(peer, signal);
+    if (signal.aborted) throw dialAbortedError(peer, signal);
     if (this.#closedReason !== null) throw this.#closedError();
   }
 

@@ -123,7 +123,7 @@ export class MemoryStores implements StoreFactory {
     const { content } = this.#disk;
     const current = content.find(`${directory}/CURRENT`);
     if (this.#disk.ignoreSyncs || current?.kind !== "file") return;
-    current.commit(current.changes);
+    current.commit(current.changeCount);
     content.commitNames(content.directory("create store", directory));
     content.commitNames(content.entryLocation("create store", directory).parent);
   }

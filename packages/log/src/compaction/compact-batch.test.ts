@@ -14,7 +14,7 @@ function rulesFor(latest: Record<string, number>, producers: Partial<Producers> 
   const map = new OffsetMap(10_000, 100, new Uint8Array(8));
   for (const [key, offset] of Object.entries(latest)) {
     map.gather(new DataView(text.encode(key).buffer), 0, key.length, offset);
-    map.noteGathered(() => {});
+    map.storeGathered(() => {});
   }
   return {
     latest: { map, superseded: new SupersededOffsets(0, 0, 0) },

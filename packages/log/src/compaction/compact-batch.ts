@@ -1,7 +1,7 @@
 import type { Codecs } from "@ottla/host";
 import { BATCH_HEADER_BYTES, type BatchHeader, compactedBatch, compress, RecordScanner } from "@ottla/protocol";
 import { type BatchRecords, recordsOf, nullIfCorrupt } from "./batch-records.ts";
-import type { Latest } from "./latest-offsets.ts";
+import type { LatestOffsets } from "./latest-offsets.ts";
 import type { Pace } from "./pace.ts";
 import type { SourceBatch } from "./segment-source.ts";
 
@@ -20,7 +20,7 @@ export interface Producers {
 
 export interface CompactionRules {
   /** The result of compaction's first pass: the last offset of each key, and the offsets that are superseded. */
-  readonly latest: Latest;
+  readonly latest: LatestOffsets;
   readonly startOffset: number;
   readonly producers: Producers;
   readonly codecs: Codecs;
@@ -101,7 +101,7 @@ function isKept({ offset, keyStart, keyLength, isTombstone }: RecordScanner, key
   if (keyLength < 0 || offset < rules.startOffset) return false;
   const { map, superseded } = rules.latest;
   // Where the bitmap of superseded offsets does not cover the offset, the map tells whether the key has a later record.
-  if (superseded.knows(offset) ? superseded.has(offset) : map.get(keys, keyStart, keyLength) > offset) return false;
+  if (superseded.covers(offset) ? superseded.has(offset) : map.get(keys, keyStart, keyLength) > offset) return false;
   return !isTombstone || !rules.removesTombstone(offset);
 }
 

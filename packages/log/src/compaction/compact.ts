@@ -6,8 +6,8 @@ import { compactedName, MAX_OFFSETS_OF_SEGMENT, type Segment } from "../segment/
 import { compactBatch, type CompactionRules, type Producers } from "./compact-batch.ts";
 import { type CompactableLimits, closedSegments } from "./compactable.ts";
 import { CompactedSegment } from "./compacted-segment.ts";
-import { compactedTo, expiredTombstones } from "./compaction-state.ts";
-import { type Latest, noteLatest, PACE_EVERY_BYTES } from "./latest-offsets.ts";
+import { compactedTo, tombstoneExpiryOffset } from "./compaction-state.ts";
+import { type LatestOffsets, collectLatestOffsets, PACE_EVERY_BYTES } from "./latest-offsets.ts";
 import { OffsetMap } from "./offset-map.ts";
 import { CompactionStoppedError, type Pace } from "./pace.ts";
 import { SegmentSource } from "./segment-source.ts";
@@ -85,7 +85,7 @@ export class Compaction {
     using map = new OffsetMap(mapBytes - superseded.sizeBytes, until - firstDirtyOffset, secret);
     const latest = { map, superseded };
     this.#until = await this.#findLatestOffsets(segments, from, until, latest);
-    const expiredBelowOffset = expiredTombstones(core.compaction, nowMs, deleteRetentionMs);
+    const expiredBelowOffset = tombstoneExpiryOffset(core.compaction, nowMs, deleteRetentionMs);
     const rules: CompactionRules = {
       latest,
       startOffset: core.startOffset,
@@ -113,7 +113,7 @@ export class Compaction {
     }
     if (spaceError !== null) throw spaceError;
     const timeMs = core.shared.clock.wallMs();
-    await this.#maintenance.noteCompaction({ offset: this.#until, timeMs }, () => this.#isValid);
+    await this.#maintenance.recordCompaction({ offset: this.#until, timeMs }, () => this.#isValid);
     const formerBytes = rewritten.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     return { from, until: this.#until, readBytes: this.#readBytes, formerBytes, bytes };
   }
@@ -126,13 +126,13 @@ export class Compaction {
 
   /** The first pass: fills `latest` with the last offset of each key.
    * @returns the offset up to which the log can be compacted */
-  async #findLatestOffsets(segments: readonly Segment[], from: number, until: number, latest: Latest): Promise<number> {
+  async #findLatestOffsets(segments: readonly Segment[], from: number, until: number, latest: LatestOffsets): Promise<number> {
     for (const segment of segments) {
       if (segment.endOffset <= from) continue;
       const source = await this.#open(segment);
       try {
         if (segment.base < from) await source.skipTo(from);
-        const fullAtOffset = await noteLatest(source, latest, this.#options);
+        const fullAtOffset = await collectLatestOffsets(source, latest, this.#options);
         if (fullAtOffset === null) continue;
         if (fullAtOffset > from) return fullAtOffset;
         throw new Error(

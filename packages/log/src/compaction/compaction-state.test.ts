@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { compactedTo, cutCompaction, expiredTombstones, neverCompacted, withCleaning } from "./compaction-state.ts";
+import { compactedTo, truncateCompactionState, tombstoneExpiryOffset, neverCompacted, withCleaning } from "./compaction-state.ts";
 
 test("a tombstone expires when the first cleaning that covered it is long enough ago", () => {
   let state = neverCompacted;
@@ -10,7 +10,7 @@ test("a tombstone expires when the first cleaning that covered it is long enough
   ] as const)
     state = withCleaning(state, { offset, timeMs });
   expect(compactedTo(state)).toBe(40);
-  expect([900, 1_500, 2_600, 9_000].map((nowMs) => expiredTombstones(state, nowMs, 500))).toEqual([0, 10, 25, 40]);
+  expect([900, 1_500, 2_600, 9_000].map((nowMs) => tombstoneExpiryOffset(state, nowMs, 500))).toEqual([0, 10, 25, 40]);
 });
 
 test("the list of cleanings stays short, and no tombstone expires too early for it", () => {
@@ -19,10 +19,10 @@ test("the list of cleanings stays short, and no tombstone expires too early for 
   expect(state.cleanings).toHaveLength(32);
   expect(compactedTo(state)).toBe(5_000);
   for (let nowMs = 0; nowMs < 600_000; nowMs += 777) {
-    const expired = expiredTombstones(state, nowMs, 50_000);
+    const expired = tombstoneExpiryOffset(state, nowMs, 50_000);
     expect(expired).toBeLessThanOrEqual(Math.max(0, 10 * Math.floor((nowMs - 50_000) / 1_000)));
   }
-  expect(expiredTombstones(state, 550_000, 50_000)).toBe(5_000);
+  expect(tombstoneExpiryOffset(state, 550_000, 50_000)).toBe(5_000);
 });
 
 test("a truncated log forgets what was done behind its new end", () => {
@@ -30,8 +30,8 @@ test("a truncated log forgets what was done behind its new end", () => {
     offset: 30,
     timeMs: 2,
   });
-  expect(cutCompaction(state, 30)).toBe(state);
-  expect(cutCompaction(state, 20)).toMatchObject({
+  expect(truncateCompactionState(state, 30)).toBe(state);
+  expect(truncateCompactionState(state, 20)).toMatchObject({
     cleanings: [
       { offset: 10, timeMs: 1 },
       { offset: 20, timeMs: 2 },
@@ -39,6 +39,6 @@ test("a truncated log forgets what was done behind its new end", () => {
     tombstonesRemovedTo: 9,
     sparseTo: 20,
   });
-  expect(cutCompaction(state, 10)).toMatchObject({ cleanings: [{ offset: 10, timeMs: 1 }], tombstonesRemovedTo: 9 });
-  expect(cutCompaction(state, 5)).toMatchObject({ cleanings: [{ offset: 5, timeMs: 1 }], tombstonesRemovedTo: 5 });
+  expect(truncateCompactionState(state, 10)).toMatchObject({ cleanings: [{ offset: 10, timeMs: 1 }], tombstonesRemovedTo: 9 });
+  expect(truncateCompactionState(state, 5)).toMatchObject({ cleanings: [{ offset: 5, timeMs: 1 }], tombstonesRemovedTo: 5 });
 });

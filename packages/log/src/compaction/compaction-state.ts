@@ -41,12 +41,12 @@ export function withCleaning(state: CompactionState, cleaning: Cleaning): Compac
 }
 
 /** The offset below which tombstones may be removed: those that were compacted for the first time at least `retentionMs` ago. */
-export function expiredTombstones({ cleanings }: CompactionState, nowMs: number, retentionMs: number): number {
+export function tombstoneExpiryOffset({ cleanings }: CompactionState, nowMs: number, retentionMs: number): number {
   return cleanings.findLast(({ timeMs }) => timeMs + retentionMs <= nowMs)?.offset ?? 0;
 }
 
 /** The state after the log was truncated at `endOffset`. The records that are appended there next were never compacted. */
-export function cutCompaction(state: CompactionState, endOffset: number): CompactionState {
+export function truncateCompactionState(state: CompactionState, endOffset: number): CompactionState {
   if (Math.max(state.tombstonesRemovedTo, state.sparseTo, compactedTo(state)) <= endOffset) return state;
   const kept = state.cleanings.filter(({ offset }) => offset <= endOffset);
   // The first cleaning that reaches beyond the new end still applies to the records below that end, so it is shortened and keeps its time.

@@ -11,7 +11,7 @@ import type { SupersededOffsets } from "./superseded-offsets.ts";
 export const PACE_EVERY_BYTES = 64 << 10;
 
 /** The result of the first pass of a compaction, which reads the keys of the records. The second pass rewrites the segments with it. */
-export interface Latest {
+export interface LatestOffsets {
   /** The last offset of each key in the dirty (never compacted) part of the log. */
   readonly map: OffsetMap;
   /** The offsets in the dirty part whose records are superseded. */
@@ -20,9 +20,9 @@ export interface Latest {
 
 /** Adds the last offset of each key in a segment to `latest`.
  * @returns the offset of the first batch for which the map had no room; null if it had room for all */
-export async function noteLatest(
+export async function collectLatestOffsets(
   source: SegmentSource,
-  latest: Latest,
+  latest: LatestOffsets,
   { producers, codecs, pace }: { readonly producers: Producers; readonly codecs: Codecs; readonly pace: Pace },
 ): Promise<number | null> {
   for (let counted = source.position; ;) {
@@ -43,13 +43,18 @@ export async function noteLatest(
 
 /** Adds the keys of one batch to the map.
  * @returns false if the map had no room for all keys of the batch */
-async function addBatchKeys(header: BatchHeader, { bytes, start }: BatchRecords, { map, superseded }: Latest, pace: Pace): Promise<boolean> {
+async function addBatchKeys(
+  header: BatchHeader,
+  { bytes, start }: BatchRecords,
+  { map, superseded }: LatestOffsets,
+  pace: Pace,
+): Promise<boolean> {
   const scanner = new RecordScanner(header, bytes, start, bytes.length);
   const keys = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const supersede = (offset: number): void => superseded.add(offset);
   for (;;) {
     const isLast = gatherKeys(scanner, keys, map);
-    if (!map.noteGathered(supersede)) return false;
+    if (!map.storeGathered(supersede)) return false;
     if (isLast) return true;
     if (pace.isDue) await pace.pause();
   }

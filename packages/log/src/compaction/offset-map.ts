@@ -83,7 +83,7 @@ export class OffsetMap implements Disposable {
   /** Stores the offsets of the gathered keys.
    * @param supersede called with the offset that a key had before
    * @returns false if there was no room for all of them */
-  noteGathered(supersede: (offset: number) => void): boolean {
+  storeGathered(supersede: (offset: number) => void): boolean {
     const count = this.#gathered;
     this.#gathered = 0;
     this.#prefetchSlots(count);

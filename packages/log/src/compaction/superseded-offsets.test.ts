@@ -29,6 +29,6 @@ test("the bits say the same of each offset and of each range as a plain set", ()
 
 test("nothing is known of offsets for which there is no room", () => {
   const offsets = new SupersededOffsets(100, 10_000, 4);
-  expect([99, 100, 131, 132].map((offset) => offsets.knows(offset))).toEqual([false, true, true, false]);
+  expect([99, 100, 131, 132].map((offset) => offsets.covers(offset))).toEqual([false, true, true, false]);
   expect(offsets.sizeBytes).toBe(4);
 });

@@ -19,12 +19,12 @@ export class SupersededOffsets {
     return this.#words.byteLength;
   }
 
-  knows(offset: number): boolean {
+  covers(offset: number): boolean {
     return offset >= this.from && offset < this.until;
   }
 
   add(offset: number): void {
-    if (!this.knows(offset)) return;
+    if (!this.covers(offset)) return;
     const at = offset - this.from;
     const word = Math.floor(at / WORD_BITS);
     // A shift uses only the lowest five bits of `at`. `at % 32` would be much slower, because offsets are not 32-bit integers.
@@ -40,7 +40,7 @@ export class SupersededOffsets {
   /** Whether all `count` records of the batch from `first` to `last` are superseded. False if the bitmap does not cover that range.
    * @param last inclusive */
   hasAll(first: number, last: number, count: number): boolean {
-    if (!this.knows(first) || !this.knows(last)) return false;
+    if (!this.covers(first) || !this.covers(last)) return false;
     let found = 0;
     for (let at = first - this.from, end = last - this.from + 1; at < end;) {
       const shift = at & (WORD_BITS - 1);

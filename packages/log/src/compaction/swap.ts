@@ -62,12 +62,12 @@ export async function finishSwap(core: LogCore): Promise<void> {
   else {
     const from = core.filePath(segment);
     // Windows cannot replace an open file.
-    await files.forgetOpening(path);
+    await files.forgetAfterPendingOpen(path);
     // The file stays open, so that readers find it while its name changes.
     const open = await files.acquire(from, "write");
     try {
       await disk.rename(from, path);
-      await files.forgetOpening(path);
+      await files.forgetAfterPendingOpen(path);
       segment.isCompacted = false;
       core.version++;
     } finally {

@@ -100,7 +100,7 @@ export class FreeSpace {
     this.#timer?.cancel();
     try {
       await this.#measure();
-      if (!this.#reserve.isWhole && !this.#closed) await this.#fillReserve();
+      if (!this.#reserve.isFullyAllocated && !this.#closed) await this.#fillReserve();
     } catch (error) {
       this.#options.logger.warn(
         { err: error, path: this.#options.directory },
@@ -129,7 +129,10 @@ export class FreeSpace {
 
   #schedulePoll(): void {
     if (this.#closed) return;
-    this.#timer = this.#options.clock.after(this.#space.low || !this.#reserve.isWhole ? FAST_POLL_MS : POLL_MS, () => void this.poll());
+    this.#timer = this.#options.clock.after(
+      this.#space.low || !this.#reserve.isFullyAllocated ? FAST_POLL_MS : POLL_MS,
+      () => void this.poll(),
+    );
   }
 
   async #fillReserve(): Promise<void> {

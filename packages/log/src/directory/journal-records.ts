@@ -18,7 +18,7 @@ export interface JournalContent {
 }
 
 /** Encodes a record of the journal: magic, length, CRC-32C and payload. */
-export function frame(payload: Uint8Array): Uint8Array {
+export function encodeRecord(payload: Uint8Array): Uint8Array {
   return new FieldWriter(RECORD_HEADER_BYTES + payload.length)
     .bytes(recordMagic)
     .u32(payload.length)

@@ -116,7 +116,7 @@ export class LogDirectory implements AsyncDisposable {
     const { content, onDisk } = await openContent(this.#shared, name, settings, this.cleanShutdown !== null);
     const core = new LogCore(name, this.#shared, settings, content, onDisk, () => onProgress(log));
     // After a crash the directory entries of existing files may not be synced yet.
-    core.namesUnsynced = onDisk && this.cleanShutdown === null;
+    core.needsDirectorySync = onDisk && this.cleanShutdown === null;
     const log = new Log(core);
     return log;
   }

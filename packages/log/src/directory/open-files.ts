@@ -83,7 +83,7 @@ export class OpenFiles {
   }
 
   /** Like {@link forget}, but first waits for an open of this path that is in flight. For a file that is replaced by another of the same name. */
-  async forgetOpening(path: string): Promise<void> {
+  async forgetAfterPendingOpen(path: string): Promise<void> {
     await this.#opening.get(path)?.catch(() => undefined);
     this.forget(path);
   }
@@ -98,7 +98,7 @@ export class OpenFiles {
   }
 
   /** Runs an operation that opens a file. If the process has no file descriptors left, because sockets use them, it closes unused files and tries again. */
-  async closingIdleFiles<T>(run: () => Promise<T>): Promise<T> {
+  async retryIfOutOfFiles<T>(run: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await run();
@@ -125,7 +125,7 @@ export class OpenFiles {
     try {
       const open: OpenFile = {
         path,
-        file: await this.closingIdleFiles(() => this.#disk.open(path, mode)),
+        file: await this.retryIfOutOfFiles(() => this.#disk.open(path, mode)),
         users: 0,
         unsynced: false,
         forgotten: false,

@@ -66,7 +66,7 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
     const files = new OpenFiles(disk, maxOpenSegmentFiles(options), (cause) =>
       fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
     );
-    const directorySync = new CoalescedJob(() => files.closingIdleFiles(() => disk.syncDirectory(directory)));
+    const directorySync = new CoalescedJob(() => files.retryIfOutOfFiles(() => disk.syncDirectory(directory)));
     const shared: Shared = {
       disk,
       clock,

@@ -37,7 +37,7 @@ export class Reserve {
     }
   }
 
-  get isWhole(): boolean {
+  get isFullyAllocated(): boolean {
     return this.#bytes >= RESERVE_BYTES;
   }
 

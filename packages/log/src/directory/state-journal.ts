@@ -2,7 +2,7 @@ import { type Disk, type DiskFile, type Logger, readWhole, replaceFile } from "@
 import { isDiskFull } from "../errors.ts";
 import { FieldWriter } from "../format/fields.ts";
 import { FILE_HEADER_BYTES, fileHeader } from "../format/file-header.ts";
-import { frame, type JournalContent, journalFormat, parseJournal } from "./journal-records.ts";
+import { encodeRecord, type JournalContent, journalFormat, parseJournal } from "./journal-records.ts";
 import { encodeRemoved, encodeState, type LogState } from "./log-state.ts";
 import type { FreeSpace } from "./free-space.ts";
 import type { Mark } from "./mark.ts";
@@ -79,7 +79,7 @@ export class StateJournal {
   /** Resolves once the state is durable. */
   put(name: string, state: LogState): Promise<void> {
     this.#states.set(name, state);
-    const record = frame(encodeState(name, state));
+    const record = encodeRecord(encodeState(name, state));
     this.#liveRecords.set(name, record);
     return this.#append(record);
   }
@@ -87,7 +87,7 @@ export class StateJournal {
   remove(name: string): Promise<void> {
     this.#states.delete(name);
     if (!this.#liveRecords.delete(name)) return Promise.resolve();
-    return this.#append(frame(encodeRemoved(name)));
+    return this.#append(encodeRecord(encodeRemoved(name)));
   }
 
   async close(): Promise<void> {

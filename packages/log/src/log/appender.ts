@@ -97,7 +97,7 @@ export class Appender {
   /** Called when a full segment is completely written. It is synced under every flush policy, so that recovery need not scan it. */
   #onSealed(segment: Segment): void {
     sealIndex(this.#core, segment);
-    this.writer.syncer.sync(segment.endOffset);
+    this.writer.syncer.requestSync(segment.endOffset);
   }
 }
 

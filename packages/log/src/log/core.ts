@@ -67,7 +67,7 @@ export class LogCore {
   /** The latest save of the state, while it is in flight. */
   stateSaving: Promise<void> | null = null;
   /** Whether the log's directory, or a file in it, was created and its directory entry is not synced yet. */
-  namesUnsynced = false;
+  needsDirectorySync = false;
   /** Whether the log has a directory. */
   onDisk: boolean;
   /** Whether the log had no directory when it was opened. Then no segment file can exist already. */
@@ -168,7 +168,11 @@ export class LogCore {
         if (isDiskFull(error))
           return this.fail(new LogFailedError(`${what}: the disk is full. Free some space; appends then resume`, "ENOSPC", error));
         this.fail(
-          new LogFailedError(`${what}, and the write cannot be retried. Restart the node; recovery keeps all acknowledged records`, "SYNC", error),
+          new LogFailedError(
+            `${what}, and the write cannot be retried. Restart the node; recovery keeps all acknowledged records`,
+            "SYNC",
+            error,
+          ),
         );
         this.shared.fatal(new Error(what, { cause: error }));
       },

@@ -33,11 +33,11 @@ export function sealIndex(core: LogCore, segment: Segment): void {
 /** Writes the index files for the part of a segment that is on the disk. */
 export async function storeIndex(core: LogCore, segment: Segment): Promise<void> {
   const { writtenBytes } = segment;
-  if (segment.index === null || segment.indexCovers === writtenBytes || isSmall(core, segment)) return;
+  if (segment.index === null || segment.bytesCoveredByIndexFiles === writtenBytes || isSmall(core, segment)) return;
   const index = await indexOf(core, segment);
   const { version } = core;
   await writeIndexFiles(core.shared.disk, core.path, segment.base, index.entriesBelow(writtenBytes), writtenBytes);
-  if (version === core.version) segment.indexCovers = writtenBytes;
+  if (version === core.version) segment.bytesCoveredByIndexFiles = writtenBytes;
   // If a compaction or truncation has meanwhile replaced this segment by one with the same base offset, the new segment must not use these index files.
   else if (core.segmentAt(segment.base) !== segment) await removeIndexFiles(core.shared.disk, core.path, segment.base);
 }

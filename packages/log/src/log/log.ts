@@ -74,7 +74,7 @@ export class Log extends LogStatus {
   /** Syncs all batches that have been appended so far. Concurrent calls share a sync.
    * @throws LogFailedError */
   flush(): Promise<void> {
-    this.#writer.syncer.sync(this.endOffset);
+    this.#writer.syncer.requestSync(this.endOffset);
     return this.whenDurable(this.endOffset);
   }
 
@@ -228,7 +228,7 @@ export class Log extends LogStatus {
     core.settings = settings;
     if (settings.flush.kind === "commit") core.relaxedDurability.endAt(this.endOffset);
     // Batches appended under the flush policy `commit` count as replicated only once they are synced, and the new policy may not sync them soon.
-    if (settings.flush.kind === "commit" || !core.relaxedDurability.isRecorded) this.#writer.syncer.sync(this.endOffset);
+    if (settings.flush.kind === "commit" || !core.relaxedDurability.isRecorded) this.#writer.syncer.requestSync(this.endOffset);
   }
 
   /** Saves the index and the state of the log, so that recovery has less to scan. After a clean shutdown no file of the log is read at the next open. */
@@ -256,7 +256,10 @@ export class Log extends LogStatus {
     let saved = true;
     await this.checkpoint().catch((error: unknown) => {
       saved = false;
-      core.shared.logger.warn({ err: error, log: core.name }, "Cannot save the state of the log; the log will be recovered at the next start");
+      core.shared.logger.warn(
+        { err: error, log: core.name },
+        "Cannot save the state of the log; the log will be recovered at the next start",
+      );
     });
     await core.settled();
     core.shared.cache.cut(core.cached, 0);

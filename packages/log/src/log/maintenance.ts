@@ -60,7 +60,7 @@ export class LogMaintenance {
 
   /** Records in the saved state that everything below `cleaning.offset` is compacted.
    * @param isValid as in {@link swapSegments} */
-  noteCompaction(cleaning: Cleaning, isValid: () => boolean): Promise<void> {
+  recordCompaction(cleaning: Cleaning, isValid: () => boolean): Promise<void> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
       if (core.failure !== null || !isValid()) return;
@@ -148,7 +148,7 @@ export class LogMaintenance {
     const { writer } = this.#appender;
     const segment = core.segmentAt(replacement.range.from);
     if (segment === core.active) this.#appender.roll();
-    writer.syncer.sync(segment.endOffset);
+    writer.syncer.requestSync(segment.endOffset);
     await writer.syncer.whenDurable(segment.endOffset);
     await replaceDamage(core, segment, replacement);
   }

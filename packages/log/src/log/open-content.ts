@@ -43,7 +43,7 @@ function endsAtRecoveryPoint({ point, segments }: LogState): boolean {
 function contentFromSavedState(state: LogState, settings: LogSettings): LogContent {
   const segments = state.segments.map((summary) => Segment.fromSummary(summary));
   const active = segments.at(-1);
-  for (const segment of segments) segment.indexCovers = segment.sizeBytes;
+  for (const segment of segments) segment.bytesCoveredByIndexFiles = segment.sizeBytes;
   if (active !== undefined) active.index = new SegmentIndex(active.sizeBytes, settings.indexIntervalBytes);
   return {
     segments,

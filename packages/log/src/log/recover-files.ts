@@ -7,7 +7,7 @@ import { rewrite } from "./damaged-file.ts";
 
 /** Lists the base offsets of a log's segment files in order. Returns null if the log has no directory. Also removes files of interrupted deletions and
  * compactions. */
-export async function listLog(shared: Shared, path: string): Promise<number[] | null> {
+export async function listSegmentBases(shared: Shared, path: string): Promise<number[] | null> {
   const names = await shared.disk.list(path).catch((error: unknown) => {
     if (isMissing(error)) return null;
     throw error;

@@ -1,4 +1,4 @@
-import { type CompactionState, cutCompaction, neverCompacted } from "../compaction/compaction-state.ts";
+import { type CompactionState, truncateCompactionState, neverCompacted } from "../compaction/compaction-state.ts";
 import { recoverSwapsWithoutState } from "../compaction/recover-swaps.ts";
 import { recoverSwap } from "../compaction/swap.ts";
 import type { LogState } from "../directory/log-state.ts";
@@ -9,7 +9,7 @@ import type { LogContent } from "./core.ts";
 import { backUpDamagedFile } from "./damaged-file.ts";
 import { clipDamage, type DamageRange, logDamage, mergeDamage } from "./damage.ts";
 import { EpochCache } from "./epoch-cache.ts";
-import { listLog, makeDurable, removeSegments } from "./recover-files.ts";
+import { listSegmentBases, makeDurable, removeSegments } from "./recover-files.ts";
 import { scanSegment } from "./scan-segment.ts";
 import { TornTail } from "./torn-tail.ts";
 
@@ -66,7 +66,7 @@ class Recovery {
     const swap = this.#state?.compaction.swap ?? null;
     if (statesDamaged) await recoverSwapsWithoutState(shared, this.#path);
     else if (swap !== null) await recoverSwap(shared, this.#path, swap);
-    const found = await listLog(shared, this.#path);
+    const found = await listSegmentBases(shared, this.#path);
     this.onDisk = found !== null;
     const bases = found ?? [];
     const first = markAtSegmentStart(bases[0] ?? 0);
@@ -275,7 +275,7 @@ class Recovery {
       sparseTo > saved.sparseTo || saved.swap !== null ? { ...saved, sparseTo: Math.max(sparseTo, saved.sparseTo), swap: null } : saved;
     // A replica that is still copying a compacted log inherits that log's `tombstonesRemovedTo`. The value may be above its own end, and must be kept.
     return this.#end.offset < saved.tombstonesRemovedTo
-      ? { ...cutCompaction(known, this.#end.offset), tombstonesRemovedTo: saved.tombstonesRemovedTo }
-      : cutCompaction(known, this.#end.offset);
+      ? { ...truncateCompactionState(known, this.#end.offset), tombstonesRemovedTo: saved.tombstonesRemovedTo }
+      : truncateCompactionState(known, this.#end.offset);
   }
 }

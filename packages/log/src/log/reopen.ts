@@ -46,7 +46,7 @@ export async function reopen(core: LogCore): Promise<Mark> {
     await core.saveState();
     await marks.set(core.name, end);
     core.shared.logger.info({ log: core.name, endOffset: end.offset }, "The log accepts appends again");
-    core.namesUnsynced = false;
+    core.needsDirectorySync = false;
     core.failure = null;
     return end;
   } catch (error) {

@@ -43,7 +43,7 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
     });
     if (core.version !== version) return false;
     segment.index = segment === core.active ? indexForGrownSegment(core, segment, index, mark.position) : index;
-    segment.indexCovers = -1;
+    segment.bytesCoveredByIndexFiles = -1;
     const changed = recordDamage(core, segment, found.damage);
     if (changed) await backUpDamagedFile(core.shared, open.file, core.filePath(segment), sizeBytes);
     return changed;

@@ -11,12 +11,12 @@ export async function openSegment(core: LogCore, segment: Segment): Promise<Open
   if (!core.onDisk) {
     await disk.makeDirectory(core.path);
     core.onDisk = true;
-    core.namesUnsynced = true;
+    core.needsDirectorySync = true;
   }
   const open = await files.acquire(path, segment.onDisk ? "write" : "create");
   if (!segment.onDisk) {
     segment.onDisk = true;
-    core.namesUnsynced = true;
+    core.needsDirectorySync = true;
     // A log that had no directory at open cannot have leftover files, so the size needs no check.
     segment.sizeChecked = core.isNew;
   }

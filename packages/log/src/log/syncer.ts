@@ -46,17 +46,17 @@ export class Syncer {
     this.#writtenEnd = end;
     const { flush } = this.#core.settings;
     // The flush policy `commit` syncs every write at once. The other policies do so only if a requested sync has not begun yet.
-    if (flush.kind === "commit" || this.#requestedOffset > this.#begunOffset) this.sync(end.offset);
+    if (flush.kind === "commit" || this.#requestedOffset > this.#begunOffset) this.requestSync(end.offset);
     else if (flush.kind === "interval") {
       this.#interval ??= this.#core.shared.clock.after(flush.ms, () => {
         this.#interval = null;
-        this.sync(this.#writtenEnd.offset);
+        this.requestSync(this.#writtenEnd.offset);
       });
     }
   }
 
   /** Requests a sync up to `offset`. It starts once the log is written up to there and the running sync has finished. */
-  sync(offset: number): void {
+  requestSync(offset: number): void {
     if (this.#core.failure !== null) return;
     this.#requestedOffset = Math.max(this.#requestedOffset, offset);
     if (this.#running !== null || this.#unsynced.size === 0) return;
@@ -65,7 +65,7 @@ export class Syncer {
     this.#running = this.#run().finally(() => {
       this.#running = null;
       this.#onSynced();
-      if (this.#requestedOffset > this.#begunOffset) this.sync(this.#requestedOffset);
+      if (this.#requestedOffset > this.#begunOffset) this.requestSync(this.#requestedOffset);
     });
   }
 
@@ -102,11 +102,11 @@ export class Syncer {
     this.#unsynced = new Set();
     this.#begunOffset = end.offset;
     const syncs: Promise<unknown>[] = Array.from(segments, (segment) => this.#syncFile(segment));
-    if (core.namesUnsynced) {
-      core.namesUnsynced = false;
+    if (core.needsDirectorySync) {
+      core.needsDirectorySync = false;
       const { disk, files } = core.shared;
       syncs.push(
-        files.closingIdleFiles(() => disk.syncDirectory(core.path)),
+        files.retryIfOutOfFiles(() => disk.syncDirectory(core.path)),
         core.shared.syncNames(),
       );
     }

@@ -1,5 +1,5 @@
 import { assert } from "@ottla/protocol";
-import { cutCompaction } from "../compaction/compaction-state.ts";
+import { truncateCompactionState } from "../compaction/compaction-state.ts";
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
 import { batchAt } from "../segment/inspect.ts";
 import { removeIndexFiles } from "../segment/index-files.ts";
@@ -39,12 +39,12 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   // The cache is cut before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
   cache.cut(core.cached, end.offset);
   segment.endOffset = core.writtenOffset = core.cached.writtenOffset = end.offset;
-  segment.indexCovers = -1;
+  segment.bytesCoveredByIndexFiles = -1;
   segment.index = index;
   index?.cut(end.position);
   core.epochs.cut(end.offset);
   core.damage = core.damage.filter((range) => range.until <= end.offset);
-  core.compaction = cutCompaction(core.compaction, end.offset);
+  core.compaction = truncateCompactionState(core.compaction, end.offset);
   core.lowestTruncation = Math.min(core.lowestTruncation, end.offset);
   if (end.offset < core.durable.offset) core.durable = end;
   core.notifyProgress();
@@ -82,10 +82,10 @@ async function syncBefore(core: LogCore, last: Segment): Promise<void> {
       files.release(open);
     }
   }
-  if (!core.namesUnsynced) return;
+  if (!core.needsDirectorySync) return;
   await disk.syncDirectory(core.path);
   await syncNames();
-  core.namesUnsynced = false;
+  core.needsDirectorySync = false;
 }
 
 /** The cut for an offset in the batch that contains the start offset of the log. The start offset never decreases, so the log becomes empty. */

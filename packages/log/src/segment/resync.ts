@@ -43,7 +43,11 @@ export async function resync(window: Window, options: ResyncOptions): Promise<{ 
 }
 
 /** The base offset and position of the batch at `position`; null if no acceptable batch starts there. */
-async function acceptableBatchAt(window: Window, position: number, options: ResyncOptions): Promise<{ offset: number; position: number } | null> {
+async function acceptableBatchAt(
+  window: Window,
+  position: number,
+  options: ResyncOptions,
+): Promise<{ offset: number; position: number } | null> {
   if (position + BATCH_HEADER_BYTES > options.limit) return null;
   const head = await window.at(position, 12);
   const size = head === null ? null : claimedSize(head);

@@ -39,7 +39,7 @@ export class Segment {
   sizeChecked = false;
   index: SegmentIndex | null = null;
   /** The number of bytes of the segment that its index files cover; -1 if it is not known. */
-  indexCovers = -1;
+  bytesCoveredByIndexFiles = -1;
   indexLoading: Promise<SegmentIndex> | null = null;
 
   constructor(base: number) {

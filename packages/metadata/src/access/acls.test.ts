@@ -1,7 +1,7 @@
 import { accessOperations, ALL_OPERATIONS, resourceTypes, type pb } from "@ottla/protocol";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Acls, type AccessQuestion } from "./acls.ts";
+import { Acls, type AuthorizationRequest } from "./acls.ts";
 import { decide, decideAny, type AccessPolicy } from "./decide.ts";
 
 const { read, write, create, delete: remove, alter, describe, describeConfigs, alterConfigs } = accessOperations;
@@ -21,7 +21,7 @@ function rule(changes: Partial<pb.Acl>): pb.Acl {
   };
 }
 
-function ask(changes: Partial<AccessQuestion> = {}): AccessQuestion {
+function ask(changes: Partial<AuthorizationRequest> = {}): AuthorizationRequest {
   return { principal: "User:alice", host: "10.1.2.3", operation: read, resourceType: topic, resource: "orders", ...changes };
 }
 
@@ -91,7 +91,7 @@ test("a client may write to any topic at all only if some allowed name is not de
 });
 
 /** Kafka's decision, written as a loop over all rules. */
-function decideByLoop(rules: readonly pb.Acl[], { superUsers, allowWithoutAcl }: AccessPolicy, question: AccessQuestion): boolean {
+function decideByLoop(rules: readonly pb.Acl[], { superUsers, allowWithoutAcl }: AccessPolicy, question: AuthorizationRequest): boolean {
   if (superUsers.has(question.principal)) return true;
   const about = rules.filter(
     ({ resourceType, resource, prefixed }) =>

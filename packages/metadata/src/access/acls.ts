@@ -4,7 +4,7 @@ import { exactAcl, matchesFilter } from "./filter.ts";
 import { Patterns } from "./patterns.ts";
 
 /** A principal that wants to perform an operation on a resource. The operation and the type of the resource are numbers, as in {@link pb.Acl}. */
-export interface AccessQuestion {
+export interface AuthorizationRequest {
   readonly principal: string;
   /** A second principal name of the same client. ACLs for either name apply to it. */
   readonly alias?: string | undefined;
@@ -100,7 +100,7 @@ export class Acls {
 
   /** The rule that decides: a matching deny rule if there is one, else a matching allow rule.
    * @returns undefined if no rule for this client and operation exists; null if there is no rule about the resource at all */
-  find(request: AccessQuestion): pb.Acl | undefined | null {
+  find(request: AuthorizationRequest): pb.Acl | undefined | null {
     const { host, operation, resourceType, resource } = request;
     const matching = this.#index.get(resourceType)?.matching(resource) ?? [];
     if (matching.length === 0) return null;
@@ -124,7 +124,7 @@ export class Acls {
 }
 
 /** The principals whose rules apply to the client: its own names and the wildcard principal. */
-export function principalsOf({ principal, alias }: Pick<AccessQuestion, "principal" | "alias">): readonly string[] {
+export function principalsOf({ principal, alias }: Pick<AuthorizationRequest, "principal" | "alias">): readonly string[] {
   if (principal === EVERYBODY) return [EVERYBODY];
   return alias === undefined ? [principal, EVERYBODY] : [principal, alias, EVERYBODY];
 }

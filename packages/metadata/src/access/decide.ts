@@ -1,5 +1,5 @@
 import type { NodeConfig, pb } from "@ottla/protocol";
-import { principalsOf, coversOperation, type AccessQuestion, type Acls } from "./acls.ts";
+import { principalsOf, coversOperation, type AuthorizationRequest, type Acls } from "./acls.ts";
 
 /** The authorization settings from a node's own configuration. */
 export interface AccessPolicy {
@@ -21,7 +21,7 @@ export interface Verdict {
 }
 
 /** Authorizes an operation on a resource, by the same rules as Kafka's StandardAuthorizer. */
-export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, request: AccessQuestion): Verdict {
+export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, request: AuthorizationRequest): Verdict {
   if (isSuperUser(superUsers, request)) return { allowed: true, by: "superUsers", acl: null };
   const acl = acls.find(request);
   // null: the resource has no ACL at all. undefined: it has ACLs, but none matches this client and operation.
@@ -32,13 +32,13 @@ export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy
 
 export function isSuperUser(
   superUsers: AccessPolicy["superUsers"],
-  { principal, alias }: Pick<AccessQuestion, "principal" | "alias">,
+  { principal, alias }: Pick<AuthorizationRequest, "principal" | "alias">,
 ): boolean {
   return superUsers.has(principal) || (alias !== undefined && superUsers.has(alias));
 }
 
 /** Whether the client may perform the operation on at least one resource of the type, whether or not it exists. */
-export function decideAny(acls: Acls, policy: AccessPolicy, request: Omit<AccessQuestion, "resource">): boolean {
+export function decideAny(acls: Acls, policy: AccessPolicy, request: Omit<AuthorizationRequest, "resource">): boolean {
   const { operation, resourceType } = request;
   const principals = principalsOf(request);
   const allows = (resource: string): boolean => decide(acls, policy, { ...request, resource }).allowed;

@@ -46,7 +46,10 @@ export const configFacts: FactRows<ClusterTables, "config"> = {
       if (resourceType === pb.ResourceType.RESOURCE_TOPIC) topics.setConfig(resource as Uuid, name, after?.value);
       else if (groupSetting) groupConfigs.set(groupSetting.group, groupSetting.name, after?.value);
       else {
-        assert(resourceType === pb.ResourceType.RESOURCE_BROKER, `a setting has the unexpected resource type ${resourceType} (resource "${resource}")`);
+        assert(
+          resourceType === pb.ResourceType.RESOURCE_BROKER,
+          `a setting has the unexpected resource type ${resourceType} (resource "${resource}")`,
+        );
         brokerConfigs.set(resource, name, after?.value);
       }
     },

@@ -87,7 +87,13 @@ describe("a node that is dialled", () => {
       "INVALID_REGISTRATION",
       "Another process with node.id=2 runs at two:9095; give this node",
     ],
-    ["itself", { "ottla-node-id": "2", "ottla-process": "this" }, null, "WRONG_NODE", "two:9095 is its own address; remove it from the addresses that this node dials"],
+    [
+      "itself",
+      { "ottla-node-id": "2", "ottla-process": "this" },
+      null,
+      "WRONG_NODE",
+      "two:9095 is its own address; remove it from the addresses that this node dials",
+    ],
     ["no id", { "ottla-node-id": "x" }, 2, "INVALID_REQUEST", "needs the dialling node's id in ottla-node-id"],
   ])("refuses by name: %s", async (_, attributes, expected, code, text) => {
     const { nodes, dial } = await nodeTwo();

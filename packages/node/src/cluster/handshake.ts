@@ -45,7 +45,10 @@ export function checkHandshake(attributes: Attributes, self: LocalNode): Attribu
   if (expected !== undefined && expected !== String(nodeId))
     throw rejection("WRONG_NODE", `Node ${nodeId} is at ${address}, not node ${expected}; correct the address of node ${expected}`);
   if (diallingNodeId === nodeId && attributes["ottla-process"] === processId)
-    throw rejection("WRONG_NODE", `Node ${nodeId} has dialled itself: ${address} is its own address; remove it from the addresses that this node dials`);
+    throw rejection(
+      "WRONG_NODE",
+      `Node ${nodeId} has dialled itself: ${address} is its own address; remove it from the addresses that this node dials`,
+    );
   if (diallingNodeId === nodeId)
     throw rejection(
       "INVALID_REGISTRATION",

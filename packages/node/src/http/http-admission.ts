@@ -68,4 +68,7 @@ export class HttpAdmission {
 }
 
 const noCertificate: Refusal = { status: 401, text: "This listener requires a client certificate (ssl.client.auth)" };
-const unauthenticated: Refusal = { status: 401, text: "Authentication is required: send the password, token or certificate of a cluster user" };
+const unauthenticated: Refusal = {
+  status: 401,
+  text: "Authentication is required: send the password, token or certificate of a cluster user",
+};

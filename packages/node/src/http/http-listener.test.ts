@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { expect, test } from "vitest";
-import { type HttpClient, HttpListener, type Observed } from "./http-listener.ts";
+import { type HttpClient, HttpListener, type HttpListenerContext } from "./http-listener.ts";
 
-const observed: Observed = {
+const observed: HttpListenerContext = {
   names: ["node-1.example"],
   origins: [],
   refusal: () => Promise.resolve(null),

@@ -48,7 +48,7 @@ export interface Refusal {
 }
 
 /** What the HTTP listener needs from its node. */
-export interface Observed {
+export interface HttpListenerContext {
   /** The host names under which the node is known, in lower case. */
   readonly names: readonly string[];
   /** The origins of the web pages that may use the API, from `http.api.origins`. */
@@ -92,7 +92,7 @@ export class HttpListener {
   }
 
   /** @param tls undefined for plaintext connections */
-  static async open(at: Address, node: Observed, tls: ListenTls | undefined): Promise<HttpListener> {
+  static async open(at: Address, node: HttpListenerContext, tls: ListenTls | undefined): Promise<HttpListener> {
     // No request timeout: an upload to the API may take hours. The gateway closes the connection if the body stalls.
     const server = createServer(
       { ...SOCKET_OPTIONS, requestTimeout: 0, headersTimeout: 10_000, maxHeaderSize: MAX_HEADER_BYTES },
@@ -156,7 +156,7 @@ async function answerApi(
   request: IncomingMessage,
   response: ServerResponse,
   url: URL,
-  { api }: Observed,
+  { api }: HttpListenerContext,
   client: HttpClient,
 ): Promise<void> {
   const refusal = api.refusal(request, client);
@@ -165,7 +165,13 @@ async function answerApi(
   reply(response, 403, `${refusal}\n`);
 }
 
-async function answer(method: string, url: URL | null, response: ServerResponse, node: Observed, client: HttpClient): Promise<void> {
+async function answer(
+  method: string,
+  url: URL | null,
+  response: ServerResponse,
+  node: HttpListenerContext,
+  client: HttpClient,
+): Promise<void> {
   if (method !== "GET" && method !== "HEAD") {
     response.setHeader("allow", "GET, HEAD");
     return reply(response, 405, "Only GET is allowed outside of /api; records are written with POST /api/topics/TOPIC/records\n");
@@ -186,7 +192,11 @@ async function answer(method: string, url: URL | null, response: ServerResponse,
       return reply(response, 200, exposition([...node.samples(), ...(await processMetrics())]));
     }
     default:
-      return reply(response, 404, `No ${url?.pathname ?? "such path"} here; the available paths are /healthz, /readyz, /metrics and /api\n`);
+      return reply(
+        response,
+        404,
+        `No ${url?.pathname ?? "such path"} here; the available paths are /healthz, /readyz, /metrics and /api\n`,
+      );
   }
 }
 

@@ -1,6 +1,6 @@
 import { type Authentication, AuthenticationFailed, type Broker, hostOf, type Identity, type SentCredentials } from "@ottla/broker";
 import type { Caller, LoggedIn } from "@ottla/gateway";
-import { configOfListener, httpApiAsksClients, ProtocolError } from "@ottla/protocol";
+import { configOfListener, httpApiRequiresAuthentication, ProtocolError } from "@ottla/protocol";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient } from "./http-listener.ts";
 import { SessionCookie } from "./session-cookie.ts";
@@ -101,7 +101,9 @@ export class HttpUsers {
     const { nodeId, processRoles } = this.#environment.loaded.config;
     throw new ProtocolError(
       "BROKER_NOT_AVAILABLE",
-      processRoles.includes("broker") ? `Node ${nodeId} is not ready; try again` : `Node ${nodeId} is not a broker; send the request to a broker`,
+      processRoles.includes("broker")
+        ? `Node ${nodeId} is not ready; try again`
+        : `Node ${nodeId} is not a broker; send the request to a broker`,
     );
   }
 
@@ -109,7 +111,7 @@ export class HttpUsers {
     return withClientErrors(async () => {
       const identity = await authentication.identify(authorization, certificate, { peer, host: hostOf(peer), listener });
       // http.listeners may allow anonymous clients, for health probes and metrics. The API still requires credentials if grpc.listeners does.
-      if (identity === null && listener === "HTTP" && httpApiAsksClients(this.#environment.loaded.config))
+      if (identity === null && listener === "HTTP" && httpApiRequiresAuthentication(this.#environment.loaded.config))
         throw new AuthenticationFailed("missing", "it sends no credentials");
       return identity;
     });
@@ -122,7 +124,7 @@ async function withClientErrors<T>(authenticate: () => Promise<T>): Promise<T> {
     return await authenticate();
   } catch (error) {
     if (!(error instanceof AuthenticationFailed)) throw error;
-    if (error.tryAgain !== null) throw new ProtocolError("BROKER_NOT_AVAILABLE", error.tryAgain);
+    if (error.retryMessage !== null) throw new ProtocolError("BROKER_NOT_AVAILABLE", error.retryMessage);
     throw notAuthenticated();
   }
 }

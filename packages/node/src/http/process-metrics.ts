@@ -24,7 +24,11 @@ export async function processMetrics(): Promise<Metric[]> {
     gauge("process_start_time_seconds", "Start of the process since the Unix epoch, in seconds.", performance.timeOrigin / 1000),
     counter("nodejs_eventloop_active_seconds_total", "Time the event loop was busy, in seconds.", loop.active / 1000),
     // Kafka has network threads and request handler threads. Here one thread does the work of both.
-    gauge("kafka_network_socketserver_networkprocessoravgidle_percent", "Idle fraction of the event loop since the last scrape, 0 to 1.", idle),
+    gauge(
+      "kafka_network_socketserver_networkprocessoravgidle_percent",
+      "Idle fraction of the event loop since the last scrape, 0 to 1.",
+      idle,
+    ),
     gauge(
       "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
       "Idle fraction of the event loop since the last scrape, 0 to 1.",

@@ -49,7 +49,9 @@ export class HealthService {
       this.#sessions.delete(session);
       this.#watchers.delete(session);
     });
-    void this.#readServiceName(session).then(answer, (error: unknown) => session.close({ code: "INVALID_ARGUMENT", message: messageOf(error) }));
+    void this.#readServiceName(session).then(answer, (error: unknown) =>
+      session.close({ code: "INVALID_ARGUMENT", message: messageOf(error) }),
+    );
     return {};
   }
 
@@ -70,7 +72,10 @@ export class HealthService {
     const status = this.#statusOf(service);
     if (status === "SERVICE_UNKNOWN") {
       const known = [...this.#knownServices].filter((name) => name !== "").join(", ");
-      return session.close({ code: "NOT_FOUND", message: `There is no service "${service}" here; the services are ${known}, and "" for the whole server` });
+      return session.close({
+        code: "NOT_FOUND",
+        message: `There is no service "${service}" here; the services are ${known}, and "" for the whole server`,
+      });
     }
     session.send([encodeServingStatus(status)]).catch(() => {});
     session.close();

@@ -71,7 +71,7 @@ export class Certificates {
 
   /** Warns of certificates that clients and other nodes will refuse, now and after each renewal.
    * @param advertised the hosts of the listeners that require TLS */
-  announce(advertised: readonly AdvertisedHost[]): void {
+  checkAdvertisedHosts(advertised: readonly AdvertisedHost[]): void {
     this.#advertised = advertised;
     for (const keystore of new Set(this.#keystores.values())) this.#warnOfRefusals(keystore);
   }
@@ -129,10 +129,7 @@ export class Certificates {
           this.#warnOfRefusals(keystore);
         }
         if (change !== null && change.closedConnections !== null)
-          this.#logger.info(
-            {},
-            `Loaded changed certificate revocation lists; connections closed as a result: ${change.closedConnections}`,
-          );
+          this.#logger.info({}, `Loaded changed certificate revocation lists; connections closed as a result: ${change.closedConnections}`);
         this.#problems.delete(keystore);
       } catch (error) {
         const problem = messageOf(error);
@@ -155,7 +152,10 @@ export class Certificates {
       const { subject, endsMs, endsOn } = keystore.certificate;
       if (this.#mayWarn(keystore, endsMs - WARN_BEFORE_EXPIRY_MS)) {
         const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so clients refuse it` : `expires on ${endsOn}`;
-        this.#logger.warn({ listener, subject }, `The certificate of the listener ${listener} ${expiry}; renew its file (no restart is needed)`);
+        this.#logger.warn(
+          { listener, subject },
+          `The certificate of the listener ${listener} ${expiry}; renew its file (no restart is needed)`,
+        );
       }
       for (const list of keystore.revocations?.lists ?? []) {
         const { authority, beganMs, endsMs, endsOn } = list;

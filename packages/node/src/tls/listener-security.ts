@@ -43,7 +43,7 @@ export class ListenerSecurity {
 
   /** @param name the listener's name in the setting `listeners`
    * @returns undefined for a listener without TLS */
-  ofKafka(name: string): ListenTls | undefined {
+  forKafkaListener(name: string): ListenTls | undefined {
     const protocol = this.#config.listenerSecurityProtocolMap.get(name);
     return protocol !== undefined && speaksTls(protocol) ? this.#listenTls(name, false) : undefined;
   }
@@ -51,7 +51,7 @@ export class ListenerSecurity {
   /** As soon as one of Ottla's own listeners has a certificate, it accepts TLS. It refuses plain connections only once its security protocol requires TLS,
    * so that clients can change to TLS one by one.
    * @returns undefined for a listener without TLS */
-  ofOwn(name: "grpc" | "http" | "node"): ListenTls | undefined {
+  forOttlaListener(name: "grpc" | "http" | "node"): ListenTls | undefined {
     return this.#listenTls(name, !speaksTls(ownProtocols(this.#config)[name]));
   }
 

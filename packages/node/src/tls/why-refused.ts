@@ -21,9 +21,7 @@ export function whyRefused(certificate: OwnCertificate, advertised: readonly Adv
         ];
   const minutes = Math.ceil((beginsMs - nowMs) / 60_000);
   const notYetValid =
-    minutes > 0
-      ? [`The certificate ${subject} becomes valid only in ${minutes} minutes: correct the clock of this machine, or wait`]
-      : [];
+    minutes > 0 ? [`The certificate ${subject} becomes valid only in ${minutes} minutes: correct the clock of this machine, or wait`] : [];
   const hosts = [...new Set(advertised.map(({ host }) => host))].filter((host) => !isFor(host));
   return [
     ...notYetValid,

@@ -59,14 +59,14 @@ export class BatchWriter {
   }
 
   /** Whether a record with this timestamp can be added: its delta from the first record's timestamp must be a safe integer. */
-  takes(timestamp: number): boolean {
+  acceptsTimestamp(timestamp: number): boolean {
     return Number.isSafeInteger(timestamp) && (this.#recordCount === 0 || Number.isSafeInteger(timestamp - this.#baseTimestamp));
   }
 
   /** @throws ProtocolError INVALID_TIMESTAMP when the timestamp is not a whole number of milliseconds */
   append(record: RecordToEncode): void {
     const { timestamp } = record;
-    if (!this.takes(timestamp))
+    if (!this.acceptsTimestamp(timestamp))
       throw new ProtocolError(
         "INVALID_TIMESTAMP",
         `Cannot encode record ${this.#recordCount}: its timestamp ${timestamp} is not a whole number of milliseconds within 2^53 of the first record's`,

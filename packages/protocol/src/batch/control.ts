@@ -33,7 +33,8 @@ export function encodeEndMarker(
 export function readEndMarker(header: BatchHeader, batch: Uint8Array): EndMarker | null {
   const [record] = decodeBatchSync(batch);
   const { key, value } = record ?? { key: null, value: null };
-  if (!key || key.length < 4) throw new ProtocolError("CORRUPT_MESSAGE", `The control batch at offset ${header.baseOffset} has no valid key`);
+  if (!key || key.length < 4)
+    throw new ProtocolError("CORRUPT_MESSAGE", `The control batch at offset ${header.baseOffset} has no valid key`);
   const type = dataView(key).getInt16(2);
   if (type !== ABORT && type !== COMMIT) return null;
   return { committed: type === COMMIT, number: value && value.length >= 6 ? dataView(value).getInt32(2) : 0 };

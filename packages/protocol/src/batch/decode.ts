@@ -5,7 +5,7 @@ import { batchCrcMatches } from "./checksum.ts";
 import { decompress, MAX_DECOMPRESSED_BYTES } from "./compression.ts";
 import { readBatchHeader, type BatchHeader } from "./header.ts";
 import { BATCH_HEADER_BYTES } from "./layout.ts";
-import { RecordPlaces } from "./record-places.ts";
+import { RecordCursor } from "./record-cursor.ts";
 import type { DecodedRecord } from "./record.ts";
 
 export interface DecodeLimits {
@@ -16,12 +16,12 @@ export interface DecodeLimits {
 /** Checks the CRC of the batch at `at`, and opens a cursor with which its records are read one at a time.
  * @returns the cursor, or a promise of it for a compressed batch
  * @throws ProtocolError CORRUPT_MESSAGE when the batch is invalid; UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed */
-export function openBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits: DecodeLimits = {}): RecordPlaces | Promise<RecordPlaces> {
+export function openBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits: DecodeLimits = {}): RecordCursor | Promise<RecordCursor> {
   const header = verifiedHeader(bytes, at);
-  if (header.codec === "none") return new RecordPlaces(header, bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes);
+  if (header.codec === "none") return new RecordCursor(header, bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes);
   const block = view(bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes);
   return decompress(header.codec, block, codecs, limits.maxOutputBytes ?? MAX_DECOMPRESSED_BYTES).then(
-    (records) => new RecordPlaces(header, records, 0, records.length),
+    (records) => new RecordCursor(header, records, 0, records.length),
   );
 }
 
@@ -40,18 +40,19 @@ export function decodeBatchSync(bytes: Uint8Array, at = 0): DecodedRecord[] {
       "UNSUPPORTED_COMPRESSION_TYPE",
       `Cannot read the record batch at offset ${header.baseOffset} synchronously: it is compressed with ${header.codec}; use decodeBatch`,
     );
-  return readAllRecords(new RecordPlaces(header, bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes));
+  return readAllRecords(new RecordCursor(header, bytes, at + BATCH_HEADER_BYTES, at + header.sizeBytes));
 }
 
 function verifiedHeader(bytes: Uint8Array, at: number): BatchHeader {
   const header = readBatchHeader(bytes, at);
   if (batchCrcMatches(bytes, at)) return header;
   const left = bytes.length - at;
-  const what = header.sizeBytes > left ? `its size is ${header.sizeBytes} bytes, but only ${left} are left` : "its CRC-32C does not match its bytes";
+  const what =
+    header.sizeBytes > left ? `its size is ${header.sizeBytes} bytes, but only ${left} are left` : "its CRC-32C does not match its bytes";
   throw new ProtocolError("CORRUPT_MESSAGE", `Cannot read the record batch at offset ${header.baseOffset}: ${what}`);
 }
 
-function readAllRecords(cursor: RecordPlaces): DecodedRecord[] {
+function readAllRecords(cursor: RecordCursor): DecodedRecord[] {
   const records: DecodedRecord[] = [];
   const { bytes } = cursor;
   while (cursor.next()) {

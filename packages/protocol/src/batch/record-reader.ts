@@ -26,7 +26,8 @@ export class RecordReader {
   enter(): void {
     const length = this.varint();
     const left = this.#recordsEnd - this.#at;
-    if (length < 1 || length > left) throw this.corrupt(`the record at byte ${this.#at} has the invalid length ${length} (${left} bytes are left)`);
+    if (length < 1 || length > left)
+      throw this.corrupt(`the record at byte ${this.#at} has the invalid length ${length} (${left} bytes are left)`);
     this.#end = this.#at + length;
     this.#at++;
   }

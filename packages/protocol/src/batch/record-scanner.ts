@@ -45,7 +45,9 @@ export class RecordScanner {
     this.timestamp = this.#baseTimestamp + reader.varint();
     const offset = this.#baseOffset + reader.varint();
     if (offset < this.#baseOffset || offset <= this.offset || offset > this.#lastOffset)
-      throw reader.corrupt(`a record has offset ${offset} after ${this.offset}, expected increasing offsets from ${this.#baseOffset} to ${this.#lastOffset}`);
+      throw reader.corrupt(
+        `a record has offset ${offset} after ${this.offset}, expected increasing offsets from ${this.#baseOffset} to ${this.#lastOffset}`,
+      );
     this.offset = offset;
     this.keyLength = reader.skipNullableBytes();
     this.keyStart = reader.at - Math.max(0, this.keyLength);

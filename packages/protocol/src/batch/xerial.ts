@@ -21,7 +21,10 @@ export async function readXerial(data: Uint8Array, codecs: Codecs, maxOutputByte
     const left = data.length - at - 4;
     const length = left < 0 ? -1 : lengths.getInt32(at);
     if (length <= 0 || length > left)
-      throw new ProtocolError("CORRUPT_MESSAGE", `Cannot decompress snappy: invalid block length ${length} at byte ${at} (${left} bytes are left)`);
+      throw new ProtocolError(
+        "CORRUPT_MESSAGE",
+        `Cannot decompress snappy: invalid block length ${length} at byte ${at} (${left} bytes are left)`,
+      );
     const block = await codecs.decompress("snappy", view(data, at + 4, at + 4 + length), maxOutputBytes - outputBytes);
     blocks.push(block);
     outputBytes += block.length;

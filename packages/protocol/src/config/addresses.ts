@@ -109,9 +109,13 @@ export function voters(options: { default: readonly Voter[]; defaultText: string
       for (const { nodeId, address } of parsed) {
         const hostAndPort = formatAddress(address);
         if (addressByNodeId.has(nodeId))
-          throw new InvalidValue(`names node ${nodeId} twice, at ${addressByNodeId.get(nodeId)} and ${hostAndPort}; each voter needs its own id`);
+          throw new InvalidValue(
+            `names node ${nodeId} twice, at ${addressByNodeId.get(nodeId)} and ${hostAndPort}; each voter needs its own id`,
+          );
         if (nodeIdByAddress.has(hostAndPort))
-          throw new InvalidValue(`has nodes ${nodeIdByAddress.get(hostAndPort)} and ${nodeId} both at ${hostAndPort}; each voter needs its own address`);
+          throw new InvalidValue(
+            `has nodes ${nodeIdByAddress.get(hostAndPort)} and ${nodeId} both at ${hostAndPort}; each voter needs its own address`,
+          );
         addressByNodeId.set(nodeId, hostAndPort);
         nodeIdByAddress.set(hostAndPort, nodeId);
       }

@@ -48,7 +48,7 @@ export const brokerSettingRows: ReadonlyMap<string, Setting<number>> = new Map(
 );
 
 /** The topic defaults that may be overridden for a single broker: which segments it deletes does not affect other brokers. */
-export const ownLogSettings: ReadonlySet<string> = new Set(["log.retention.ms", "log.retention.bytes"]);
+export const perBrokerLogSettings: ReadonlySet<string> = new Set(["log.retention.ms", "log.retention.bytes"]);
 
 export function isBrokerConfig(name: string): boolean {
   return brokerSettingRows.has(name) || inertBrokerSettings.has(name);
@@ -57,7 +57,7 @@ export function isBrokerConfig(name: string): boolean {
 /** Checks a setting of a broker before it is stored.
  * @throws ProtocolError INVALID_CONFIG when the setting does not exist or the value is invalid */
 export function checkBrokerConfig(name: string, value: string): void {
-  if (ownLogSettings.has(name)) return checkTopicConfig(topicSettingName(name), value);
+  if (perBrokerLogSettings.has(name)) return checkTopicConfig(topicSettingName(name), value);
   const setting = brokerSettingRows.get(name) ?? inertBrokerSettings.get(name);
   const topicName = topicSettingName(name);
   const clusterDefaultName = brokerSettingName(topicName);

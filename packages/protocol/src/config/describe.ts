@@ -54,7 +54,9 @@ export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
     if (entry === undefined) throw new Error(`Cannot describe ${name}: the loaded configuration has no entry for it`);
     const source = entry.source === "default" ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
     const rest = { source, readOnly: true, withoutEffect: false };
-    const coarser = (setting.coarser ?? []).map((form) => row(form.name, setting, { value: toLargerUnit(entry.value, form.factor), ...rest }));
+    const coarser = (setting.coarser ?? []).map((form) =>
+      row(form.name, setting, { value: toLargerUnit(entry.value, form.factor), ...rest }),
+    );
     return [row(name, setting, { value: entry.value, ...rest }), ...coarser];
   });
   return [...nodeRows, ...listenerRows];

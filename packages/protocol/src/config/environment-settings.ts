@@ -7,7 +7,7 @@ import {
   describeUnknown,
   type Entry,
   isSetting,
-  notingSecrets,
+  trackSecretFiles,
   settingNames,
   shownValue,
 } from "./setting-entries.ts";
@@ -29,7 +29,7 @@ export function addEnvironment(
     const where = `environment variable ${variable}`;
     let value = withoutQuotes(text);
     try {
-      if (inFile) value = valueOfFile(value, notingSecrets(name, readFile, collected));
+      if (inFile) value = valueOfFile(value, trackSecretFiles(name, readFile, collected));
     } catch (error) {
       if (!(error instanceof ValueNotFound)) throw error;
       collected.problems.push({ name, value: shownValue({ name, value }), source: where, text: error.message });

@@ -26,7 +26,8 @@ export function resolveReferences(
 /** The content of a file without the line breaks at its end, which editors put there.
  * @throws ValueNotFound */
 export function valueOfFile(path: string, readFile: ReadFile | undefined): string {
-  if (readFile === undefined) throw new ValueNotFound(`names the file ${path}, but reading files is not supported here; specify the value directly`);
+  if (readFile === undefined)
+    throw new ValueNotFound(`names the file ${path}, but reading files is not supported here; specify the value directly`);
   try {
     return readFile(path).replace(/[\r\n]+$/, "");
   } catch (error) {

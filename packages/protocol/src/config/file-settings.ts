@@ -1,7 +1,7 @@
 import { resolveReferences, ValueNotFound } from "./external-values.ts";
 import { parseProperties, type Property, unescape } from "./properties.ts";
 import { HIDDEN } from "./secret.ts";
-import { addEntry, type CollectedSettings, isSecret, isSetting, notingSecrets, shownValue } from "./setting-entries.ts";
+import { addEntry, type CollectedSettings, isSecret, isSetting, trackSecretFiles, shownValue } from "./setting-entries.ts";
 import type { ConfigSources } from "./sources.ts";
 
 /** Adds the settings of a `.properties` file. */
@@ -9,7 +9,7 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
   const lines = new Map<string, number>();
   for (const property of parseProperties(file.text)) {
     const { name, line } = property;
-    const { value, problem } = readValue(property, (text) => resolveReferences(text, env, notingSecrets(name, readFile, collected)));
+    const { value, problem } = readValue(property, (text) => resolveReferences(text, env, trackSecretFiles(name, readFile, collected)));
     if (isSecret(name) && !/\$\{(file|env):/.test(property.written)) collected.secretFiles.add(file.path);
     const where = `${file.path} line ${line}`;
     const earlierLine = lines.get(name);

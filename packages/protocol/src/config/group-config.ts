@@ -47,11 +47,19 @@ const groupSettingTable = {
     defaultText: "group.consumer.session.timeout.ms",
   },
   consumerHeartbeatIntervalMs: {
-    ...int({ default: 5_000, min: 1, doc: "Time between two heartbeats of a consumer that uses server-side assignment (KIP-848), in milliseconds." }),
+    ...int({
+      default: 5_000,
+      min: 1,
+      doc: "Time between two heartbeats of a consumer that uses server-side assignment (KIP-848), in milliseconds.",
+    }),
     defaultText: "group.consumer.heartbeat.interval.ms",
   },
   shareSessionTimeoutMs: {
-    ...int({ default: 45_000, min: 1, doc: "A member is removed from a share group after this time without a heartbeat, in milliseconds." }),
+    ...int({
+      default: 45_000,
+      min: 1,
+      doc: "A member is removed from a share group after this time without a heartbeat, in milliseconds.",
+    }),
     defaultText: "group.share.session.timeout.ms",
   },
   shareHeartbeatIntervalMs: {

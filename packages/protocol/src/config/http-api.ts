@@ -12,7 +12,7 @@ export function httpApiScope({ config, entries }: LoadedConfig): "local" | "true
 
 /** Whether clients of the HTTP API must authenticate. They must if the HTTP listener or the gRPC listener requires authentication. If only the gRPC listener
  * does, health and metrics stay open to all clients. */
-export function httpApiAsksClients(config: NodeConfig): boolean {
+export function httpApiRequiresAuthentication(config: NodeConfig): boolean {
   const requiresAuthentication = (listener: string, protocol: NodeConfig["grpcSecurityProtocol"]): boolean =>
     protocol.startsWith("SASL_") || (speaksTls(protocol) && clientAuthOf(config, listener) === "required");
   return requiresAuthentication("grpc", config.grpcSecurityProtocol) || requiresAuthentication("http", config.httpSecurityProtocol);

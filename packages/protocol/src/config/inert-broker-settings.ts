@@ -29,7 +29,12 @@ export const inertBrokerSettings: ReadonlyMap<string, Setting<unknown>> = new Ma
     "num.network.threads": threads(3, "the network"),
     "num.recovery.threads.per.data.dir": threads(2, "recovery"),
     "num.replica.fetchers": threads(1, "replication"),
-    "log.cleaner.io.buffer.load.factor": double({ default: 0.9, min: 0, max: 1, doc: "The load factor of compaction's deduplication buffer." }),
+    "log.cleaner.io.buffer.load.factor": double({
+      default: 0.9,
+      min: 0,
+      max: 1,
+      doc: "The load factor of compaction's deduplication buffer.",
+    }),
     "log.cleaner.io.buffer.size": int({ default: 524_288, min: 0, doc: "The size of compaction's I/O buffers." }),
     "sasl.kerberos.kinit.cmd": string({ default: "/usr/bin/kinit", allowEmpty: false, doc: kerberos }),
     "sasl.kerberos.min.time.before.relogin": long({ default: 60_000, doc: kerberos }),
@@ -37,6 +42,10 @@ export const inertBrokerSettings: ReadonlyMap<string, Setting<unknown>> = new Ma
     "sasl.kerberos.service.name": string({ default: "", allowEmpty: true, doc: kerberos }),
     "sasl.kerberos.ticket.renew.jitter": double({ default: 0.05, min: 0, max: 1, doc: kerberos }),
     "sasl.kerberos.ticket.renew.window.factor": double({ default: 0.8, min: 0, max: 1, doc: kerberos }),
-    "metric.reporters": string({ default: "", allowEmpty: true, doc: "Java classes that report metrics. Ottla serves its metrics at /metrics." }),
+    "metric.reporters": string({
+      default: "",
+      allowEmpty: true,
+      doc: "Java classes that report metrics. Ottla serves its metrics at /metrics.",
+    }),
   }),
 ]);

@@ -5,7 +5,11 @@ import type { Setting } from "./setting.ts";
  * because tools set and read them. */
 export const inertGroupSettings: ReadonlyMap<string, Setting<unknown>> = new Map<string, Setting<unknown>>(
   Object.entries({
-    "consumer.assignment.interval.ms": int({ default: 1_000, min: 0, doc: "Time between two assignments. Ottla reassigns on every change." }),
+    "consumer.assignment.interval.ms": int({
+      default: 1_000,
+      min: 0,
+      doc: "Time between two assignments. Ottla reassigns on every change.",
+    }),
     "consumer.assignor.offload.enable": bool({ default: true, doc: "Whether a background thread assigns the partitions of a group." }),
     "share.assignment.interval.ms": int({ default: 1_000, min: 0, doc: "Time between two assignments of a share group." }),
     "share.assignor.offload.enable": bool({ default: true, doc: "Whether a background thread assigns the partitions of a share group." }),

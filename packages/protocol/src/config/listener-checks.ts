@@ -117,7 +117,10 @@ function checkProtocol(
     problem(setting, `${usesProtocol}, which requires a certificate; set ${prefix}ssl.keystore.location (ottla cert creates certificates)`);
   const checksPeerCertificates = name === "node" || clientAuthOf(config, name) !== "none";
   if (checksPeerCertificates && config.sslTruststoreLocation === "" && config.sslTruststoreCertificates === "")
-    problem(setting, `${usesProtocol} and check certificates, which requires the certificate of their CA; set ${prefix}ssl.truststore.location`);
+    problem(
+      setting,
+      `${usesProtocol} and check certificates, which requires the certificate of their CA; set ${prefix}ssl.truststore.location`,
+    );
 }
 
 function warnIfUnprotected(

@@ -163,10 +163,7 @@ test("quotes around a value are removed, in a file and in the environment", () =
 });
 
 test.each([
-  [
-    "num.partitions=3 # per topic",
-    'num.partitions=3 # per topic (server.properties line 2) has the comment "# per topic" after the value',
-  ],
+  ["num.partitions=3 # per topic", 'num.partitions=3 # per topic (server.properties line 2) has the comment "# per topic" after the value'],
   ['data.dir="./a" # here', 'has the comment "# here" after the value; write it on a line of its own'],
   [
     "data.dir=C:\\Users\\tom\\new",

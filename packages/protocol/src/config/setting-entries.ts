@@ -80,7 +80,7 @@ const secretNames: ReadonlySet<string> = new Set(
 );
 
 /** If the setting is a secret, wraps `readFile` so that each file it reads is added to `secretFiles`. */
-export function notingSecrets(name: string, readFile: ReadFile | undefined, { secretFiles }: CollectedSettings): ReadFile | undefined {
+export function trackSecretFiles(name: string, readFile: ReadFile | undefined, { secretFiles }: CollectedSettings): ReadFile | undefined {
   if (readFile === undefined || !isSecret(name)) return readFile;
   return (path) => {
     secretFiles.add(path);

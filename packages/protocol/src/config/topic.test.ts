@@ -113,7 +113,11 @@ describe("topic settings are checked before they are stored", () => {
     ["compression.gzip.level", "0", "except 0"],
     ["retention.mss", "1", 'Topics have no setting "retention.mss"; did you mean retention.ms?'],
     ["log.segment.bytes", "1", "the topic setting is called segment.bytes"],
-    ["log.retention.ms", "1", "Topics have no setting \"log.retention.ms\"; that is the name of the node setting, and the topic setting is called retention.ms"],
+    [
+      "log.retention.ms",
+      "1",
+      'Topics have no setting "log.retention.ms"; that is the name of the node setting, and the topic setting is called retention.ms',
+    ],
     ["constructor", "1", 'Topics have no setting "constructor"'],
   ])("%s=%s is refused", (name, value, text) => {
     const message = refusal(() => checkTopicConfig(name, value));

@@ -27,7 +27,10 @@ export function checkTopicConfig(name: string, value: string): void {
   const found = topicSetting(name);
   if (found === undefined) {
     const own = topicSettingName(name);
-    const hint = own === name ? didYouMean(name, topicConfigNames()) : `; that is the name of the node setting, and the topic setting is called ${own}`;
+    const hint =
+      own === name
+        ? didYouMean(name, topicConfigNames())
+        : `; that is the name of the node setting, and the topic setting is called ${own}`;
     throw new ProtocolError("INVALID_CONFIG", `Topics have no setting "${name}"${hint}`);
   }
   checkValue("Topic setting", name, found.setting, value);

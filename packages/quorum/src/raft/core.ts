@@ -72,7 +72,7 @@ export interface Core {
   /** Ticks since the last message from the leader; null without a leader or after its connection was lost. */
   leaderSilentTicks: number | null;
   /** The number of pre-votes since a leader was last known. Each one doubles the backoff before the next. */
-  attempts: number;
+  preVoteAttempts: number;
   /** The answers to this node's own pre-vote or campaign. */
   readonly votes: Map<NodeId, boolean>;
   /** Null while this node does not lead. */
@@ -118,7 +118,7 @@ export function sendWithTerm(core: Core, to: Voter, message: Message): void {
 }
 
 /** Returns the leader-only state, and asserts that this node leads. */
-export function leading(core: Core): Leadership {
+export function leadershipOf(core: Core): Leadership {
   assert(core.leadership !== null, () => `node ${core.self.nodeId} acts as a leader in term ${core.term}, but its role is ${core.role}`);
   return core.leadership;
 }

@@ -38,7 +38,7 @@ export function becomeFollower(core: Core, term: number, leader: NodeId | null):
   core.votes.clear();
   core.leaderSilentTicks = leader === null ? null : 0;
   if (leader !== null) {
-    core.attempts = 0;
+    core.preVoteAttempts = 0;
     core.elapsedTicks = 0;
   }
   if (changed) core.timeoutTicks = electionTimeout(core);
@@ -107,7 +107,7 @@ export function onVoteReply(core: Core, from: Voter, answer: VoteReply): void {
 function startPreVote(core: Core): void {
   becomeCandidate(core, "pre-candidate");
   core.timeoutTicks = retryTimeout(core);
-  core.attempts++;
+  core.preVoteAttempts++;
   requestVotes(core, true);
   countVotes(core);
 }
@@ -175,7 +175,7 @@ export function electionTimeout(core: Core): number {
 
 /** Draws the ticks until the next pre-vote if this one fails. The range doubles with each attempt, up to that of the election timeout. */
 function retryTimeout(core: Core): number {
-  const factor = 2 ** Math.min(core.attempts, 16);
+  const factor = 2 ** Math.min(core.preVoteAttempts, 16);
   const min = Math.min(RETRY_TICKS_MIN * factor, core.limits.electionTicks);
   const max = Math.min(RETRY_TICKS_MAX * factor, 2 * core.limits.electionTicks);
   return min + core.random.below(Math.max(1, max - min));

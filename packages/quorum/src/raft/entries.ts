@@ -34,7 +34,10 @@ export class Entries {
     const { base, firstIndex, lastIndex, terms } = restored;
     const empty = lastIndex === firstIndex - 1;
     assert(!empty || lastIndex === 0 || base !== null, () => `an empty log ends at ${lastIndex}: the term of its last entry is unknown`);
-    assert(base === null || base.index === firstIndex - 1, () => `the log begins at ${firstIndex}, but the entry before it has index ${base?.index}`);
+    assert(
+      base === null || base.index === firstIndex - 1,
+      () => `the log begins at ${firstIndex}, but the entry before it has index ${base?.index}`,
+    );
     assert(
       terms[0]?.index === (empty ? undefined : firstIndex),
       () => `the log has entries ${firstIndex}..${lastIndex}, but its first term begins at ${terms[0]?.index}`,
@@ -45,7 +48,7 @@ export class Entries {
     return this.#firstIndex;
   }
   /** The lowest entry that can be sent, because the term of the entry before it is known. */
-  get lowestNext(): number {
+  get firstSendableIndex(): number {
     return this.#firstIndex === 1 || this.#base !== null ? this.#firstIndex : this.#firstIndex + 1;
   }
   get lastIndex(): number {
@@ -132,7 +135,10 @@ export class Entries {
   /** Called after the caller has removed the entries before `index`. */
   trimmed(index: number): void {
     if (index <= this.#firstIndex) return;
-    assert(index <= this.#durableIndex, () => `entries before ${index} were trimmed, but the log is on disk only up to ${this.#durableIndex}`);
+    assert(
+      index <= this.#durableIndex,
+      () => `entries before ${index} were trimmed, but the log is on disk only up to ${this.#durableIndex}`,
+    );
     const start = this.#startOfTerm(index);
     this.#base = { index: index - 1, term: this.#startOfTerm(index - 1).term };
     // Earlier terms are dropped, and the term of the new first entry now begins at that entry.

@@ -1,12 +1,12 @@
 import { assert } from "./assert.ts";
 import { advanceCommit, reachedByMajority } from "./commit.ts";
-import { isVoter, leading, votersOf, type Core } from "./core.ts";
+import { isVoter, leadershipOf, votersOf, type Core } from "./core.ts";
 import { newProgress } from "./progress.ts";
 import { answerConfirmedReads } from "./read-index.ts";
 import { replicate } from "./sending.ts";
 import type { NodeId, Proposal, Voter } from "./types.ts";
 import { isSame } from "./voter-sets.ts";
-import { whyNotVoters } from "./voter-change.ts";
+import { voterChangeProblem } from "./voter-change.ts";
 
 const NO_DATA = new Uint8Array(0);
 
@@ -21,7 +21,7 @@ export function becomeLeader(core: Core): void {
   core.role = "leader";
   core.leader = core.self.nodeId;
   core.leaderSilentTicks = null;
-  core.attempts = 0;
+  core.preVoteAttempts = 0;
   core.votes.clear();
   core.leadership = {
     followers: new Map(),
@@ -40,12 +40,12 @@ export function becomeLeader(core: Core): void {
 
 /** Appends entries at the leader and sends them to the followers without waiting for the leader's own disk. */
 export function proposeEntries(core: Core, proposals: readonly Proposal[]): void {
-  const { transfer } = leading(core);
+  const { transfer } = leadershipOf(core);
   assert(transfer === null, () => `node ${core.self.nodeId} proposes in term ${core.term} during a leadership transfer to ${transfer?.to}`);
   const changes = proposals.filter(({ voters }) => voters !== null);
   assert(changes.length <= 1, () => `${changes.length} changes of the voters proposed at once`);
   for (const { voters } of changes) {
-    const refusal = voters === null ? null : whyNotVoters(core, voters);
+    const refusal = voters === null ? null : voterChangeProblem(core, voters);
     assert(refusal === null, () => `node ${core.self.nodeId} may not change the voters: ${refusal}`);
   }
   append(core, proposals);
@@ -57,31 +57,31 @@ function append(core: Core, proposals: readonly Proposal[]): void {
   const added = proposals.map(({ data, voters }, i) => ({ index: next + i, term: core.term, data, voters }));
   entries.append(added);
   core.outbox.append(added);
-  if (added.some(({ index, voters }) => voters !== null || index === leading(core).firstIndex)) {
+  if (added.some(({ index, voters }) => voters !== null || index === leadershipOf(core).firstIndex)) {
     updateFollowers(core, 0);
     // With fewer voters, entries that are in the log already may have reached a majority.
     advanceCommit(core);
     answerConfirmedReads(core);
   }
-  for (const progress of leading(core).followers.values()) replicate(core, progress);
+  for (const progress of leadershipOf(core).followers.values()) replicate(core, progress);
 }
 
 /** Updates the followers that get entries, after the voters or learners have changed. A learner replaces the voter with the same node id, which has
  * lost its directory.
  * @param silentTicks initial value for new followers; 0 gives a new voter an election timeout to answer */
 export function updateFollowers(core: Core, silentTicks: number): void {
-  const { followers, suspended } = leading(core);
+  const { followers, suspended } = leadershipOf(core);
   const wanted = new Map<NodeId, Voter>();
   for (const peer of [...votersOf(core), ...core.learners])
     if (peer.nodeId !== core.self.nodeId && !suspended.has(peer.directoryId)) wanted.set(peer.nodeId, peer);
   for (const [nodeId, { peer }] of followers) if (!isSame(wanted.get(nodeId) ?? null, peer)) followers.delete(nodeId);
   for (const [nodeId, peer] of wanted)
-    if (!followers.has(nodeId)) followers.set(nodeId, newProgress(peer, leading(core).firstIndex, silentTicks));
+    if (!followers.has(nodeId)) followers.set(nodeId, newProgress(peer, leadershipOf(core).firstIndex, silentTicks));
 }
 
 /** Ends the leadership of this node. The caller must set its next role. */
 export function stepDown(core: Core): void {
-  const { announced, reads } = leading(core);
+  const { announced, reads } = leadershipOf(core);
   for (const read of reads) core.outbox.answer({ id: read.id, index: null });
   if (announced) core.outbox.lost(core.term);
   core.leadership = null;

@@ -55,20 +55,20 @@ export function newProgress(peer: Voter, nextIndex: number, silentTicks: number)
 /** Called when the follower lacks the entry before the appended ones.
  * @param matchIndex the highest entry that may be common. Each further refusal goes back twice as far, so that few round trips find it even in long logs
  * @param firstSendableIndex the lowest entry that can be sent */
-export function refused(progress: Progress, matchIndex: number, firstSendableIndex: number): void {
+export function onAppendRefused(progress: Progress, matchIndex: number, firstSendableIndex: number): void {
   const extra = 2 ** Math.min(progress.refusals, 30) - 1;
   progress.refusals++;
-  probe(progress, Math.max(firstSendableIndex, Math.min(matchIndex + 1, progress.nextIndex) - extra));
+  startProbing(progress, Math.max(firstSendableIndex, Math.min(matchIndex + 1, progress.nextIndex) - extra));
 }
 
 /** Stops sending entries until the follower has got a snapshot, because it needs entries that were trimmed. */
 export function awaitSnapshot(progress: Progress): void {
-  probe(progress, progress.nextIndex);
+  startProbing(progress, progress.nextIndex);
   progress.state = "snapshot";
 }
 
 /** Starts to search for the last common entry, from `nextIndex` downwards. Appends in flight count as lost. */
-export function probe(progress: Progress, nextIndex: number): void {
+export function startProbing(progress: Progress, nextIndex: number): void {
   progress.state = "probe";
   progress.probeSent = false;
   progress.nextIndex = Math.max(nextIndex, progress.matchIndex + 1);
@@ -78,7 +78,7 @@ export function probe(progress: Progress, nextIndex: number): void {
 }
 
 /** Called when the follower has everything up to `matchIndex` on disk. */
-export function matched(progress: Progress, matchIndex: number): void {
+export function onAppendAcknowledged(progress: Progress, matchIndex: number): void {
   progress.refusals = 0;
   if (matchIndex > progress.matchIndex) {
     progress.matchIndex = matchIndex;
@@ -94,7 +94,7 @@ export function matched(progress: Progress, matchIndex: number): void {
 }
 
 /** Called when entries up to `lastIndex` were sent in state `replicate`. */
-export function sent(progress: Progress, lastIndex: number, bytes: number): void {
+export function onAppendSent(progress: Progress, lastIndex: number, bytes: number): void {
   progress.nextIndex = lastIndex + 1;
   progress.inFlight.push({ lastIndex, bytes });
   progress.inFlightBytes += bytes;

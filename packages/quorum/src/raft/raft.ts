@@ -12,7 +12,7 @@ import { sendCommitIndex } from "./sending.ts";
 import { needsSnapshot, snapshotEnded } from "./snapshot.ts";
 import { beginTransfer, requestSuccessor } from "./transfer.ts";
 import type { Effects, Entry, FollowerStatus, Input, LogPosition, NodeId, Role, Suspension, Voter, Voters, VoterSet } from "./types.ts";
-import { whyNotVoters } from "./voter-change.ts";
+import { voterChangeProblem } from "./voter-change.ts";
 
 /** One Raft node, with PreVote, CheckQuorum, ReadIndex, leadership transfer, learners and membership changes (Ongaro's dissertation §3, §4, §6.4,
  * §9.6). It does no I/O: each step takes an input and returns effects, which the caller carries out and whose results it reports as further inputs. */
@@ -76,12 +76,12 @@ export class Raft {
   }
 
   /** Whether this node needs a snapshot up to `last`. */
-  needs(last: LogPosition): boolean {
+  needsSnapshot(last: LogPosition): boolean {
     return needsSnapshot(this.#core, last);
   }
 
   /** The last entry that all followers are known to have; `lastIndex` without followers, null on a node that does not lead. */
-  get heldByAll(): number | null {
+  get lowestMatchIndex(): number | null {
     const { leadership, entries } = this.#core;
     if (leadership === null) return null;
     let lowest = entries.lastIndex;
@@ -110,8 +110,8 @@ export class Raft {
   }
 
   /** Returns why these voters cannot be proposed now, null when they can. */
-  whyNotVoters(voters: Voters): string | null {
-    return whyNotVoters(this.#core, voters);
+  voterChangeProblem(voters: Voters): string | null {
+    return voterChangeProblem(this.#core, voters);
   }
 
   /** The entries from `from` up to, but not including, `until`, as many as fit into `maxBytes` and at least one; null when they are no longer in memory. */
@@ -121,7 +121,10 @@ export class Raft {
 
   /** Must be called when the caller removes the entries before `index` from its log. The last delivered entry must stay. */
   trimmed(index: number): void {
-    assert(index <= this.#core.deliveredIndex, () => `entries before ${index} were trimmed, but delivered only up to ${this.#core.deliveredIndex}`);
+    assert(
+      index <= this.#core.deliveredIndex,
+      () => `entries before ${index} were trimmed, but delivered only up to ${this.#core.deliveredIndex}`,
+    );
     this.#core.entries.trimmed(index);
   }
 

@@ -1,7 +1,7 @@
 import { assert } from "./assert.ts";
 import { advanceCommit } from "./commit.ts";
-import { leading, type Core } from "./core.ts";
-import { matched, awaitSnapshot, probe, refused } from "./progress.ts";
+import { leadershipOf, type Core } from "./core.ts";
+import { onAppendAcknowledged, awaitSnapshot, startProbing, onAppendRefused } from "./progress.ts";
 import { answerConfirmedReads } from "./read-index.ts";
 import { hasLostEntries, notifySuspended } from "./suspension.ts";
 import { positionBefore, heartbeat, replicate, sendCommitIndex, sendEntries } from "./sending.ts";
@@ -10,13 +10,14 @@ import type { AppendReply, Entry, NodeId, Voter } from "./types.ts";
 import { isSame } from "./voter-sets.ts";
 
 export function replicationTick(core: Core): void {
-  const leadership = leading(core);
+  const leadership = leadershipOf(core);
   leadership.ticksToHeartbeat--;
   const heartbeatDue = leadership.ticksToHeartbeat <= 0;
   if (heartbeatDue) leadership.ticksToHeartbeat = core.limits.heartbeatTicks;
   for (const progress of leadership.followers.values()) {
     progress.silentTicks++;
-    if (progress.inFlight.length > 0 && ++progress.stalledTicks >= core.limits.electionTicks) probe(progress, progress.matchIndex + 1);
+    if (progress.inFlight.length > 0 && ++progress.stalledTicks >= core.limits.electionTicks)
+      startProbing(progress, progress.matchIndex + 1);
     if (heartbeatDue) heartbeat(core, progress);
   }
   if (heartbeatDue) notifySuspended(core);
@@ -27,13 +28,13 @@ export function replicationTick(core: Core): void {
 export function brokenConnection(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined) return;
-  probe(progress, progress.matchIndex + 1);
+  startProbing(progress, progress.matchIndex + 1);
   progress.probeSent = true;
 }
 
 /** Sends a heartbeat to a follower that has just connected, so that it learns at once who leads. */
 export function reachedFollower(core: Core, peer: NodeId): void {
-  const progress = leading(core).followers.get(peer);
+  const progress = leadershipOf(core).followers.get(peer);
   if (progress !== undefined) heartbeat(core, progress);
 }
 
@@ -44,13 +45,13 @@ export function onLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): vo
   progress.loading = false;
   const isStillNeeded =
     progress.state !== "snapshot" &&
-    progress.nextIndex >= core.entries.lowestNext &&
+    progress.nextIndex >= core.entries.firstSendableIndex &&
     loaded.length > 0 &&
     loaded.every((entry, i) => entry.index === progress.nextIndex + i && core.entries.termAt(entry.index) === entry.term);
   if (!isStillNeeded) {
     if (progress.state === "snapshot") return;
     // The probe is marked as sent, so that the next attempt waits for the next heartbeat.
-    probe(progress, progress.nextIndex);
+    startProbing(progress, progress.nextIndex);
     progress.probeSent = true;
     return;
   }
@@ -59,7 +60,7 @@ export function onLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): vo
 }
 
 export function onAppendReply(core: Core, from: Voter, answer: AppendReply): void {
-  const progress = leading(core).followers.get(from.nodeId);
+  const progress = leadershipOf(core).followers.get(from.nodeId);
   if (progress === undefined || !isSame(progress.peer, from)) return;
   progress.silentTicks = 0;
   progress.round = Math.max(progress.round, answer.round);
@@ -68,19 +69,20 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
       answer.matchIndex <= core.entries.lastIndex,
       () => `node ${from.nodeId} acknowledges entry ${answer.matchIndex}, but the log ends at ${core.entries.lastIndex}`,
     );
-    matched(progress, answer.matchIndex);
-    if (progress.state === "snapshot" && progress.matchIndex + 1 >= core.entries.lowestNext) probe(progress, progress.matchIndex + 1);
+    onAppendAcknowledged(progress, answer.matchIndex);
+    if (progress.state === "snapshot" && progress.matchIndex + 1 >= core.entries.firstSendableIndex)
+      startProbing(progress, progress.matchIndex + 1);
     // The probe has found the last common entry, so appends can be pipelined from here on.
     if (progress.state === "probe" && progress.matchIndex >= progress.nextIndex - 1) progress.state = "replicate";
-    if (advanceCommit(core)) for (const other of leading(core).followers.values()) sendCommitIndex(core, other);
+    if (advanceCommit(core)) for (const other of leadershipOf(core).followers.values()) sendCommitIndex(core, other);
     continueTransfer(core, progress);
   } else if (hasLostEntries(core, progress, answer)) return;
   // A refusal below the acknowledged index moves nothing back: it is either a delayed message or a loss that `hasLostEntries` is still checking.
   else if (answer.matchIndex >= progress.matchIndex && progress.state !== "snapshot") {
-    if (answer.matchIndex + 1 < core.entries.lowestNext) {
+    if (answer.matchIndex + 1 < core.entries.firstSendableIndex) {
       awaitSnapshot(progress);
       core.outbox.snapshot(progress.peer);
-    } else refused(progress, answer.matchIndex, core.entries.lowestNext);
+    } else onAppendRefused(progress, answer.matchIndex, core.entries.firstSendableIndex);
   }
   replicate(core, progress);
   sendCommitIndex(core, progress);

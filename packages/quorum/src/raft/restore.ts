@@ -28,7 +28,7 @@ export function restore({ self, limits, random, restored }: RaftOptions): Core {
     elapsedTicks: 0,
     timeoutTicks: 0,
     leaderSilentTicks: null,
-    attempts: 0,
+    preVoteAttempts: 0,
     votes: new Map(),
     leadership: null,
     learners: [],

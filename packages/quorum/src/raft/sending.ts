@@ -1,7 +1,7 @@
 import { assert } from "./assert.ts";
-import { leading, sendWithTerm, type Core } from "./core.ts";
+import { leadershipOf, sendWithTerm, type Core } from "./core.ts";
 import { entryBytes } from "./entries.ts";
-import { probe, sent, type Progress } from "./progress.ts";
+import { startProbing, onAppendSent, type Progress } from "./progress.ts";
 import type { AppendRequest, Entry, LogPosition } from "./types.ts";
 
 /** Sends the entries that the follower lacks, up to the limit on bytes in flight. */
@@ -9,7 +9,7 @@ export function replicate(core: Core, progress: Progress): void {
   const { entries, limits } = core;
   if (progress.state === "snapshot") return;
   // The next entry was trimmed. The follower may have it by now, so the leader probes; its answer decides whether it needs a snapshot.
-  if (progress.nextIndex < entries.lowestNext) probe(progress, entries.lowestNext);
+  if (progress.nextIndex < entries.firstSendableIndex) startProbing(progress, entries.firstSendableIndex);
   while (progress.state === "replicate" ? progress.inFlightBytes < limits.maxInFlightBytes : !progress.probeSent) {
     if (progress.loading || (progress.state === "replicate" && progress.nextIndex > entries.lastIndex)) return;
     const previous = positionBefore(core, progress.nextIndex);
@@ -44,7 +44,7 @@ export function sendEntries(core: Core, progress: Progress, previous: LogPositio
   send(core, progress, previous, newEntries);
   if (progress.state === "probe") progress.probeSent = true;
   else
-    sent(
+    onAppendSent(
       progress,
       previous.index + newEntries.length,
       newEntries.reduce((sum, entry) => sum + entryBytes(entry), 0),
@@ -53,7 +53,7 @@ export function sendEntries(core: Core, progress: Progress, previous: LogPositio
 
 function send(core: Core, progress: Progress, previous: LogPosition, entries: readonly Entry[]): void {
   const { commitIndex, term } = core;
-  const message: AppendRequest = { kind: "append-request", term, previous, commitIndex, round: leading(core).round, entries };
+  const message: AppendRequest = { kind: "append-request", term, previous, commitIndex, round: leadershipOf(core).round, entries };
   progress.commitSent = Math.max(progress.commitSent, Math.min(commitIndex, previous.index + entries.length));
   sendWithTerm(core, progress.peer, message);
 }
@@ -61,7 +61,7 @@ function send(core: Core, progress: Progress, previous: LogPosition, entries: re
 /** The position before the entry at `index`. */
 export function positionBefore(core: Core, index: number): LogPosition {
   const previous = positionAt(core, index - 1);
-  assert(previous !== null, () => `entry ${index} cannot be sent: the lowest entry that can be sent is ${core.entries.lowestNext}`);
+  assert(previous !== null, () => `entry ${index} cannot be sent: the lowest entry that can be sent is ${core.entries.firstSendableIndex}`);
   return previous;
 }
 

@@ -1,5 +1,5 @@
 import type { Core } from "./core.ts";
-import { probe } from "./progress.ts";
+import { startProbing } from "./progress.ts";
 import { replicate } from "./sending.ts";
 import type { LogPosition, NodeId } from "./types.ts";
 
@@ -13,6 +13,6 @@ export function needsSnapshot({ role, commitIndex }: Core, last: LogPosition): b
 export function snapshotEnded(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress?.state !== "snapshot") return;
-  probe(progress, core.entries.lowestNext);
+  startProbing(progress, core.entries.firstSendableIndex);
   replicate(core, progress);
 }

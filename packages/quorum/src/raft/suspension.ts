@@ -1,4 +1,4 @@
-import { isVoter, leading, sendWithTerm, type Core } from "./core.ts";
+import { isVoter, leadershipOf, sendWithTerm, type Core } from "./core.ts";
 import { hasQuorum, updateFollowers } from "./leadership.ts";
 import type { Progress } from "./progress.ts";
 import { heartbeat } from "./sending.ts";
@@ -10,7 +10,7 @@ import { includes } from "./voter-sets.ts";
  * entries and does not count towards a majority as long as it has this directory id.
  * @returns whether the follower was suspended by this call */
 export function hasLostEntries(core: Core, progress: Progress, { matchIndex, round }: AppendReply): boolean {
-  const leadership = leading(core);
+  const leadership = leadershipOf(core);
   const { doubt, peer } = progress;
   if (matchIndex >= progress.matchIndex) return false;
   // Start a check, or restart it if the earlier check covered fewer entries than the follower has acknowledged by now.
@@ -30,7 +30,7 @@ export function hasLostEntries(core: Core, progress: Progress, { matchIndex, rou
 /** With every heartbeat, tells suspended voters that they are suspended, so that they restart with an empty directory. The leader does so only while it has
  * a majority without them: otherwise the cluster depends on the entries that they still have. */
 export function notifySuspended(core: Core): void {
-  const { suspended } = leading(core);
+  const { suspended } = leadershipOf(core);
   if (suspended.size === 0 || !hasQuorum(core)) return;
   for (const { voter, acknowledged } of suspended.values())
     if (isVoter(core, voter) || includes(core.learners, voter))

@@ -1,4 +1,4 @@
-import { leading, mayCampaign, sendWithTerm, votersOf, type Core } from "./core.ts";
+import { leadershipOf, mayCampaign, sendWithTerm, votersOf, type Core } from "./core.ts";
 import { campaign } from "./election.ts";
 import type { Progress } from "./progress.ts";
 import { isSame } from "./voter-sets.ts";
@@ -16,7 +16,7 @@ export function beginTransfer(core: Core, to: NodeId | null): void {
 }
 
 export function transferTick(core: Core): void {
-  const leadership = leading(core);
+  const leadership = leadershipOf(core);
   const { transfer } = leadership;
   if (transfer === null) return;
   transfer.ticks++;
@@ -33,7 +33,7 @@ export function transferTick(core: Core): void {
 
 /** Asks the successor to campaign once it has the whole log. Called whenever a follower has acknowledged entries. */
 export function continueTransfer(core: Core, progress: Progress): void {
-  const { transfer } = leading(core);
+  const { transfer } = leadershipOf(core);
   if (transfer?.to !== progress.peer.nodeId || transfer.asked || progress.matchIndex < core.entries.lastIndex) return;
   transfer.asked = true;
   askToCampaign(core, progress);
@@ -48,7 +48,7 @@ export function requestSuccessor(core: Core): void {
 export function onTimeoutNow(core: Core, { last }: TimeoutNow): void {
   const own = core.entries.last;
   if (core.role === "leader" || !mayCampaign(core) || last.index !== own.index || last.term !== own.term) return;
-  core.attempts = 0;
+  core.preVoteAttempts = 0;
   campaign(core);
 }
 
@@ -60,7 +60,7 @@ function askToCampaign(core: Core, { peer }: Progress): void {
 function chooseSuccessor(core: Core, to: NodeId | null): Progress | null {
   let best: Progress | null = null;
   for (const voter of votersOf(core)) {
-    const progress = leading(core).followers.get(voter.nodeId);
+    const progress = leadershipOf(core).followers.get(voter.nodeId);
     if (progress === undefined || !isSame(progress.peer, voter) || (to !== null && voter.nodeId !== to)) continue;
     if (progress.silentTicks < core.limits.electionTicks && progress.matchIndex > (best?.matchIndex ?? -1)) best = progress;
   }

@@ -1,6 +1,6 @@
 import type { Core } from "./core.ts";
 import type { Voters } from "./types.ts";
-import { changesBetween, requireSet } from "./voter-sets.ts";
+import { changesBetween, assertValidVoters } from "./voter-sets.ts";
 
 /* Why an uncommitted change is never skipped, even if its voters have lost their majority: Suppose node 1 has appended the change from {1 2 3} to {1 2}, and the
  * disk of node 2 is lost. Nodes 1 and 3 would be a majority of the old voters. But node 1 cannot know that node 2 is lost. If node 2 is only cut off, it may have
@@ -10,8 +10,8 @@ import { changesBetween, requireSet } from "./voter-sets.ts";
 /** Returns why these voters cannot be proposed now, null when they can. A change adds or removes one voter. It must wait until the previous change is
  * committed, and until this leader has committed an entry of its own term, because an earlier leader's change might still be overwritten (Ongaro's
  * message "bug in single-server membership changes", 2015). */
-export function whyNotVoters(core: Core, voters: Voters): string | null {
-  requireSet(voters);
+export function voterChangeProblem(core: Core, voters: Voters): string | null {
+  assertValidVoters(voters);
   const { leadership, commitIndex, entries } = core;
   const { newest } = entries.voterSets;
   if (leadership === null) return `node ${core.self.nodeId} is not the leader`;

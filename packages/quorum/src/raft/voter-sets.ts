@@ -53,7 +53,7 @@ export function changesBetween(before: Voters, after: Voters): number {
 }
 
 /** Asserts that there is at least one voter, and that the node ids are unique and sorted. */
-export function requireSet(voters: Voters): void {
+export function assertValidVoters(voters: Voters): void {
   assert(voters.length > 0, () => "a set without voters");
   voters.forEach((voter, i) => {
     const before = voters[i - 1];

@@ -33,6 +33,9 @@ export function unpackFacts(data: Uint8Array, first: boolean): { digest: Uint8Ar
     at = end;
   }
   if (at !== data.length)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot read a snapshot chunk of ${data.length} bytes: its last complete record ends at byte ${at}`);
+    throw new ProtocolError(
+      "INVALID_REQUEST",
+      `Cannot read a snapshot chunk of ${data.length} bytes: its last complete record ends at byte ${at}`,
+    );
   return { digest: first ? data.slice(0, DIGEST_BYTES) : null, facts };
 }

@@ -7,7 +7,7 @@ import type { SnapshotSink } from "./types.ts";
 /** A leader sends the next chunk only after the last one was acknowledged, so more waiting chunks than this are an error and are dropped. */
 const MAX_WAITING_CHUNKS = 4;
 
-export interface ReceivingOptions {
+export interface SnapshotReceiverOptions {
   readonly sink: SnapshotSink;
   readonly logger: Logger;
   reply(to: Voter, reply: pb.SnapshotReply): void;
@@ -16,21 +16,21 @@ export interface ReceivingOptions {
 }
 
 /** Receives a snapshot from the leader, chunk by chunk. */
-export class Receiving {
-  readonly #options: ReceivingOptions;
+export class SnapshotReceiver {
+  readonly #options: SnapshotReceiverOptions;
   #current: { readonly from: Voter; readonly last: LogPosition; received: number } | null = null;
   /** The queue of writes: each chunk is stored after the one before. */
   #work: Promise<void> = Promise.resolve();
   #waiting = 0;
   #stopped = false;
 
-  constructor(options: ReceivingOptions) {
+  constructor(options: SnapshotReceiverOptions) {
     this.#options = options;
   }
 
   /** Queues a chunk to be stored and acknowledged.
    * @throws ProtocolError for a chunk that cannot be read */
-  take(from: Voter, chunk: pb.SnapshotChunk): void {
+  receive(from: Voter, chunk: pb.SnapshotChunk): void {
     const { digest, facts } = unpackFacts(chunk.data, chunk.position === 0);
     if (this.#stopped || this.#waiting >= MAX_WAITING_CHUNKS) return;
     this.#waiting++;

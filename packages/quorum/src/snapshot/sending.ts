@@ -8,7 +8,7 @@ const CHUNK_BYTES = 512 << 10;
 /** How long the receiver may take to store a chunk, and after the last one to verify the whole snapshot. */
 const REPLY_TIMEOUT_MS = 30_000;
 
-export interface SendingOptions {
+export interface SnapshotSenderOptions {
   readonly clock: Clock;
   readonly peer: Voter;
   readonly term: number;
@@ -19,8 +19,8 @@ export interface SendingOptions {
 }
 
 /** Sends a snapshot to one controller. Each chunk follows the acknowledgement of the one before. */
-export class Sending {
-  readonly #options: SendingOptions;
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions;
   readonly #facts: Iterator<Uint8Array>;
   /** The next fact (encoded record of the state) to send; null at the end. It is read ahead, so that the last chunk can be marked as such. */
   #next: Uint8Array | null;
@@ -31,7 +31,7 @@ export class Sending {
   #done = false;
   #timer: Timer | null = null;
 
-  constructor(options: SendingOptions) {
+  constructor(options: SnapshotSenderOptions) {
     this.#options = options;
     this.#facts = options.source.facts[Symbol.iterator]();
     this.#next = this.#nextFact();

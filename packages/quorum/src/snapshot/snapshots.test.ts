@@ -124,5 +124,5 @@ test("a broken connection or the loss of leadership ends the transfer, and chunk
   follower.receive(one, { case: "snapshotChunk", value }, false);
   await clock.advance(100);
   expect(o.complete).toBe(0);
-  expect(leader.lowestSending).toBe(Number.MAX_SAFE_INTEGER);
+  expect(leader.lowestIndexBeingSent).toBe(Number.MAX_SAFE_INTEGER);
 });

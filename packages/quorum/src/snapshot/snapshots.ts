@@ -1,8 +1,8 @@
 import type { Clock, Logger, Timer } from "@ottla/host";
 import { pb } from "@ottla/protocol";
 import type { LogPosition, Voter } from "../raft/index.ts";
-import { Receiving } from "./receiving.ts";
-import { Sending } from "./sending.ts";
+import { SnapshotReceiver } from "./receiving.ts";
+import { SnapshotSender } from "./sending.ts";
 import type { SnapshotSink, SnapshotSource } from "./types.ts";
 
 /** The delay before a failed transfer is reported to Raft. It serves as backoff, because Raft then asks for another snapshot at once. */
@@ -25,15 +25,15 @@ export interface SnapshotsOptions {
 /** Sends snapshots to other controllers, and receives the one that the leader sends. */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  readonly #sending = new Map<number, Sending>();
+  readonly #sending = new Map<number, SnapshotSender>();
   readonly #retries = new Map<number, Timer>();
-  readonly #receiving: Receiving;
+  readonly #receiving: SnapshotReceiver;
   #sent = 0;
   #received = 0;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    this.#receiving = new Receiving({
+    this.#receiving = new SnapshotReceiver({
       sink: options.sink,
       logger: options.logger,
       reply: (to, reply) => {
@@ -54,7 +54,7 @@ export class Snapshots {
   }
 
   /** The lowest index at which a snapshot that is being sent ends. Their receivers will need the entries after it. */
-  get lowestSending(): number {
+  get lowestIndexBeingSent(): number {
     let lowest = Number.MAX_SAFE_INTEGER;
     for (const sending of this.#sending.values()) lowest = Math.min(lowest, sending.lastIndex);
     return lowest;
@@ -69,7 +69,7 @@ export class Snapshots {
       { controller: peer.nodeId, index: source.last.index },
       `Sending controller ${peer.nodeId} a snapshot up to entry ${source.last.index}`,
     );
-    const sending: Sending = new Sending({
+    const sending: SnapshotSender = new SnapshotSender({
       clock,
       peer,
       term: this.#options.term(),
@@ -100,7 +100,7 @@ export class Snapshots {
     if (message.case === "snapshotReply") {
       const sending = this.#sending.get(from.nodeId);
       if (sending?.peer.directoryId === from.directoryId) sending.acknowledged(message.value);
-    } else if (message.case === "snapshotChunk" && fromLeader) this.#receiving.take(from, message.value);
+    } else if (message.case === "snapshotChunk" && fromLeader) this.#receiving.receive(from, message.value);
   }
 
   /** Ends the transfer to a controller whose connection broke. */

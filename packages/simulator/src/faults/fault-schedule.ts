@@ -53,7 +53,7 @@ export class FaultSchedule {
     const { members } = cluster;
     const candidates = [...members.slice(loss.node - 1), ...members.slice(0, loss.node - 1)];
     for (;;) {
-      const node = operator.busy ? undefined : candidates.find((one) => health.mayBeGone(one));
+      const node = operator.busy ? undefined : candidates.find((one) => health.canTolerateLossOf(one));
       if (node !== undefined) {
         trace.note(`node ${node} is permanently lost: ${loss.kind}`);
         liveness.nodeLost();

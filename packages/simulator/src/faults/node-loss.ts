@@ -34,7 +34,7 @@ export function loseNode({ kind, node }: NodeLoss, cluster: Cluster, random: See
     case "without power":
       return machine.losePower(drawKeepUnsynced(random));
     case "frozen":
-      machine.freezeForGood();
+      machine.freezePermanently();
       return cluster.links.processFrozen(machine.hostName);
     case "cut off":
     case "cut off from nodes": {

@@ -129,7 +129,9 @@ export class Operator {
     while (this.#busy) await delay(this.#context.clock, 500);
     await this.#perform("elect leaders that may lack records", async (ottla) => {
       const elected = await ottla.admin().electLeaders([], { unclean: true, timeoutMs: CALL_TIMEOUT_MS });
-      this.#context.note(`the operator forced an unclean election in ${elected.length} partitions, giving up records that only a lost node has`);
+      this.#context.note(
+        `the operator forced an unclean election in ${elected.length} partitions, giving up records that only a lost node has`,
+      );
     });
   }
 

@@ -36,7 +36,10 @@ function anomaliesOf(key: string, list: readonly Commit[]): Anomaly[] {
     if (offset === -1 && at === 0) continue;
     if (possible.get(offset)?.mayBeLast(newestInvokedMs, completedMs) === true) continue;
     const last = acknowledged.slice(Math.max(0, at - 3), at).map((commit) => commit.offset);
-    anomalies.push({ kind: "committed offset fell", text: `${key}: a fetch returned ${offset}, but the last acknowledged commits were ${last.join(", ")}` });
+    anomalies.push({
+      kind: "committed offset fell",
+      text: `${key}: a fetch returned ${offset}, but the last acknowledged commits were ${last.join(", ")}`,
+    });
   }
   return anomalies;
 }

@@ -19,7 +19,11 @@ export function endAnomalies(answers: readonly Latest[], sends: readonly Send[])
     let completedAt = 0;
     let acknowledgedAt = 0;
     for (const { offset, leaderEpoch, invokedMs } of byStart) {
-      for (let before = byCompletion[completedAt]; before !== undefined && before.completedMs < invokedMs; before = byCompletion[(completedAt += 1)])
+      for (
+        let before = byCompletion[completedAt];
+        before !== undefined && before.completedMs < invokedMs;
+        before = byCompletion[(completedAt += 1)]
+      )
         raise(ends, before.leaderEpoch, before.offset);
       for (
         let send = acknowledged[acknowledgedAt];

@@ -16,7 +16,8 @@ export function inconsistent(sends: readonly Send[], reads: readonly Read[], dra
     else if (before !== value)
       anomalies.push({ kind: "inconsistent", text: `${place(partition, offset)} holds ${before}, yet ${who()} has ${value} there` });
   };
-  for (const { partition, records } of drains) for (const { offset, value } of records) claim(partition, offset, value, () => "the final read");
+  for (const { partition, records } of drains)
+    for (const { offset, value } of records) claim(partition, offset, value, () => "the final read");
   for (const { outcome, partition, offset, value, producer } of sends)
     if (outcome === "ok") claim(partition, offset, value, () => `the acknowledgement to ${producer}`);
   for (const { partition, offset, value, reader } of reads) claim(partition, offset, value, () => `reader ${reader}`);

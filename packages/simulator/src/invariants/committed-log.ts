@@ -23,7 +23,7 @@ export class CommittedLog {
   /** The highest start offset of any replica. */
   startOffset = 0;
   /** The leader epoch of the last election that lost records; -1 if there was none. High watermarks of earlier epochs are ignored. */
-  historyEpoch = -1;
+  lastLossEpoch = -1;
   /** Below this offset replicas may be compacted, and differ in bytes. */
   compactedTo = 0;
   readonly #latest = new LatestRecords();
@@ -148,7 +148,7 @@ export class CommittedLog {
 
   /** Called when an election has lost records: those from `endOffset` on, which the elected leader does not have. */
   loseFrom(endOffset: number, leaderEpoch: number): void {
-    this.historyEpoch = leaderEpoch;
+    this.lastLossEpoch = leaderEpoch;
     this.highWatermark = endOffset;
     this.compactedTo = Math.min(this.compactedTo, endOffset);
     this.stableOffset = Math.min(this.stableOffset, endOffset);

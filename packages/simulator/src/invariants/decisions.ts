@@ -128,7 +128,8 @@ export class Decisions {
       const leader = `node ${record.leader}, broker epoch ${record.leaderBrokerEpoch}`;
       const key = `${log}@${record.leaderEpoch}`;
       const known = this.#leaders.get(key);
-      if (known !== undefined && known !== leader) fail("P1", `epoch ${record.leaderEpoch} is led by ${leader}, but was already led by ${known}`);
+      if (known !== undefined && known !== leader)
+        fail("P1", `epoch ${record.leaderEpoch} is led by ${leader}, but was already led by ${known}`);
       this.#leaders.set(key, leader);
       if (!record.isr.includes(record.leader)) fail("P10", "the leader is not in sync");
     }

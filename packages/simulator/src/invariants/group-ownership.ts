@@ -47,7 +47,10 @@ export class GroupOwnership {
     if (member && !member.held.has(log)) throw new Violation("G2", `${clientId} got records of ${log}, which it does not own`);
     const next = this.next(log);
     if (fromOffset > next && !mayHaveGaps)
-      throw new Violation("G3", `${clientId} got ${log} from offset ${fromOffset} on, but no member got offsets ${next} to ${fromOffset - 1}`);
+      throw new Violation(
+        "G3",
+        `${clientId} got ${log} from offset ${fromOffset} on, but no member got offsets ${next} to ${fromOffset - 1}`,
+      );
     this.#next.set(log, Math.max(next, untilOffset));
   }
 
@@ -64,6 +67,7 @@ export class GroupOwnership {
 
   #committed({ topicId, partition, offset }: Pick<pb.OffsetRecord, "topicId" | "partition" | "offset">): void {
     const log = `${uuidFromBytes(topicId)}-${partition}`;
-    if (offset > this.next(log)) throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got offset ${this.next(log)}`);
+    if (offset > this.next(log))
+      throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got offset ${this.next(log)}`);
   }
 }

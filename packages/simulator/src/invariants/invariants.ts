@@ -110,7 +110,7 @@ export class Invariants {
   }
 
   /** Called when a broker has confirmed the acknowledgement of a member of the share group (J2). */
-  answeredToSharer(log: string, offset: number): void {
+  shareAcknowledgementConfirmed(log: string, offset: number): void {
     this.#ledger.runCheck(() => this.decisions.shared.answered(log, offset));
   }
 
@@ -120,8 +120,10 @@ export class Invariants {
   }
 
   /** Called when a member of the share group has acquired a record whose transaction was never committed (J5). */
-  abortedGivenToSharer(log: string, offset: number): void {
-    this.#ledger.report(new Violation("J5", `a share consumer acquired ${this.nameOf(log)}@${offset}, whose transaction was never committed`));
+  abortedRecordAcquired(log: string, offset: number): void {
+    this.#ledger.report(
+      new Violation("J5", `a share consumer acquired ${this.nameOf(log)}@${offset}, whose transaction was never committed`),
+    );
   }
 
   /** Called when a member of a share group that keeps the order of keys begins to process a record (J7). */
@@ -226,7 +228,7 @@ export class Invariants {
     if (replica.role === "leader") this.#appends.leads(nodeId, replica);
     if (replica.highWatermark <= committed.highWatermark) return;
     // The replica does not know yet of a later election that lost records.
-    if (replica.leaderEpoch < committed.historyEpoch) return;
+    if (replica.leaderEpoch < committed.lastLossEpoch) return;
     if (replica.role === "leader" && replica.isr.length < replica.minInSync)
       throw new Violation(
         "P7",

@@ -24,7 +24,10 @@ export class RecordLocks implements LockObserver {
         if (lock !== undefined && this.#nowMs() < lock.untilMs) {
           const leftMs = Math.ceil(lock.untilMs - this.#nowMs());
           this.#report(
-            new Violation("J4", `${this.#name}@${offset} was given to ${member}, while ${lock.member} holds its lock for another ${leftMs} ms`),
+            new Violation(
+              "J4",
+              `${this.#name}@${offset} was given to ${member}, while ${lock.member} holds its lock for another ${leftMs} ms`,
+            ),
           );
         }
         this.#locks.set(offset, { member, untilMs });

@@ -43,7 +43,10 @@ export class SharedRecords {
   /** Called when a broker has confirmed a worker's acknowledgement of a record. */
   answered(log: string, offset: number): void {
     if (!this.#isFinished(log, offset))
-      throw new Violation("J2", `the acknowledgement of ${log}@${offset} was confirmed to a worker, but the controllers have not committed it`);
+      throw new Violation(
+        "J2",
+        `the acknowledgement of ${log}@${offset} was confirmed to a worker, but the controllers have not committed it`,
+      );
   }
 
   /** Called when a worker of a group that keeps the order of keys begins to process a record. The controllers must have committed that the earlier records of
@@ -79,7 +82,7 @@ export class SharedRecords {
   }
 
   /** The first of these records that is finished although no worker has processed it; null if there is none (J3). */
-  forgotten(log: string, offsets: Iterable<number>): number | null {
+  firstFinishedUnprocessed(log: string, offsets: Iterable<number>): number | null {
     for (const offset of offsets) if (this.#isFinished(log, offset) && !this.#processed.get(log)?.has(offset)) return offset;
     return null;
   }

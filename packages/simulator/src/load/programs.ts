@@ -117,11 +117,11 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
       random: new SeededRandom(random.below(2 ** 32)),
       keepsOrder: scenario.sharersKeepOrder,
       onJob(place, key, value) {
-        if (value === ABORTED) invariants.abortedGivenToSharer(logOf(place), place.offset);
+        if (value === ABORTED) invariants.abortedRecordAcquired(logOf(place), place.offset);
         if (scenario.sharersKeepOrder) invariants.begunInOrder(logOf(place), place.offset, key);
       },
       onWorked: (place) => invariants.decisions.shared.worked(logOf(place), place.offset),
-      onAnswered: (place) => invariants.answeredToSharer(logOf(place), place.offset),
+      onAnswered: (place) => invariants.shareAcknowledgementConfirmed(logOf(place), place.offset),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
     sharer.start();

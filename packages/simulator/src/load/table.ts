@@ -70,7 +70,8 @@ export class Table {
     const table = await this.#readAll(ottla);
     for (const [key, values] of this.#values) {
       const found = table.get(key) ?? null;
-      if (!values.includes(found)) this.#reportAnomaly(`${key} is ${found} in the table, but the last value written was ${values.join(" or ")}`);
+      if (!values.includes(found))
+        this.#reportAnomaly(`${key} is ${found} in the table, but the last value written was ${values.join(" or ")}`);
     }
     return this.#anomalies;
   }

@@ -158,7 +158,7 @@ export class Machine {
   }
 
   /** Freezes the machine permanently. Its process counts as ended. */
-  freezeForGood(): void {
+  freezePermanently(): void {
     this.freeze();
     this.#process?.end();
   }

@@ -84,7 +84,8 @@ export class Liveness {
     this.#changed(1);
     const led = this.#ledBy(fault.node);
     const sentTo = new Set([...this.#sentTo].filter((log) => led.size === 0 || led.has(log)));
-    const targets = wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node) }) : [];
+    const targets =
+      wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node) }) : [];
     // If the oldest send has already waited longer than the limit, its client is still backing off from the previous fault, so sends are not measured.
     const waitedMs = this.#clock.monotonicMs() - ([...this.#sends][0]?.invokedMs ?? Infinity);
     const measurable = targets.filter(({ what, limitMs }) => what !== "longest send" || (sentTo.size > 0 && waitedMs <= limitMs));

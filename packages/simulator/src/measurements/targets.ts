@@ -41,7 +41,9 @@ export function targetsOf({ kind }: Fault, { led, quorum }: { led: boolean; quor
       ];
     case "stop":
       return [
-        ...(ledControllers ? [{ name: "L3 controller leader stopped, time without one", limitMs: 500, what: "without leader" as const }] : []),
+        ...(ledControllers
+          ? [{ name: "L3 controller leader stopped, time without one", limitMs: 500, what: "without leader" as const }]
+          : []),
         ...(led ? [{ name: "L7 longest send, leader stopped", limitMs: 300, what: "longest send" as const }] : []),
       ];
     case "full disk":

@@ -85,7 +85,9 @@ const all: Readonly<Record<string, Step>> = {
   keyBy(source, random) {
     const groups = 2 + random.below(6);
     const keyOf = ({ amount }: Event): string => `group ${amount % groups}`;
-    return withStep(source, `keyBy ${groups}`, source.stream.keyBy(keyOf), (rows) => rows.map((row) => ({ ...row, key: keyOf(row.value) })));
+    return withStep(source, `keyBy ${groups}`, source.stream.keyBy(keyOf), (rows) =>
+      rows.map((row) => ({ ...row, key: keyOf(row.value) })),
+    );
   },
 };
 

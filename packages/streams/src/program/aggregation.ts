@@ -31,7 +31,7 @@ export interface Aggregation<A, V, K> {
 
 /** Checks and returns the result of a user's function.
  * @throws TypeError if it is undefined, or a promise */
-export function returned<A>(result: A, step: string): A {
+export function checkedResult<A>(result: A, step: string): A {
   if (result !== undefined) return synchronous(result, step);
   throw new TypeError(
     "The aggregation function returned nothing: it must return the result, even if it has modified the previous result in place",
@@ -67,10 +67,10 @@ export const counting: Aggregation<number, unknown, unknown> & Merging<number> =
 export function reducing<V>(combine: (all: V, value: V) => V, values: Codec<V>): Aggregation<V, V, unknown> & Merging<V> {
   return {
     next(all, { value }) {
-      const result = all === null ? value : returned(combine(all, value), "reduce");
+      const result = all === null ? value : checkedResult(combine(all, value), "reduce");
       return result === value ? copyOf(value, values) : result;
     },
-    merge: (one, other) => returned(combine(one, other), "reduce"),
+    merge: (one, other) => checkedResult(combine(one, other), "reduce"),
   };
 }
 

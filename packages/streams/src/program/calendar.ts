@@ -65,7 +65,10 @@ export class Calendar {
   #beginOf(day: number): number {
     const midnight = day * DAY_MS;
     // Local midnight by the UTC offset in force before it, and by the one after it. The two differ only if the clocks change around that midnight.
-    const [byOffsetBefore, byOffsetAfter] = [midnight - this.#offsetAt(midnight - AHEAD_MS), midnight - this.#offsetAt(midnight + BEHIND_MS)];
+    const [byOffsetBefore, byOffsetAfter] = [
+      midnight - this.#offsetAt(midnight - AHEAD_MS),
+      midnight - this.#offsetAt(midnight + BEHIND_MS),
+    ];
     const earlier = Math.min(byOffsetBefore, byOffsetAfter);
     return this.#dayOf(earlier) >= day ? earlier : Math.max(byOffsetBefore, byOffsetAfter);
   }

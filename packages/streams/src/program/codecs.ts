@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { type Codec, json, string, writesText } from "@ottla/client";
-import { asBuffer, bytesOf, encodedText, textOf, writesLatin1 } from "../state/latin1.ts";
+import { asBuffer, bytesOf, encodedText, textOf, latin1Encoder } from "../state/latin1.ts";
 import type { Change, Windowed } from "./record.ts";
 import { dateText, readDate } from "./dates.ts";
 
@@ -47,7 +47,7 @@ export function changeCodec<V>(values: Codec<V>): Codec<Change<V>> {
 export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
   return {
     name: `windowed ${keys.name}`,
-    encode: writesLatin1(({ key, start, end }) => `${timeText(start)}${timeText(end)}${encodedText(keys, key)}`),
+    encode: latin1Encoder(({ key, start, end }) => `${timeText(start)}${timeText(end)}${encodedText(keys, key)}`),
     decode(bytes) {
       const view = asBuffer(bytes);
       return {
@@ -64,7 +64,7 @@ export function windowedText<K>(keys: Codec<K>): Codec<Windowed<K>> {
   const text = json<{ key: string | { base64: string }; start: string; end: string }>();
   const isText = (keys as Codec<unknown>) === string();
   const keyJson = (key: unknown): string =>
-    JSON.stringify(isText && typeof key === "string" ? key.toWellFormed() : shown(keys.encode(key as K)));
+    JSON.stringify(isText && typeof key === "string" ? key.toWellFormed() : textOrBase64(keys.encode(key as K)));
   return {
     name: `windowed ${keys.name}`,
     // Gives the same bytes as `text.encode({ key, start, end })`, in half the time.
@@ -78,7 +78,7 @@ export function windowedText<K>(keys: Codec<K>): Codec<Windowed<K>> {
 }
 
 /** Represents bytes in JSON: valid UTF-8 as a string, other bytes as base64. */
-export function shown(bytes: Uint8Array): string | { base64: string } {
+export function textOrBase64(bytes: Uint8Array): string | { base64: string } {
   const buffer = asBuffer(bytes);
   return isUtf8(buffer) ? buffer.toString() : { base64: buffer.toString("base64") };
 }

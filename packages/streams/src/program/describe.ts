@@ -1,6 +1,6 @@
 import { planOf, type Plan, type Program } from "./plan.ts";
 import type { Step } from "./step.ts";
-import { TIMES } from "../state/step-time.ts";
+import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 
 /** Describes a program in text: its stages (sub-topologies), and the steps of each with their topics, stores and inputs. */
 export function describeProgram(program: Program): string {
@@ -25,7 +25,7 @@ export function drawProgram(program: Program): string {
   const arrows = steps.flatMap((step) => step.inputs.map((input) => `  ${ids.get(input)} --> ${ids.get(step)}`));
   // A step that reads an internal topic gets a dotted arrow from the step that writes it.
   const topicArrows = steps.flatMap((step) =>
-    step.reads !== null && step.beyond !== null ? [`  ${ids.get(step.beyond)} -.-> ${ids.get(step)}`] : [],
+    step.reads !== null && step.topicPeer !== null ? [`  ${ids.get(step.topicPeer)} -.-> ${ids.get(step)}`] : [],
   );
   const boxes = plan.stages.flatMap((stage, at) => [
     `  subgraph stage${at + 1} [stage ${at + 1}]`,
@@ -39,7 +39,9 @@ function labelOf({ kind, reads, writes, stores }: Step, { topicNames }: Plan): s
   const topic = reads ?? writes;
   // Stores that hold only a step's stream time are not listed.
   const names =
-    topic === null ? stores.flatMap(({ name, meaning }) => (meaning === TIMES ? [] : [name])) : [topicNames.get(topic) ?? topic.name];
+    topic === null
+      ? stores.flatMap(({ name, meaning }) => (meaning === STREAM_TIME_MEANING ? [] : [name]))
+      : [topicNames.get(topic) ?? topic.name];
   return [kind, ...names].join(" ");
 }
 

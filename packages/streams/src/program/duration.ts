@@ -7,7 +7,7 @@ const unitsMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as c
 
 /** Parses a time span with a unit, such as "10s", into milliseconds.
  * @returns NaN for any other text */
-export function msIn(text: string): number {
+export function parseDurationMs(text: string): number {
   const [, count, unit = "ms"] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
   const ms = Math.round(Number(count) * unitsMs[unit as keyof typeof unitsMs]);
   return Number.isSafeInteger(ms) ? ms : NaN;
@@ -16,7 +16,7 @@ export function msIn(text: string): number {
 /** Converts the duration given for an option to milliseconds.
  * @throws OptionError naming the option, unless the time span is valid and at least `minMs` */
 export function toMs(option: string, duration: Duration, minMs = 0): number {
-  const ms = msIn(typeof duration === "number" ? `${duration}ms` : duration);
+  const ms = parseDurationMs(typeof duration === "number" ? `${duration}ms` : duration);
   if (ms >= minMs) return ms;
   const least = minMs === 0 ? "" : `, at least ${minMs} ms`;
   throw new OptionError(

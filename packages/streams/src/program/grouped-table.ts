@@ -1,4 +1,4 @@
-import { groupTable, type Membership } from "../steps/group-table.ts";
+import { groupTable, type AddAndSubtract } from "../steps/group-table.ts";
 import { type GroupParts, resultOf, type ResultOptions } from "./aggregation.ts";
 import type { Table } from "./table.ts";
 
@@ -45,7 +45,7 @@ export class GroupedTable<V, K> {
     return this.#result("aggregate", options, { add: (all, value) => add(all ?? begin(), value), subtract });
   }
 
-  #result<A>(kind: string, options: ResultOptions<A>, membership: Membership<A, V>): Table<A, K> {
+  #result<A>(kind: string, options: ResultOptions<A>, membership: AddAndSubtract<A, V>): Table<A, K> {
     return new this.#Table(groupTable(resultOf(kind, this.#parts, options, membership)));
   }
 }

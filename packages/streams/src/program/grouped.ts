@@ -1,10 +1,19 @@
 import { calendarWindows } from "../steps/calendar-windows.ts";
-import { resultTable } from "../steps/kept-table.ts";
+import { resultTable } from "../steps/stored-table.ts";
 import { sessionTable } from "../steps/session-table.ts";
 import { slidingWindows } from "../steps/sliding-windows.ts";
 import { timeWindows } from "../steps/time-windows.ts";
 import { windowTable } from "../steps/window-table.ts";
-import { counting, type GroupParts, type Merging, reducing, type Result, resultOf, type ResultOptions, returned } from "./aggregation.ts";
+import {
+  counting,
+  type GroupParts,
+  type Merging,
+  reducing,
+  type Result,
+  resultOf,
+  type ResultOptions,
+  checkedResult,
+} from "./aggregation.ts";
 import type { StreamRecord, Windowed } from "./record.ts";
 import { Table } from "./table.ts";
 import type { CalendarWindows, SessionWindows, SlidingWindows, TimeWindows } from "./windows.ts";
@@ -95,7 +104,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
     return this.tableOf(
       resultOf("aggregate", this.parts, options, {
         ...adding(begin, add),
-        merge: (one: A, other: A) => returned(merge(one, other), "aggregate"),
+        merge: (one: A, other: A) => checkedResult(merge(one, other), "aggregate"),
       }),
     );
   }
@@ -117,6 +126,6 @@ function lateRecords<V, K>(
 function adding<A, V, K>(begin: () => A, add: (all: A, value: V, record: StreamRecord<V, K>) => A) {
   return {
     next: (all: A | null, record: StreamRecord<V, K>): A =>
-      returned(add(all ?? returned(begin(), "aggregate"), record.value, record), "aggregate"),
+      checkedResult(add(all ?? checkedResult(begin(), "aggregate"), record.value, record), "aggregate"),
   };
 }

@@ -18,7 +18,7 @@ export function checkKeys(one: Keyed, other: Keyed): void {
 
 /** Checks and returns the key that a user's function has returned; null means that the record has no key.
  * @throws TypeError if it is undefined, or a promise */
-export function chosenKey<K>(key: K | null | undefined, step: string): K | null {
+export function checkedKey<K>(key: K | null | undefined, step: string): K | null {
   synchronous(key, step);
   if (key === undefined) throw new TypeError("The key function returned undefined; return null to leave a record out");
   return key;

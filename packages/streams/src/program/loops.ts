@@ -34,7 +34,8 @@ export function findLoops(steps: readonly Step[]): Loops {
     for (const reader of readersOf(writes.name, steps)) {
       if (end === undefined) continue;
       // If every step on a path passes each record on with its value unchanged, no record can leave the loop.
-      if (findPath(reader, end, steps, (step) => step.convert !== null && step.kind !== "map") !== null) throwEndlessLoop(writes.name, isLate);
+      if (findPath(reader, end, steps, (step) => step.convert !== null && step.kind !== "map") !== null)
+        throwEndlessLoop(writes.name, isLate);
       // A loop with `map` can end: the function may return null, and streams leave out records with that value.
       const loop = isLate ? null : findPath(reader, end, steps, (step) => step.convert !== null);
       if (loop !== null) convertingLoops.set(reader, [...(convertingLoops.get(reader) ?? []), loop]);
@@ -81,7 +82,7 @@ function findPath(from: Step, to: Step, all: readonly Step[], passes: (step: Ste
 function nextOf(step: Step, all: readonly Step[]): Step[] {
   const { writes } = step;
   // For an internal topic, `topicPeer` is the step that reads it.
-  if (writes !== null) return writes.isInternal ? [step.beyond].filter((beyond) => beyond !== null) : readersOf(writes.name, all);
+  if (writes !== null) return writes.isInternal ? [step.topicPeer].filter((beyond) => beyond !== null) : readersOf(writes.name, all);
   // When a stream is joined with a table, only records of the stream give output, and not changes of the table.
   const isTableLookup = ({ inputs, table }: Step): boolean => table === null && (inputs[1]?.table ?? null) !== null;
   return all.filter((next) => (isTableLookup(next) ? next.inputs[0] === step : next.inputs.includes(step)));
@@ -89,7 +90,7 @@ function nextOf(step: Step, all: readonly Step[]): Step[] {
 
 /** Wraps the worker of the step at which `loops` begin, so that it throws for a record that would never leave one of them. Before it forwards a record, it
  * simulates each loop by applying the loop's conversions round after round. */
-export function refuseEndless(loops: readonly Loop[], worker: Worker): Worker {
+export function withEndlessLoopCheck(loops: readonly Loop[], worker: Worker): Worker {
   let simulationsLeft = MAX_SIMULATED_RECORDS;
   return {
     take(record, input) {

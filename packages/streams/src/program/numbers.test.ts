@@ -3,9 +3,9 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
-import { withAllNumbers } from "./numbers.ts";
+import { withNonFiniteNumbers } from "./numbers.ts";
 
-const kept = withAllNumbers(json<unknown>());
+const kept = withNonFiniteNumbers(json<unknown>());
 
 test("NaN and infinite numbers survive in any JSON value", () => {
   const number = fc.constantFrom(NaN, Infinity, -Infinity, 0, 1.5, null);

@@ -10,7 +10,7 @@ type LostNumber = readonly [path: readonly string[], number: string];
 
 /** Extends the JSON codec of a state store to preserve NaN, Infinity and -Infinity, which JSON writes as null. Otherwise a minimum that starts at Infinity
  * would be null after a restart, and compare as less than any price. */
-export function withAllNumbers<T>(values: Codec<T>): Codec<T> {
+export function withNonFiniteNumbers<T>(values: Codec<T>): Codec<T> {
   if (values.name !== "json") return values;
   return {
     name: values.name,

@@ -64,7 +64,7 @@ export function planOf(program: Program): Plan {
 function connectedSteps(ends: readonly Step[]): Step[] {
   const found = new Set(ends);
   // `topicPeer` is the step at the other end of an internal topic. The loop also visits the steps that it adds.
-  for (const step of found) for (const other of [...step.inputs, ...step.outputs, step.beyond]) if (other !== null) found.add(other);
+  for (const step of found) for (const other of [...step.inputs, ...step.outputs, step.topicPeer]) if (other !== null) found.add(other);
   return [...found].sort((one, other) => one.order - other.order);
 }
 

@@ -1,4 +1,4 @@
-import { TIMES } from "../state/step-time.ts";
+import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 import type { Plan } from "./plan.ts";
 import type { TopicUse } from "./step.ts";
 
@@ -27,7 +27,7 @@ export function listSteps({ stages, topicNames }: Plan, id: string): ListedStep[
   return steps.map(({ step: { kind, inputs, reads, writes, looksIn, stores }, stage }) => {
     const from = inputs.flatMap((input) => indexes.get(input) ?? []);
     // Stores that hold only a step's stream time are not listed.
-    const names = stores.flatMap(({ name, meaning }) => (meaning === TIMES ? [] : [name]));
+    const names = stores.flatMap(({ name, meaning }) => (meaning === STREAM_TIME_MEANING ? [] : [name]));
     return {
       kind,
       stage,

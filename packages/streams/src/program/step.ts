@@ -119,7 +119,7 @@ export class Step {
   /** The sink steps that write this step's records to topics. */
   readonly outputs: Step[] = [];
   /** The step at the other end of the internal topic that this step writes or reads; null for other steps. */
-  beyond: Step | null = null;
+  topicPeer: Step | null = null;
   /** The table whose changes this step emits; null for streams. */
   table: Table<unknown, unknown> | null = null;
 
@@ -137,8 +137,8 @@ export class Step {
     this.open = open;
     if (writes !== undefined) for (const input of inputs) input.outputs.push(this);
     if (after === undefined) return;
-    this.beyond = after;
-    after.beyond = this;
+    this.topicPeer = after;
+    after.topicPeer = this;
   }
 }
 
@@ -159,24 +159,24 @@ export function writeTo(input: Step, writes: TopicUse, valueOf?: (value: unknown
 }
 
 /** The topics whose records reach a step without going through another topic. */
-export function topicsBehind(step: Step): ReadonlySet<string> {
-  return new Set(sourcesBehind(step).flatMap(({ reads }) => (reads === null ? [] : [reads.name])));
+export function upstreamTopics(step: Step): ReadonlySet<string> {
+  return new Set(upstreamSources(step).flatMap(({ reads }) => (reads === null ? [] : [reads.name])));
 }
 
 /** The steps that read the topics from which records reach a step without going through another topic. */
-export function sourcesBehind(step: Step): readonly Step[] {
+export function upstreamSources(step: Step): readonly Step[] {
   const found = new Set([step]);
   for (const { inputs } of found) for (const input of inputs) found.add(input);
   return [...found].filter(({ reads }) => reads !== null);
 }
 
 /** The names of the stores of the nearest stateful steps at or upstream of `step`, following internal topics. */
-export function storesBehind(step: Step): readonly string[] {
+export function upstreamStores(step: Step): readonly string[] {
   const found = new Set([step]);
-  for (const { inputs, reads, beyond, stores } of found) {
+  for (const { inputs, reads, topicPeer, stores } of found) {
     if (stores.length > 0) continue;
     for (const input of inputs) found.add(input);
-    if (reads !== null && beyond !== null) found.add(beyond);
+    if (reads !== null && topicPeer !== null) found.add(topicPeer);
   }
   return [...found].flatMap(({ stores }) => stores.map(({ name }) => name));
 }

@@ -23,7 +23,10 @@ export function checkStoreNames(stores: Iterable<StoreDefinition>): void {
   if (first === undefined) return;
   const { name, meaning } = first;
   if (meaning === "table")
-    throw new OptionError("program", `Two tables read "${name}": create one with table() and use it for both; use map to convert its values`);
+    throw new OptionError(
+      "program",
+      `Two tables read "${name}": create one with table() and use it for both; use map to convert its values`,
+    );
   const hint = namingHints.find(([prefix]) => meaning.startsWith(prefix))?.[1];
   // A stream join stores its left side under the join's name plus `-left`.
   const userGivenName = meaning.startsWith("records to join") ? name.replace(/-left$/, "") : name;

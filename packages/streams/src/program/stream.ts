@@ -1,16 +1,16 @@
 import { type Codec, json, OptionError, string, type Topic, topic as topicOf } from "@ottla/client";
 import { isThenable } from "@ottla/host";
 import { mapAsync } from "../steps/map-async.ts";
-import { ownStep, type OwnStepOptions } from "../steps/own-step.ts";
+import { processStep, type OwnStepOptions } from "../steps/process-step.ts";
 import { streamJoin } from "../steps/stream-join.ts";
 import { globalTableJoin, streamTableJoin } from "../steps/stream-table-join.ts";
 import { type Duration, toMs } from "./duration.ts";
 import { GlobalTable } from "./global-table.ts";
 import { Grouped } from "./grouped.ts";
-import { checkKeys, chosenKey } from "./keys.ts";
+import { checkKeys, checkedKey } from "./keys.ts";
 import { type Change, type StreamRecord, withValue } from "./record.ts";
 import { unchanged, Step, type StepContext, type Worker, writeTo } from "./step.ts";
-import { severalOf, synchronous } from "./synchronous.ts";
+import { checkedIterable, synchronous } from "./synchronous.ts";
 import { Table } from "./table.ts";
 import { warnOfUnknown } from "./unknown-options.ts";
 
@@ -79,7 +79,7 @@ export class Stream<V, K = string> {
   /** Turns each record into any number of records. */
   flatMap<W>(change: (value: V, record: StreamRecord<V, K>) => Iterable<W>, codec: Codec<W> = json()): Stream<W, K> {
     return this.#appendEach("flatMap", codec, (record, { forward }) => {
-      for (const value of severalOf(change(record.value, record), "flatMap")) forward(withValue(record, value));
+      for (const value of checkedIterable(change(record.value, record), "flatMap")) forward(withValue(record, value));
     });
   }
 
@@ -143,7 +143,7 @@ export class Stream<V, K = string> {
   keyBy(key: (value: V, record: StreamRecord<V, K>) => unknown, keys: Codec<unknown> = string()): Stream<V, unknown> {
     const convert = (record: StreamRecord): StreamRecord => {
       const { value, timestamp, headers } = record;
-      return { key: chosenKey(key(value as V, record as StreamRecord<V, K>), "keyBy"), value, timestamp, headers };
+      return { key: checkedKey(key(value as V, record as StreamRecord<V, K>), "keyBy"), value, timestamp, headers };
     };
     const open = ({ forward }: StepContext): Worker => ({ take: (record) => forward(convert(record)) });
     const step = new Step({ kind: "keyBy", inputs: [this.parts.step], convert, open });
@@ -210,7 +210,7 @@ export class Stream<V, K = string> {
   process<S, W>(options: OwnStepOptions<V, S, W, K>): Stream<W, K> {
     warnOfUnknown("process", options, ["name", "state", "codec", "each", "wake"]);
     const { parts } = this.#repartitioned(`${options.name}-input`);
-    return new Stream({ ...parts, step: ownStep(parts.step, parts.keys, parts.values, options), values: options.codec ?? json<W>() });
+    return new Stream({ ...parts, step: processStep(parts.step, parts.keys, parts.values, options), values: options.codec ?? json<W>() });
   }
 
   /** Writes the records to a topic. */
@@ -221,9 +221,15 @@ export class Stream<V, K = string> {
   }
 
   /** @param emitsUnmatched for each side, whether its records are also emitted without a match */
-  #join(kind: string, other: unknown, options: readonly unknown[], emitsUnmatched: { left: boolean; right: boolean }): Stream<unknown, unknown> {
+  #join(
+    kind: string,
+    other: unknown,
+    options: readonly unknown[],
+    emitsUnmatched: { left: boolean; right: boolean },
+  ): Stream<unknown, unknown> {
     const isOuter = emitsUnmatched.left;
-    if (other instanceof Stream) return this.#joinStream(kind, other, options[0] as Pair, options[1] as JoinWithin | undefined, emitsUnmatched);
+    if (other instanceof Stream)
+      return this.#joinStream(kind, other, options[0] as Pair, options[1] as JoinWithin | undefined, emitsUnmatched);
     if (other instanceof GlobalTable) {
       const [key, pair] = options as [KeyOf, Pair];
       const step = globalTableJoin({ kind, input: this.parts.step, table: other, isOuter, key, pair });
@@ -263,8 +269,8 @@ export class Stream<V, K = string> {
       withinMs: toMs("within", within),
       graceMs: toMs("grace", grace),
       sides: [
-        { ...left, alone: emitsUnmatched.left },
-        { ...right, alone: emitsUnmatched.right },
+        { ...left, emitsUnmatched: emitsUnmatched.left },
+        { ...right, emitsUnmatched: emitsUnmatched.right },
       ],
     });
     return new Stream<unknown, unknown>({ name, step, keys: left.keys, values: json(), needsRepartition: false });

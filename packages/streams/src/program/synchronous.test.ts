@@ -77,5 +77,7 @@ test("a join of streams without a time says how to give one", () => {
   const others = stream("others", json<number>());
   const join = input.join.bind(input) as (other: unknown, pair: unknown, options?: object) => unknown;
   for (const options of [undefined, {}])
-    expect(() => join(others, now, options)).toThrow(/^Cannot join "in" with the stream "others" without the option within: .*{ within: "5s" }/);
+    expect(() => join(others, now, options)).toThrow(
+      /^Cannot join "in" with the stream "others" without the option within: .*{ within: "5s" }/,
+    );
 });

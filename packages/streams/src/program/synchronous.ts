@@ -10,7 +10,7 @@ export function synchronous<T>(result: T, step: string): T {
 
 /** Checks and returns the result of a user's function that must return an iterable.
  * @throws TypeError for a promise, and for a result that is not iterable, such as that of an async function* */
-export function severalOf<T>(result: Iterable<T>, step: string): Iterable<T> {
+export function checkedIterable<T>(result: Iterable<T>, step: string): Iterable<T> {
   if (typeof Object(synchronous(result, step))[Symbol.iterator] === "function") return result;
   throw new TypeError(
     `${step} needs its function to return a list, or [] for no records. The function must not be async: use mapAsync in an earlier step`,

@@ -4,7 +4,7 @@ import { computedTable } from "../steps/computed-table.ts";
 import { foreignJoin } from "../steps/foreign-join.ts";
 import { type FormerValues, withFormerValues } from "../steps/former-values.ts";
 import { regrouped } from "../steps/group-table.ts";
-import { keptTable } from "../steps/kept-table.ts";
+import { storedTable } from "../steps/stored-table.ts";
 import { joinTables } from "../steps/table-join.ts";
 import { GroupedTable } from "./grouped-table.ts";
 import type { Change, StreamRecord } from "./record.ts";
@@ -186,13 +186,13 @@ export function table(
   warnOfUnknown("table", options, isTopicName ? ["key", "read"] : ["read"]);
   const { key = string(), read = "first" } = options;
   const { name, ...codecs } = isTopicName ? topicOf(from, second as Codec<unknown>, { key }) : from;
-  const stored = keptTable({
+  const stored = storedTable({
     kind: "table",
     reads: { name, ...codecs, isInternal: false },
     isReadFirst: read === "first",
     convert: unchanged,
     store: { name, meaning: "table", ...codecs },
-    nextIn: () => latest,
+    createUpdater: () => latest,
   });
   return new Table(read === "first" ? stored : withFormerValues(stored));
 }

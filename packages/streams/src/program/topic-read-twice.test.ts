@@ -94,7 +94,11 @@ describe("two steps with the same name for their state are refused, and the erro
       /named "in-with-other": .* join\(stream, pair, { within: "…", name: "…" }\)/,
     ],
     ["own steps", () => [input.process(ownStep), other.process(ownStep)], /named "mine": .* process\({ name: "…" }\)/],
-    ["tables", () => [table("t", json()), table("t", string())], /^Two tables read "t": create one .* for both; use map to convert its values/],
+    [
+      "tables",
+      () => [table("t", json()), table("t", string())],
+      /^Two tables read "t": create one .* for both; use map to convert its values/,
+    ],
   ] satisfies [string, () => Program, RegExp][])("%s", (_, programOf, message) => {
     expect(() => testProgram(programOf())).toThrow(message);
   });

@@ -1,4 +1,4 @@
-import { TIMES } from "../state/step-time.ts";
+import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 import type { Plan } from "./plan.ts";
 import type { TopicUse } from "./step.ts";
 
@@ -15,7 +15,9 @@ export interface ProgramNames {
 export function namesOf({ stages }: Plan): ProgramNames {
   const steps = stages.flatMap((stage) => stage.steps);
   // `meaning` describes the content of a store. Tables read from topics, their histories, and stores of stream time are left out.
-  const results = stages.flatMap(({ stores }) => stores.filter(({ meaning }) => !["table", "former values", TIMES].includes(meaning)));
+  const results = stages.flatMap(({ stores }) =>
+    stores.filter(({ meaning }) => !["table", "former values", STREAM_TIME_MEANING].includes(meaning)),
+  );
   return {
     reads: externalTopicNames(steps.map(({ reads }) => reads)),
     writes: externalTopicNames(steps.map(({ writes }) => writes)),

@@ -99,7 +99,10 @@ function settingsWithRetentionOf({ retention = "1d", ...options }: TimeWindowOpt
   return { ...settingsOf(options, ["retention"]), retentionMs: toMs("retention", retention) };
 }
 
-function settingsOf({ grace = 0, emit = "on-update", lateTopic, ...others }: WindowOptions, extraOptionNames: readonly string[] = []): AnyWindows {
+function settingsOf(
+  { grace = 0, emit = "on-update", lateTopic, ...others }: WindowOptions,
+  extraOptionNames: readonly string[] = [],
+): AnyWindows {
   warnOfUnknown("A window", others, ["grace", "emit", "lateTopic", ...extraOptionNames]);
   return { graceMs: toMs("grace", grace), onClose: emit === "on-close", lateTopic: lateTopic ?? null };
 }

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import { OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
-import { shown } from "../program/codecs.ts";
+import { textOrBase64 } from "../program/codecs.ts";
 import { ElsewhereError } from "../run/errors.ts";
 import { timeOf, type When } from "./store-view.ts";
-import { ANY_TIME, type Entry, type Question } from "./entries.ts";
-import { type Answer, HttpError } from "./listener.ts";
+import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
+import { type QueryResponse, HttpError } from "./listener.ts";
 import type { AnyTable, NamedTable } from "./tables.ts";
 import { readDate } from "../program/dates.ts";
 
@@ -14,21 +14,22 @@ const MAX_LIMIT = 10_000;
 /** The size limit of a response: it ends before the result that would exceed this. The first result is always included. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
-export interface PageOptions {
+export interface PublicQueryOptions {
   readonly program: string;
   readonly tables: ReadonlyMap<string, NamedTable>;
   readonly nowMs: number;
-  read(table: NamedTable, query: Question): AsyncIterable<Entry>;
+  read(table: NamedTable, query: TableQuery): AsyncIterable<Entry>;
 }
 
 /** Serves the public HTTP query API for web pages and services: `GET /stores` lists the tables, `GET /stores/NAME?key=DE` reads one.
  * @throws HttpError */
-export async function answerPage({ method }: IncomingMessage, url: URL, options: PageOptions): Promise<Answer> {
+export async function handlePublicQuery({ method }: IncomingMessage, url: URL, options: PublicQueryOptions): Promise<QueryResponse> {
   if (method !== "GET" && method !== "HEAD")
     throw new HttpError(405, "Only GET is allowed: a table changes only through the records of its topics");
   const { program, tables } = options;
   const [, root, name, ...more] = url.pathname.split("/");
-  if (root !== "stores" || more.length > 0) throw new HttpError(404, `Unknown path ${url.pathname}; the paths are /stores and /stores/NAME`);
+  if (root !== "stores" || more.length > 0)
+    throw new HttpError(404, `Unknown path ${url.pathname}; the paths are /stores and /stores/NAME`);
   if (name === undefined || name === "") {
     const stores = Array.from(tables.values(), ({ name, table: { parts } }) => ({ name, windows: parts.windowsOf !== undefined }));
     return { type: "application/json", body: [JSON.stringify({ program, stores }), "\n"] };
@@ -43,7 +44,7 @@ export async function answerPage({ method }: IncomingMessage, url: URL, options:
   }
 }
 
-async function readResults(named: NamedTable, parameters: URLSearchParams, { nowMs, read }: PageOptions): Promise<Answer> {
+async function readResults(named: NamedTable, parameters: URLSearchParams, { nowMs, read }: PublicQueryOptions): Promise<QueryResponse> {
   const { table } = named;
   const { limit, ...query } = parseQuery(table, parameters, nowMs);
   const found: string[] = [];
@@ -61,7 +62,7 @@ async function readResults(named: NamedTable, parameters: URLSearchParams, { now
 
 /** Parses the URL parameters into a query.
  * @throws OptionError */
-function parseQuery({ parts }: AnyTable, parameters: URLSearchParams, nowMs: number): Question & { readonly limit: number } {
+function parseQuery({ parts }: AnyTable, parameters: URLSearchParams, nowMs: number): TableQuery & { readonly limit: number } {
   const hasWindows = parts.windowsOf !== undefined;
   const allowedParameters = ["key", "keyBase64", "limit", ...(hasWindows ? ["from", "to"] : [])];
   for (const name of parameters.keys())
@@ -114,7 +115,9 @@ function parseTime(name: string, text: string | null): When | null {
 
 /** The key fields of a result in the response: the key as it is written to topics, plus `start` and `end` for a windowed result. */
 function keyFields({ parts: { keys, topicKeys = keys } }: AnyTable, key: unknown): object {
-  return topicKeys === keys ? { key: shown(keys.encode(key)) } : (JSON.parse(Buffer.from(topicKeys.encode(key)).toString()) as object);
+  return topicKeys === keys
+    ? { key: textOrBase64(keys.encode(key)) }
+    : (JSON.parse(Buffer.from(topicKeys.encode(key)).toString()) as object);
 }
 
 /** A replacer for `JSON.stringify` that writes bytes as base64 and a bigint as a string. */

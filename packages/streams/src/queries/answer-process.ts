@@ -2,26 +2,29 @@ import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { messageOf } from "@ottla/host";
 import type { Stores } from "../program/step.ts";
-import { entriesOf, type Question } from "./entries.ts";
-import { type Answer, HttpError } from "./listener.ts";
-import type { LocalPart } from "./local-part.ts";
+import { entriesOf, type TableQuery } from "./entries.ts";
+import { type QueryResponse, HttpError } from "./listener.ts";
+import type { LocalTasks } from "./local-part.ts";
 import type { NamedTable } from "./tables.ts";
-import { decodeKey, decodeQuestion, encodeEntry, encodeError, type ProcessQuestion } from "./wire.ts";
+import { decodeKey, decodeProcessQuery, encodeEntry, encodeError, type ProcessQuery } from "./wire.ts";
 
 /** Enough for a key of 1 MB, even if JSON escapes all of its bytes. */
 const MAX_QUERY_BYTES = 8 * 1024 * 1024;
 /** Entries are sent in pieces of about this size. */
 const CHUNK_CHARACTERS = 64 * 1024;
 
-export interface AnswerOptions {
+export interface ProcessQueryOptions {
   readonly program: string;
   readonly tables: ReadonlyMap<string, NamedTable>;
-  readonly local: LocalPart;
+  readonly local: LocalTasks;
 }
 
 /** Answers a table query that another process of the program has sent with `queryProcess`.
  * @throws HttpError 409 if the sender runs another program or version, 503 if this process does not have all requested partitions */
-export async function answerProcess(request: IncomingMessage, { program, tables, local }: AnswerOptions): Promise<Answer> {
+export async function handleProcessQuery(
+  request: IncomingMessage,
+  { program, tables, local }: ProcessQueryOptions,
+): Promise<QueryResponse> {
   if (request.method !== "POST") throw new HttpError(405, "This path is for other processes of the program; use GET /stores instead");
   const query = await readQuery(request);
   if (query.program !== program) throw new HttpError(409, `This process runs "${program}" and not "${query.program}"`);
@@ -34,13 +37,14 @@ export async function answerProcess(request: IncomingMessage, { program, tables,
     );
   const storesByPartition = local.storesOf(table.stage);
   const stores = query.partitions.flatMap((partition) => storesByPartition.get(partition) ?? []);
-  if (stores.length < query.partitions.length) throw new HttpError(503, "This process does not own the partition, or has not opened it yet");
+  if (stores.length < query.partitions.length)
+    throw new HttpError(503, "This process does not own the partition, or has not opened it yet");
   return { type: "application/x-ndjson", body: lines(table, stores, { ...query, key: decodeKey(query) }) };
 }
 
 /** Yields the entries that match the query as chunks of text, one line for each entry.
  * @param partitions the stores of each partition */
-async function* lines({ table }: NamedTable, partitions: readonly Stores[], query: Question): AsyncGenerator<string> {
+async function* lines({ table }: NamedTable, partitions: readonly Stores[], query: TableQuery): AsyncGenerator<string> {
   let chunk = "";
   try {
     for (const stores of partitions)
@@ -57,11 +61,11 @@ async function* lines({ table }: NamedTable, partitions: readonly Stores[], quer
   if (chunk !== "") yield chunk;
 }
 
-async function readQuery(request: IncomingMessage): Promise<ProcessQuestion> {
+async function readQuery(request: IncomingMessage): Promise<ProcessQuery> {
   // Without a content-length this compares with NaN, and refuses the request too. The program's processes always send one.
   if (!(Number(request.headers["content-length"]) <= MAX_QUERY_BYTES))
     throw new HttpError(413, `A query needs a content-length header, and may have at most ${MAX_QUERY_BYTES} bytes`);
-  const query = decodeQuestion(await text(request));
+  const query = decodeProcessQuery(await text(request));
   if (query === null) throw new HttpError(400, "This path is for other processes of the program; use GET /stores instead");
   return query;
 }

@@ -7,7 +7,7 @@ const MAX_SILENCE_MS = 5_000;
 /** The longest line accepted in a response; more than the largest value that a topic accepts. */
 const MAX_LINE_CHARACTERS = 256 * 1024 * 1024;
 
-export interface AskOptions {
+export interface QueryProcessOptions {
   readonly clock: Clock;
   readonly agent: Agent;
   readonly signal: AbortSignal;
@@ -16,7 +16,7 @@ export interface AskOptions {
 /** Sends a table query to another process of the program over HTTP.
  * @returns the lines of the response, as they arrive
  * @throws RefusedError if a retry would not help; other errors if the process is unreachable, times out, or does not have the partitions */
-export async function* askProcess(address: string, query: string, { clock, agent, signal }: AskOptions): AsyncGenerator<string> {
+export async function* queryProcess(address: string, query: string, { clock, agent, signal }: QueryProcessOptions): AsyncGenerator<string> {
   const headers = { "content-type": "application/json", "content-length": Buffer.byteLength(query) };
   const httpRequest = request(`http://${address}${PROCESS_PATH}`, { method: "POST", agent, headers });
   /** Awaits data from the other process with a timeout of {@link MAX_SILENCE_MS}. Time that the caller spends consuming lines does not count. */

@@ -2,7 +2,7 @@ import type { Stores } from "../program/step.ts";
 import type { AnyTable } from "./tables.ts";
 
 /** A query: selects entries of a table by key and window start. */
-export interface Question {
+export interface TableQuery {
   /** The encoded key, without its window; null asks for all keys. */
   readonly key: Uint8Array | null;
   /** For a windowed table, selects the windows that begin between `fromMs` and `toMs`. */
@@ -16,7 +16,7 @@ export const ANY_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER } as const;
 export type Entry<V = unknown, K = unknown> = readonly [key: K, value: V];
 
 /** Finds the entries in one partition of a table, as of the last commit. */
-export async function* entriesOf({ parts }: AnyTable, stores: Stores, { key, fromMs, toMs }: Question): AsyncGenerator<Entry> {
+export async function* entriesOf({ parts }: AnyTable, stores: Stores, { key, fromMs, toMs }: TableQuery): AsyncGenerator<Entry> {
   const { keys, groupKeys, windowsOf, lookup, scan } = parts;
   if (key === null) {
     yield* scan(stores, fromMs, toMs);

@@ -6,8 +6,8 @@ import { json } from "@ottla/client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
-import { answerPage } from "./answer-page.ts";
-import { answerUnreadable, Listener } from "./listener.ts";
+import { handlePublicQuery } from "./answer-page.ts";
+import { parserErrorResponse, Listener } from "./listener.ts";
 import { tablesOf } from "./tables.ts";
 
 const perMinute = stream("clicks", json()).group().window(tumbling("1m")).count({ name: "per-minute" });
@@ -16,7 +16,7 @@ let listener: Listener;
 beforeAll(async () => {
   listener = await Listener.open({ host: "127.0.0.1", port: 0 }, "localhost");
   const tables = tablesOf(planOf(perMinute));
-  listener.serve((request, url) => answerPage(request, url, { program: "clicks", tables, nowMs: 3_600_000, async *read() {} }));
+  listener.serve((request, url) => handlePublicQuery(request, url, { program: "clicks", tables, nowMs: 3_600_000, async *read() {} }));
 });
 afterAll(() => listener.close());
 
@@ -66,7 +66,7 @@ test("another process may pause while it reads an answer, but the connection of 
 
 test("a request that does not arrive in time is answered with 408", () => {
   const late = Object.assign(new Error("Request timeout"), { code: "ERR_HTTP_REQUEST_TIMEOUT" });
-  expect(answerUnreadable(late)).toMatch(/^HTTP\/1\.1 408 Request Timeout\r\n.*within 10 s/s);
+  expect(parserErrorResponse(late)).toMatch(/^HTTP\/1\.1 408 Request Timeout\r\n.*within 10 s/s);
 });
 
 test.each([

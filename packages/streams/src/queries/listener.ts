@@ -20,7 +20,7 @@ const parserErrors: Readonly<Record<string, readonly [status: number, message: s
 const UNESCAPED_PATH_MESSAGE =
   "Cannot read the path: letters such as ö, and spaces, have to be escaped in it, such as key=K%C3%B6ln for Köln; curl does that with -G --data-urlencode key=Köln";
 
-export interface Answer {
+export interface QueryResponse {
   /** 200 by default. */
   readonly status?: number;
   readonly type: "application/json" | "application/x-ndjson";
@@ -40,7 +40,7 @@ export class HttpError extends Error {
 
 /** @param signal aborts when the response or its connection is closed
  * @throws HttpError; any other error is answered with 500 */
-export type Handler = (request: IncomingMessage, url: URL, signal: AbortSignal) => Promise<Answer>;
+export type Handler = (request: IncomingMessage, url: URL, signal: AbortSignal) => Promise<QueryResponse>;
 
 /** The read-only HTTP server through which other processes of the program, web pages and services query its tables. */
 export class Listener {
@@ -66,7 +66,7 @@ export class Listener {
     server.on("clientError", (error, socket) => {
       // If a response is already being sent on this connection, the client would read the error response as part of it.
       const isAnswering = [...this.#responses].some((response) => response.socket === socket && response.headersSent);
-      if (socket.writable && !isAnswering) socket.end(answerUnreadable(error));
+      if (socket.writable && !isAnswering) socket.end(parserErrorResponse(error));
       else socket.destroy();
     });
   }
@@ -100,7 +100,7 @@ export class Listener {
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const closed = new AbortController();
     response.once("close", () => closed.abort(new Error("the connection was closed")));
-    const { status = 200, type, body }: Answer = await this.#handle(request, closed.signal).catch(errorResponse);
+    const { status = 200, type, body }: QueryResponse = await this.#handle(request, closed.signal).catch(errorResponse);
     response.writeHead(status, {
       "content-type": `${type}; charset=utf-8`,
       "x-content-type-options": "nosniff",
@@ -113,7 +113,7 @@ export class Listener {
     await pipeline(Readable.from(body), response);
   }
 
-  async #handle(request: IncomingMessage, signal: AbortSignal): Promise<Answer> {
+  async #handle(request: IncomingMessage, signal: AbortSignal): Promise<QueryResponse> {
     const { host = "" } = request.headers;
     // DNS rebinding: a page from the internet can point its own host name at 127.0.0.1, and its browser would let it read the answer.
     if (this.isLocal && !isLoopback(hostOf(`http://${host}`)))
@@ -127,7 +127,7 @@ export class Listener {
   }
 }
 
-function errorResponse(error: unknown): Answer {
+function errorResponse(error: unknown): QueryResponse {
   const status = error instanceof HttpError ? error.status : 500;
   return { status, type: "application/json", body: [`${JSON.stringify({ error: messageOf(error) })}\n`] };
 }
@@ -142,7 +142,7 @@ function hostOf(url: string): string {
 }
 
 /** Builds the raw HTTP response to a request that Node's HTTP parser has rejected; no `ServerResponse` exists in that case. */
-export function answerUnreadable({ code = "", message }: NodeJS.ErrnoException): string {
+export function parserErrorResponse({ code = "", message }: NodeJS.ErrnoException): string {
   const isPath = code === "HPE_INVALID_URL" || code === "HPE_INVALID_CONSTANT";
   const [status, text] = parserErrors[code] ?? [400, isPath ? UNESCAPED_PATH_MESSAGE : `Cannot read the request as HTTP: ${message}`];
   const body = `${JSON.stringify({ error: text })}\n`;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { planOf } from "../program/plan.ts";
 import { ANY_TIME } from "./entries.ts";
-import { type LocalPart, partitionOf, readHere } from "./local-part.ts";
+import { type LocalTasks, partitionOf, readHere } from "./local-part.ts";
 import { tablesOf } from "./tables.ts";
 
 test("a missing key gives null only if no other process can have it", async () => {
@@ -14,7 +14,7 @@ test("a missing key gives null only if no other process can have it", async () =
   const own = partitionOf(key, topicsOf(true));
   const empty = { store: () => ({ get: () => null }) } as never;
   const read = async (isInternal: boolean, ...partitions: number[]): Promise<number> => {
-    const local: LocalPart = { topicsOf: () => topicsOf(isInternal), storesOf: () => new Map(partitions.map((each) => [each, empty])) };
+    const local: LocalTasks = { topicsOf: () => topicsOf(isInternal), storesOf: () => new Map(partitions.map((each) => [each, empty])) };
     let count = 0;
     for await (const _ of readHere(table!, { ...ANY_TIME, key }, local)) count++;
     return count;

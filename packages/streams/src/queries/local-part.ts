@@ -2,11 +2,11 @@ import { partitionOfKey } from "@ottla/protocol";
 import type { Stage } from "../program/plan.ts";
 import type { Stores } from "../program/step.ts";
 import { ElsewhereError } from "../run/errors.ts";
-import { entriesOf, type Entry, type Question } from "./entries.ts";
+import { entriesOf, type Entry, type TableQuery } from "./entries.ts";
 import type { NamedTable } from "./tables.ts";
 
 /** The view that queries have of the tasks that run in this process. */
-export interface LocalPart {
+export interface LocalTasks {
   /** The topics that a stage (sub-topology) reads. */
   topicsOf(stage: Stage): readonly StageTopic[];
   /** The state of a stage as of the last commit, by partition. */
@@ -22,7 +22,7 @@ export interface StageTopic {
 
 /** Reads a table in this process only.
  * @throws ElsewhereError if another process has the key, or may have it */
-export async function* readHere(table: NamedTable, query: Question, local: LocalPart): AsyncGenerator<Entry> {
+export async function* readHere(table: NamedTable, query: TableQuery, local: LocalTasks): AsyncGenerator<Entry> {
   const stores = local.storesOf(table.stage);
   let isFound = false;
   for (const partitionStores of stores.values())

@@ -7,11 +7,11 @@ import type { Table } from "../program/table.ts";
 import type { Windowed } from "../program/record.ts";
 import type { RunSettings } from "../run/options.ts";
 import { type Read, TableView, WindowView } from "./store-view.ts";
-import { answerPage } from "./answer-page.ts";
-import { answerProcess } from "./answer-process.ts";
-import type { Entry, Question } from "./entries.ts";
+import { handlePublicQuery } from "./answer-page.ts";
+import { handleProcessQuery } from "./answer-process.ts";
+import type { Entry, TableQuery } from "./entries.ts";
 import type { Listener } from "./listener.ts";
-import { type LocalPart, readHere } from "./local-part.ts";
+import { type LocalTasks, readHere } from "./local-part.ts";
 import { Owners } from "./owners.ts";
 import { readAnywhere } from "./read-anywhere.ts";
 import { type AnyTable, type NamedTable, tablesOf } from "./tables.ts";
@@ -26,7 +26,7 @@ export interface QueriesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly ottla: Ottla;
-  readonly local: LocalPart;
+  readonly local: LocalTasks;
   /** null without the option `listen`. This process then reads only its own partitions. */
   readonly listener: Listener | null;
 }
@@ -54,8 +54,12 @@ export class Queries implements AsyncDisposable {
     const handlerOptions = { program, tables: this.#tables, local };
     listener?.serve((request, url, signal) =>
       url.pathname === PROCESS_PATH
-        ? answerProcess(request, handlerOptions)
-        : answerPage(request, url, { ...handlerOptions, nowMs: clock.wallMs(), read: (table, query) => this.#read(table, query, signal) }),
+        ? handleProcessQuery(request, handlerOptions)
+        : handlePublicQuery(request, url, {
+            ...handlerOptions,
+            nowMs: clock.wallMs(),
+            read: (table, query) => this.#read(table, query, signal),
+          }),
     );
   }
 
@@ -63,8 +67,9 @@ export class Queries implements AsyncDisposable {
    * @throws TypeError for a table that the program does not have */
   view(table: AnyTable): TableView<unknown, unknown> | WindowView<unknown, unknown> {
     const named = [...this.#tables.values()].find((each) => each.table.parts.step === table.parts.step);
-    if (named === undefined) throw new TypeError("Cannot read a table that is not part of the program: include it in the program passed to run()");
-    const read = (query: Question): AsyncGenerator<Entry> => this.#read(named, query, this.#closing.signal);
+    if (named === undefined)
+      throw new TypeError("Cannot read a table that is not part of the program: include it in the program passed to run()");
+    const read = (query: TableQuery): AsyncGenerator<Entry> => this.#read(named, query, this.#closing.signal);
     if (table.parts.windowsOf === undefined) return new TableView(table, read);
     return new WindowView(table as Table<unknown, Windowed<unknown>>, read as Read<unknown, Windowed<unknown>>, () =>
       this.#options.clock.wallMs(),
@@ -77,7 +82,7 @@ export class Queries implements AsyncDisposable {
     this.#agent.destroy();
   }
 
-  #read(table: NamedTable, query: Question, signal: AbortSignal): AsyncGenerator<Entry> {
+  #read(table: NamedTable, query: TableQuery, signal: AbortSignal): AsyncGenerator<Entry> {
     const { clock, local, listener, settings } = this.#options;
     if (listener === null) return readHere(table, query, local);
     const { id: program, requestTimeoutMs: timeoutMs } = settings;

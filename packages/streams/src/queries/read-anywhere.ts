@@ -1,11 +1,11 @@
 import { delay } from "@ottla/host";
 import { ElsewhereError } from "../run/errors.ts";
-import { askProcess, type AskOptions } from "./ask-process.ts";
-import { entriesOf, type Entry, type Question } from "./entries.ts";
-import { isPartitionedByKey, type LocalPart, partitionCount, partitionOf } from "./local-part.ts";
+import { queryProcess, type QueryProcessOptions } from "./ask-process.ts";
+import { entriesOf, type Entry, type TableQuery } from "./entries.ts";
+import { isPartitionedByKey, type LocalTasks, partitionCount, partitionOf } from "./local-part.ts";
 import type { Owners } from "./owners.ts";
 import type { NamedTable } from "./tables.ts";
-import { decodeEntry, encodeQuestion, RefusedError } from "./wire.ts";
+import { decodeEntry, encodeProcessQuery, RefusedError } from "./wire.ts";
 
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 500;
@@ -13,9 +13,9 @@ const MAX_RETRY_MS = 500;
  * other process dies. */
 const MAX_BUFFERED_ENTRIES = 1_000;
 
-export interface ReadOptions extends AskOptions {
+export interface ReadOptions extends QueryProcessOptions {
   readonly program: string;
-  readonly local: LocalPart;
+  readonly local: LocalTasks;
   readonly owners: Pick<Owners, "find" | "forget">;
   /** How long to retry a partition that no process owns, because it may be moving from one process to another. */
   readonly timeoutMs: number;
@@ -23,7 +23,7 @@ export interface ReadOptions extends AskOptions {
 
 /** Runs a query on all partitions of a table that may have matching entries, in this process and in others.
  * @throws ElsewhereError if the owner of a partition cannot be reached in time, or loses the partition while it responds */
-export async function* readAnywhere(table: NamedTable, query: Question, options: ReadOptions): AsyncGenerator<Entry> {
+export async function* readAnywhere(table: NamedTable, query: TableQuery, options: ReadOptions): AsyncGenerator<Entry> {
   const topics = options.local.topicsOf(table.stage);
   const otherPartitions = new Set(Array.from({ length: partitionCount(topics) }, (_, partition) => partition));
   if (query.key !== null) {
@@ -42,7 +42,7 @@ export async function* readAnywhere(table: NamedTable, query: Question, options:
 
 /** Reads some partitions of a table.
  * @param missing the partitions to read; each is removed from the set once it has been read */
-async function* readPartitions(table: NamedTable, missing: Set<number>, query: Question, options: ReadOptions): AsyncGenerator<Entry> {
+async function* readPartitions(table: NamedTable, missing: Set<number>, query: TableQuery, options: ReadOptions): AsyncGenerator<Entry> {
   const { program, clock, local, owners, timeoutMs, signal } = options;
   let [deadlineMs, retryMs] = [clock.monotonicMs() + timeoutMs, FIRST_RETRY_MS];
   // Each round takes the first partition that is still missing.
@@ -59,7 +59,7 @@ async function* readPartitions(table: NamedTable, missing: Set<number>, query: Q
       const owner = await owners.find(local.topicsOf(table.stage), partition, signal);
       const requested = [...missing].filter((each) => owner.partitions.has(each));
       let buffered: Entry[] = [];
-      for await (const line of askProcess(owner.address, encodeQuestion(program, table, requested, query), options)) {
+      for await (const line of queryProcess(owner.address, encodeProcessQuery(program, table, requested, query), options)) {
         buffered.push(decodeEntry(table.table, line));
         if (buffered.length < MAX_BUFFERED_ENTRIES) continue;
         hasYielded = true;

@@ -1,12 +1,12 @@
 import { OptionError } from "@ottla/client";
-import { type Duration, msIn } from "../program/duration.ts";
+import { type Duration, parseDurationMs } from "../program/duration.ts";
 import type { Windowed } from "../program/record.ts";
 import type { Table, WindowResult } from "../program/table.ts";
-import { ANY_TIME, type Entry, type Question } from "./entries.ts";
+import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
 
 /** Finds entries of a table, as of the last commit.
  * @throws ElsewhereError */
-export type Read<V, K> = (query: Question) => AsyncIterable<Entry<V, K>>;
+export type Read<V, K> = (query: TableQuery) => AsyncIterable<Entry<V, K>>;
 
 /** A time: milliseconds since the Unix epoch, or a time span before now, such as "-10m". */
 export type When = number | `-${Extract<Duration, string>}`;
@@ -15,7 +15,7 @@ export type When = number | `-${Extract<Duration, string>}`;
  * @throws OptionError */
 export function timeOf(option: string, when: When, nowMs: number): number {
   if (typeof when === "number") return when;
-  const ms = when.startsWith("-") ? nowMs - msIn(when.slice(1)) : NaN;
+  const ms = when.startsWith("-") ? nowMs - parseDurationMs(when.slice(1)) : NaN;
   if (!Number.isNaN(ms)) return ms;
   throw new OptionError(
     option,
@@ -78,7 +78,7 @@ export class WindowView<V, K> {
     yield* this.#read({ key: null, ...this.#times(from, to) });
   }
 
-  #times(from: When, to: When): Pick<Question, "fromMs" | "toMs"> {
+  #times(from: When, to: When): Pick<TableQuery, "fromMs" | "toMs"> {
     return { fromMs: timeOf("from", from, this.#nowMs()), toMs: timeOf("to", to, this.#nowMs()) };
   }
 }

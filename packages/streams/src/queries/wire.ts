@@ -1,5 +1,5 @@
 import { bytesOf, textOf } from "../state/latin1.ts";
-import type { Entry, Question } from "./entries.ts";
+import type { Entry, TableQuery } from "./entries.ts";
 import type { AnyTable, NamedTable } from "./tables.ts";
 
 /** Another process has rejected a query. The error is not retriable. */
@@ -11,7 +11,7 @@ export class RefusedError extends Error {
 export const PROCESS_PATH = "/processes/1";
 
 /** A table query as one process sends it to another. The key is encoded, and written as Latin-1 text. */
-export interface ProcessQuestion {
+export interface ProcessQuery {
   readonly program: string;
   readonly table: string;
   /** Describes what the table contains, so that the receiver can detect another version of the program. */
@@ -22,23 +22,28 @@ export interface ProcessQuestion {
   readonly toMs: number;
 }
 
-export function encodeQuestion(program: string, { name, meaning }: NamedTable, partitions: readonly number[], query: Question): string {
+export function encodeProcessQuery(
+  program: string,
+  { name, meaning }: NamedTable,
+  partitions: readonly number[],
+  query: TableQuery,
+): string {
   const { key, ...times } = query;
-  const request: ProcessQuestion = { ...times, program, table: name, meaning, partitions, key: key && textOf(key) };
+  const request: ProcessQuery = { ...times, program, table: name, meaning, partitions, key: key && textOf(key) };
   return JSON.stringify(request);
 }
 
 /** @returns null if the text is not a valid query */
-export function decodeQuestion(text: string): ProcessQuestion | null {
+export function decodeProcessQuery(text: string): ProcessQuery | null {
   try {
-    const query = JSON.parse(text) as ProcessQuestion | null;
+    const query = JSON.parse(text) as ProcessQuery | null;
     return Array.isArray(query?.partitions) ? query : null;
   } catch {
     return null;
   }
 }
 
-export function decodeKey({ key }: ProcessQuestion): Uint8Array | null {
+export function decodeKey({ key }: ProcessQuery): Uint8Array | null {
   return key === null ? null : bytesOf(key);
 }
 

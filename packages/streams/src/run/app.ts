@@ -5,7 +5,7 @@ import type { Windowed } from "../program/record.ts";
 import type { DropReason, Stores } from "../program/step.ts";
 import type { Table } from "../program/table.ts";
 import type { Listener } from "../queries/listener.ts";
-import type { LocalPart } from "../queries/local-part.ts";
+import type { LocalTasks } from "../queries/local-part.ts";
 import { Queries } from "../queries/queries.ts";
 import type { TableView, WindowView } from "../queries/store-view.ts";
 import { DamagedStateError } from "../state/damage.ts";
@@ -14,7 +14,7 @@ import { Store } from "../state/store.ts";
 import { DroppedRecords } from "./dropped.ts";
 import { ChangedTopicError, LostTopicError, MissingTopicError } from "./errors.ts";
 import type { GlobalTables } from "./global-tables.ts";
-import { findLostTopic, type Layout, layOut } from "./layout.ts";
+import { findLostTopic, type Layout, prepareTopics } from "./layout.ts";
 import { warnUser } from "./warnings.ts";
 import type { RunSettings } from "./options.ts";
 import { isNameTaken, isRecoverable, isTopicError } from "./recoverable.ts";
@@ -141,13 +141,14 @@ export class App implements AsyncDisposable {
   }
 
   /** Gives queries access to the topics and the committed state of the tasks in this process. */
-  #local(): LocalPart {
+  #local(): LocalTasks {
     return {
       topicsOf: (stage) => [...this.#layout.inputs].flatMap(([topic, input]) => (input.stage === stage ? [{ ...input, name: topic }] : [])),
       storesOf: (stage) =>
         new Map(
           this.#session.tasks.flatMap(({ task: { stage: taskStage, partition } }) => {
-            const store: Stores["store"] = (definition) => new Store(definition, this.#parts.state.committedEntries({ store: definition.name, partition }));
+            const store: Stores["store"] = (definition) =>
+              new Store(definition, this.#parts.state.committedEntries({ store: definition.name, partition }));
             return taskStage === stage ? [[partition, { store }]] : [];
           }),
         ),
@@ -221,7 +222,7 @@ export class App implements AsyncDisposable {
     const { ownTopics } = this.#layout;
     while (!this.#closing.signal.aborted)
       try {
-        this.#layout = await layOut(ottla.admin(), plan, settings.id);
+        this.#layout = await prepareTopics(ottla.admin(), plan, settings.id);
         for (const [name, topicId] of this.#layout.ownTopics)
           if (ownTopics.get(name) !== topicId) throw new LostTopicError(name, settings.id);
         return;

@@ -38,7 +38,7 @@ test("state is restored only after the former process's transaction, for whose e
     paused: {} as PausedInputs,
     consumer,
     signal: new AbortController().signal,
-    passGaps: async (input: Input) => void (input.position = await consumer.position(input)),
+    skipOffsetGaps: async (input: Input) => void (input.position = await consumer.position(input)),
     finishTransaction: () => Promise.resolve(),
     fail: (error) => expect(error).toBe(null),
   });

@@ -24,7 +24,7 @@ export interface AssignmentsOptions {
   /** Aborts when the session ends. */
   readonly signal: AbortSignal;
   /** Moves the position of an empty input to that of the consumer, past offsets without records such as transaction markers. */
-  passGaps(input: Input): Promise<void>;
+  skipOffsetGaps(input: Input): Promise<void>;
   /** Makes the transaction in progress end soon, and waits for it. */
   finishTransaction(): Promise<void>;
   /** Ends the session with an error. */
@@ -81,10 +81,10 @@ export class Assignments {
   /** Opens a task once the start offsets of its inputs are known. Fetching the committed offsets may have to wait for a transaction of the task's previous
    * owner to end, and only then do the changelogs contain the changes that belong to these offsets. */
   async #openOnceOffsetsKnown(task: OpenableTask): Promise<void> {
-    const { tasks, clock, signal, passGaps, fail } = this.#options;
+    const { tasks, clock, signal, skipOffsetGaps, fail } = this.#options;
     try {
       while (!signal.aborted && task.inputs.every(({ input }) => tasks.find(input) === input)) {
-        for (const { input } of task.inputs) await passGaps(input);
+        for (const { input } of task.inputs) await skipOffsetGaps(input);
         if (hasStartOffsets(task)) return await this.#open([task]);
         await delay(clock, POSITION_POLL_MS, signal).catch(() => {});
       }

@@ -44,7 +44,7 @@ function counting(clock: Clock, idleMs = Infinity) {
       idle: new IdleTime(clock, idleMs),
       time: { advance: () => {} },
       oldRecords: new OldRecords(clock),
-      passGaps: () => Promise.resolve(),
+      skipOffsetGaps: () => Promise.resolve(),
       resumeReading: () => {},
     },
     delivery: atLeastOnce({ ottla, consumer, transactionalId: "counting-1", commitMs: 1 }),

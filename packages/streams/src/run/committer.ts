@@ -37,7 +37,7 @@ export interface CommitterOptions {
   readonly oldRecords: OldRecords;
   readonly time: Pick<SharedTime, "advance">;
   /** Moves an empty input past offsets without records, such as transaction markers. */
-  passGaps(input: Input): Promise<void>;
+  skipOffsetGaps(input: Input): Promise<void>;
   /** Resumes reading partitions that were paused, if enough of their records were processed. */
   resumeReading(): void;
 }
@@ -54,7 +54,7 @@ interface SentChanges {
 /** Runs the tasks of a streams program in transactions. Each transaction contains the output of the tasks, their state changes and their input offsets. */
 export class Committer {
   /** Whether the transaction in progress should end soon, because the group or the caller of `close` waits for it. */
-  isHurried = false;
+  shouldCommitSoon = false;
   hasCommitted = false;
   /** The first fatal error. Once it is set, nothing more is committed, and the session ends with it. */
   failure: { readonly error: unknown } | null = null;
@@ -107,7 +107,7 @@ export class Committer {
     const untilMs = clock.monotonicMs() + Math.max(commitMs, this.#workMs);
     const isFull = (): boolean => tasks.reduce((sum, { task }) => sum + task.changedBytes, 0) >= MAX_CHANGED_BYTES;
     // `count` is the number of records that the last round has processed or, if there were none, of inputs that it has waited for.
-    for (let count = 1; count > 0 && !this.isHurried && !isFull() && clock.monotonicMs() < untilMs;) {
+    for (let count = 1; count > 0 && !this.shouldCommitSoon && !isFull() && clock.monotonicMs() < untilMs;) {
       this.#options.oldRecords.update(tasks);
       count = processInTimeOrder(tasks, SLICE_RECORDS, waitsForInputs);
       for (const { task } of tasks) await task.finishCalls();
@@ -128,7 +128,7 @@ export class Committer {
    * @returns how many inputs were behind */
   async #waitForInputsBehind(tasks: readonly RunningTask[]): Promise<number> {
     const behind = tasks.flatMap((task) => task.behind);
-    for (const input of behind) await this.#options.passGaps(input);
+    for (const input of behind) await this.#options.skipOffsetGaps(input);
     if (tasks.some(({ isBehind }) => isBehind)) await delay(this.#options.clock, RECHECK_MS);
     return behind.length;
   }
@@ -143,7 +143,7 @@ export class Committer {
     const inputs = tasks.flatMap((task) =>
       task.inputs.flatMap(({ input }) => (input.position !== input.committed || advanced.has(task) ? [input] : [])),
     );
-    for (const input of inputs) if (input.isEmpty) await this.#options.passGaps(input);
+    for (const input of inputs) if (input.isEmpty) await this.#options.skipOffsetGaps(input);
     return inputs.map((input) => ({ topic: input.topic, partition: input.partition, offset: input.position, input }));
   }
 

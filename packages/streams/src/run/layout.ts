@@ -47,7 +47,7 @@ const changelogConfigs = {
 
 /** Checks the topics that a program reads, and creates its internal topics and changelogs.
  * @throws OptionError if a topic is missing, or does not have as many partitions as the program needs */
-export async function layOut(admin: Admin, { stages, topicNames, globalTables }: Plan, id: string): Promise<Layout> {
+export async function prepareTopics(admin: Admin, { stages, topicNames, globalTables }: Plan, id: string): Promise<Layout> {
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
   const external = new Set(stages.flatMap(({ reads }) => [...reads.keys()]).filter((name) => isInternal.get(name) !== true));
   const described = await describeExisting(admin, external, new Set(Array.from(globalTables, ({ topic }) => topic.name)));

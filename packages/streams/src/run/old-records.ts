@@ -22,7 +22,7 @@ export class OldRecords {
   /** Sets {@link Input.isAwaited} of all inputs. */
   update(tasks: readonly RunningTask[]): void {
     const nowMs = this.#clock.monotonicMs();
-    const areOld = Math.min(...tasks.map(({ waitingMs }) => waitingMs)) < this.#clock.wallMs() - OLD_MS;
+    const areOld = Math.min(...tasks.map(({ earliestBufferedMs }) => earliestBufferedMs)) < this.#clock.wallMs() - OLD_MS;
     for (const { input, isReadFirst, isInternal } of tasks.flatMap(({ inputs }) => inputs)) {
       // Timestamp order does not matter for tables that are read first. Waiting for an internal topic is futile: the program produces its records from the
       // inputs that would be paused.

@@ -4,14 +4,14 @@ import type { Stage } from "../program/plan.ts";
 import type { Layout } from "./layout.ts";
 
 /** Identifies a task: a stage (sub-topology) and a partition number. The task processes that partition of each topic that the stage reads. */
-export interface TaskPlace {
+export interface TaskId {
   readonly stage: Stage;
   readonly partition: number;
 }
 
 type Owner = Pick<GroupMember, "instanceId" | "assigned">;
 
-interface OwnedTask extends TaskPlace {
+interface OwnedTask extends TaskId {
   /** null while the task moves from one process to another. */
   owner: Owner | null;
 }
@@ -26,8 +26,8 @@ export function standbysOf(
   members: readonly Owner[],
   { inputs }: Pick<Layout, "inputs">,
   copies: number,
-  hasCopy: (task: TaskPlace) => boolean,
-): TaskPlace[] {
+  hasCopy: (task: TaskId) => boolean,
+): TaskId[] {
   const tasks = ownedTasks(members, inputs);
   const loads = new Map<Owner | null, number>();
   for (const { owner } of tasks) loads.set(owner, (loads.get(owner) ?? 0) + 1);

@@ -20,7 +20,7 @@ export async function restore(options: {
   await copy.begin(end?.offset ?? 0);
   while (copy.offset < copy.end) {
     await using consumer = ottla.consumer({ assign: [{ ...source, offset: copy.offset }], until: "end", signal });
-    await takeAll(consumer.batches(), ({ records }) => copy.take(records, (records.at(-1)?.offset ?? copy.offset) + 1));
+    await forEachPipelined(consumer.batches(), ({ records }) => copy.take(records, (records.at(-1)?.offset ?? copy.offset) + 1));
     signal.throwIfAborted();
     copy.offset = await consumer.position(source);
     if (copy.offset < copy.end) await delay(clock, RETRY_MS, signal);
@@ -29,7 +29,7 @@ export async function restore(options: {
 }
 
 /** Calls `apply` for each batch in order, while the next batch is already being fetched and decoded. */
-export async function takeAll<T>(batches: AsyncIterable<T>, apply: (batch: T) => Promise<void>): Promise<void> {
+export async function forEachPipelined<T>(batches: AsyncIterable<T>, apply: (batch: T) => Promise<void>): Promise<void> {
   let applied = Promise.resolve();
   try {
     for await (const batch of batches) {

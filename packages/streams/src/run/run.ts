@@ -10,7 +10,7 @@ import { programDirectory } from "../state/program-directory.ts";
 import { App, newProcessName } from "./app.ts";
 import { checkCompatibility } from "./compatibility.ts";
 import { GlobalTables } from "./global-tables.ts";
-import { layOut } from "./layout.ts";
+import { prepareTopics } from "./layout.ts";
 import { warnUser, warnOfLoops, warnOfRemovedRecords } from "./warnings.ts";
 import { type RunOptions, runOptionNames, runSettings } from "./options.ts";
 import { checkSameId, programEnded } from "./same-id.ts";
@@ -36,7 +36,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
     ottla = new Ottla({ bootstrap, tls, user, password, token, host, logger, clientId, requestTimeoutMs });
     await ottla.connect();
-    const layout = await layOut(ottla.admin(), plan, id);
+    const layout = await prepareTopics(ottla.admin(), plan, id);
     warnOfLoops(plan, settings, logger);
     state = await openState(host, options, (text) => warnUser(logger, id, {}, text));
     await checkSameId({ ottla, clock: host.clock, logger, plan, id, name: settings.instanceId ?? state.name, signal: options.signal });

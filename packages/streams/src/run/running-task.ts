@@ -43,7 +43,7 @@ export class RunningTask {
   }
 
   /** The time of the earliest record that has arrived, even if the task has to wait for the records of another input; Infinity if there is none. */
-  get waitingMs(): number {
+  get earliestBufferedMs(): number {
     return Math.min(...this.#heads.map((head) => (head.from.isReadFirst || head.from.input.isEmpty ? Infinity : head.ms)));
   }
 

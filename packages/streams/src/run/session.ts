@@ -121,10 +121,10 @@ export class Session implements AsyncDisposable {
       layout,
       plan,
       signal,
-      passGaps,
+      skipOffsetGaps: passGaps,
       memberId: () => this.#consumer.memberId,
       isIdleTimeOn: idleMs < Infinity,
-      onNews: () => this.#tasks.wake(),
+      onProgress: () => this.#tasks.wake(),
       onFailed: fail,
     });
 
@@ -140,7 +140,7 @@ export class Session implements AsyncDisposable {
       layout,
       state,
       outbox,
-      passGaps,
+      skipOffsetGaps: passGaps,
       delivery: this.#delivery,
       idle: this.#idle,
       oldRecords: this.#oldRecords,
@@ -154,7 +154,7 @@ export class Session implements AsyncDisposable {
     this.#assignments = new Assignments({
       ottla,
       clock,
-      passGaps,
+      skipOffsetGaps: passGaps,
       logger,
       id,
       layout,
@@ -220,7 +220,7 @@ export class Session implements AsyncDisposable {
 
   /** Finishes the transaction in progress and leaves the group. */
   async close(): Promise<void> {
-    this.#committer.isHurried = true;
+    this.#committer.shouldCommitSoon = true;
     await this.#standbys[Symbol.asyncDispose]();
     await this.#consumer.close();
     this.#ending.abort(new Error("the program was closed"));
@@ -296,9 +296,9 @@ export class Session implements AsyncDisposable {
 
   /** Makes the transaction in progress end soon, and waits for it. */
   async #finishTransaction(): Promise<void> {
-    this.#committer.isHurried = true;
+    this.#committer.shouldCommitSoon = true;
     await this.#transaction.catch(() => {}); // `run` throws the error
-    this.#committer.isHurried = this.#ending.signal.aborted;
+    this.#committer.shouldCommitSoon = this.#ending.signal.aborted;
   }
 
   /** Ends the session: {@link run} throws the error. */

@@ -5,8 +5,8 @@ import { StoreCopy } from "./store-copy.ts";
 import { partitionName } from "./input.ts";
 import type { Layout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
-import { standbysOf, type TaskPlace } from "./placement.ts";
-import { takeAll } from "./restore.ts";
+import { standbysOf, type TaskId } from "./placement.ts";
+import { forEachPipelined } from "./restore.ts";
 
 /** How often this process checks which tasks it should keep standby copies of, and measures their lag. */
 const CHECK_MS = 1_000;
@@ -23,13 +23,13 @@ export interface StandbysOptions {
   /** The name of this process in the group. */
   readonly name: string;
   /** Whether the task is assigned to this process. */
-  isOwn(task: TaskPlace): boolean;
+  isOwn(task: TaskId): boolean;
   /** Called when the set of ready standbys changes, that is, the tasks that this process could take over at once. */
   onPrepared(): void;
 }
 
 /** The standby copy of the state of a task that runs in another process. */
-interface Standby extends TaskPlace {
+interface Standby extends TaskId {
   /** One for each store of the task. */
   readonly copies: readonly StoreCopy[];
   /** The total lag of the copies, in changelog records; Infinity while it is not known. */
@@ -63,12 +63,12 @@ export class Standbys implements AsyncDisposable {
   }
 
   /** The partitions of a stage that this process could take over at once. */
-  preparedOf(stage: TaskPlace["stage"]): number[] {
+  preparedOf(stage: TaskId["stage"]): number[] {
     return this.#all.flatMap((each) => (each.stage === stage && each.isReady ? [each.partition] : []));
   }
 
   /** Stops copying the state of a task, because the task is about to run in this process. */
-  release({ stage, partition }: TaskPlace): Promise<void> {
+  release({ stage, partition }: TaskId): Promise<void> {
     return this.#serialized(async () => {
       const others = this.#all.filter((each) => each.stage !== stage || each.partition !== partition);
       if (others.length === this.#all.length) return;
@@ -103,7 +103,7 @@ export class Standbys implements AsyncDisposable {
   async #check(): Promise<void> {
     const { ottla, settings, layout, name, isOwn } = this.#options;
     const [group] = await ottla.admin().describeGroups([settings.id], { signal: this.#ending.signal });
-    const has = (task: TaskPlace): boolean => this.#find(task) !== undefined;
+    const has = (task: TaskId): boolean => this.#find(task) !== undefined;
     const wanted = standbysOf(name, group?.members ?? [], layout, settings.standbys, has);
     await this.#serialized(async () => {
       const tasks = wanted.filter((task) => !isOwn(task));
@@ -119,15 +119,15 @@ export class Standbys implements AsyncDisposable {
     this.#options.onPrepared();
   }
 
-  #find({ stage, partition }: TaskPlace): Standby | undefined {
+  #find({ stage, partition }: TaskId): Standby | undefined {
     return this.#all.find((each) => each.stage === stage && each.partition === partition);
   }
 
   /** Starts to read the changelogs of these tasks, and of no others. */
-  async #startCopying(tasks: readonly TaskPlace[]): Promise<void> {
+  async #startCopying(tasks: readonly TaskId[]): Promise<void> {
     const { ottla, clock, layout, state } = this.#options;
     await this.#stop();
-    const copiesFor = ({ stage, partition }: TaskPlace): StoreCopy[] =>
+    const copiesFor = ({ stage, partition }: TaskId): StoreCopy[] =>
       stage.stores.flatMap(({ name: store }) => {
         const changelog = layout.changelogs.get(store);
         return changelog === undefined ? [] : [new StoreCopy({ clock, state, part: { store, partition }, changelog })];
@@ -157,7 +157,7 @@ export class Standbys implements AsyncDisposable {
 
   async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreCopy[]): Promise<void> {
     const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
-    await takeAll(reader.batches(), async (batch) => {
+    await forEachPipelined(reader.batches(), async (batch) => {
       await bySource.get(partitionName(batch))?.take(batch.records, (batch.records.at(-1)?.offset ?? 0) + 1);
     });
     // Store the positions again with the current time. Otherwise `StoreCopy.begin` would discard a copy as outdated just because its last change is some days

@@ -61,7 +61,7 @@ export class TaskOpener {
       heldTopics,
       counts,
       onDropped: (why) => dropped.add(why),
-      onAhead: (timeMs) => dropped.warnOfFuture(timeMs),
+      onFutureTime: (timeMs) => dropped.warnOfFuture(timeMs),
       skipsFailed: settings.onError !== "stop",
       committedEntries: (store) => state.committedEntries({ store, partition }),
       onFailed: (error, record) => this.#handleFailure(error, record),

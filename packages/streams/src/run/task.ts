@@ -1,9 +1,9 @@
 import { type ConsumerRecord, encoded, UnreadRecord } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { refuseEndless } from "../program/loops.ts";
+import { withEndlessLoopCheck } from "../program/loops.ts";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { StreamRecord } from "../program/record.ts";
-import { type DropReason, sourcesBehind, type Step, type StepContext, type Stores, type TopicUse, type Worker } from "../program/step.ts";
+import { type DropReason, upstreamSources, type Step, type StepContext, type Stores, type TopicUse, type Worker } from "../program/step.ts";
 import type { GlobalValues } from "../state/global-values.ts";
 import { DamagedStateError } from "../state/damage.ts";
 import { StepTime } from "../state/step-time.ts";
@@ -28,7 +28,7 @@ export interface TaskOptions {
   committedEntries(store: string): CommittedEntries;
   onDropped(why: DropReason): void;
   /** Called when a record has set stream time far ahead of the clock. */
-  onAhead?(timeMs: number): void;
+  onFutureTime?(timeMs: number): void;
   /** Called when a step has failed and its changes and output are undone.
    * @param record null if the step failed while it handled the advance of stream time, such as the end of a window
    * @returns false if the program has to stop */
@@ -127,7 +127,7 @@ export class Task implements Stores {
       isOver = true;
       for (const { time, onAdvance } of this.#times.values()) {
         if (!time.storeIfAdvanced()) continue;
-        if (time.now > this.#options.clock.wallMs() + MAX_AHEAD_MS) this.#options.onAhead?.(time.now);
+        if (time.now > this.#options.clock.wallMs() + MAX_AHEAD_MS) this.#options.onFutureTime?.(time.now);
         await onAdvance();
         isOver = false; // the step's output may have advanced the stream time of other steps
       }
@@ -153,7 +153,7 @@ export class Task implements Stores {
   }
 
   /** If `isOn`, stream time follows the latest record at once, instead of waiting for the tasks that write {@link TaskOptions.heldTopics}. */
-  waitForNobody(isOn: boolean): void {
+  setIgnoresHeldTopics(isOn: boolean): void {
     if (isOn === this.#ignoresHeldTopics) return;
     this.#ignoresHeldTopics = isOn;
     for (const timed of this.#times.values()) this.#limitStreamTime(timed);
@@ -216,7 +216,7 @@ export class Task implements Stores {
     for (const step of this.stage.steps) {
       const opened = step.open(this.#contextFor(step, targets.get(step) ?? []));
       const convertingLoops = this.stage.convertingLoops.get(step);
-      const worker = convertingLoops === undefined ? opened : refuseEndless(convertingLoops, opened);
+      const worker = convertingLoops === undefined ? opened : withEndlessLoopCheck(convertingLoops, opened);
       for (const [input, from] of step.inputs.entries()) targets.get(from)?.push({ step, worker, input });
       for (const [topic, readers] of this.stage.reads)
         if (readers.includes(step)) {
@@ -258,7 +258,7 @@ export class Task implements Stores {
       dropped: (why) => this.#drop(step, why),
       openTime: (definition, onAdvance, { pendingMs = () => Infinity, settledMs, waitsForAll = false } = {}) => {
         // With `waitsForAll`, steps that read no topic add "" to the list. That is never a held topic, so `readsOnlyHeldTopics` is then false.
-        const topics = (waitsForAll ? this.stage.steps : sourcesBehind(step)).map(({ reads }) =>
+        const topics = (waitsForAll ? this.stage.steps : upstreamSources(step)).map(({ reads }) =>
           reads === null ? "" : this.#nameOf(reads),
         );
         const heldTopics = topics.filter((topic) => this.#completeMs.has(topic));
@@ -312,7 +312,9 @@ export class Task implements Stores {
     };
     if (headers.length === 0 && partition === undefined) return this.#options.outbox.add(output);
     const headerPairs = headers.map((header) => [header.key, header.value] as const);
-    this.#options.outbox.add(partition === undefined ? { ...output, headers: headerPairs } : { ...output, headers: headerPairs, partition });
+    this.#options.outbox.add(
+      partition === undefined ? { ...output, headers: headerPairs } : { ...output, headers: headerPairs, partition },
+    );
   }
 
   /** Limits the stream time of a step to the time up to which all its held topics are complete. */

@@ -2,14 +2,14 @@ import type { Consumer, ConsumerBatch, TopicPartition, UnreadBatch } from "@ottl
 import type { Clock } from "@ottla/host";
 import { Input, partitionName } from "./input.ts";
 import type { Layout } from "./layout.ts";
-import type { TaskPlace } from "./placement.ts";
+import type { TaskId } from "./placement.ts";
 import { RunningTask, type TaskInput } from "./running-task.ts";
 import type { Task } from "./task.ts";
 
 /** How many tasks restore their state at the same time. */
 const MAX_OPENING = 8;
 
-export interface OpenableTask extends TaskPlace {
+export interface OpenableTask extends TaskId {
   readonly inputs: readonly TaskInput[];
 }
 
@@ -37,7 +37,7 @@ export class Tasks {
   }
 
   /** Whether any of the partitions of a task are assigned to this process. */
-  has({ stage, partition }: TaskPlace): boolean {
+  has({ stage, partition }: TaskId): boolean {
     return [...this.#inputs.values()].some(
       (input) => input.partition === partition && this.#options.layout.inputs.get(input.topic)?.stage === stage,
     );

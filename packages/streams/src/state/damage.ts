@@ -1,6 +1,6 @@
 import path from "node:path";
 import { type Codecs, type Disk, DiskError, messageOf, readWhole } from "@ottla/host";
-import { isTableWhole, tablesOf } from "./level-files.ts";
+import { isTableIntact, liveTableNumbers } from "./level-files.ts";
 
 /** Files of the local state are missing or corrupt. The state has to be restored from the cluster. */
 export class DamagedStateError extends Error {
@@ -31,11 +31,11 @@ export async function findDamage(
   // CURRENT contains the name of the manifest, and the manifest lists the numbers of the live table files, such as 000005.ldb.
   const name = Buffer.from(current).toString().trim();
   const manifest = /^MANIFEST-\d+$/.test(name) ? await readWhole(disk, path.join(directory, name)) : null;
-  const tables = manifest === null ? [] : tablesOf(manifest); // LevelDB itself reports a missing manifest
+  const tables = manifest === null ? [] : liveTableNumbers(manifest); // LevelDB itself reports a missing manifest
   for (const number of tables) {
     const name = `${String(number).padStart(6, "0")}.ldb`;
     const bytes = await readWhole(disk, path.join(directory, name));
-    if (bytes !== null && !(await isTableWhole(bytes, codecs))) return `the file ${name} is corrupt`;
+    if (bytes !== null && !(await isTableIntact(bytes, codecs))) return `the file ${name} is corrupt`;
   }
   return null;
 }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeHost } from "@ottla/host";
 import { afterEach, expect, test, vi } from "vitest";
-import { openDefaultState, places } from "./default-state.ts";
+import { openDefaultState, stateRootCandidates } from "./default-state.ts";
 import { LevelState } from "./level-state.ts";
 
 const host = nodeHost();
@@ -59,7 +59,7 @@ test("the state that an earlier version has left in the temporary directory is m
 test("each system has its own place for state", () => {
   vi.stubEnv("HOME", "/home/ann");
   vi.stubEnv("SUDO_UID", undefined);
-  const first = (platform: NodeJS.Platform, env: NodeJS.ProcessEnv = {}) => places(platform, env)[0];
+  const first = (platform: NodeJS.Platform, env: NodeJS.ProcessEnv = {}) => stateRootCandidates(platform, env)[0];
   expect(first("linux")).toBe("/home/ann/.local/state/ottla-streams");
   expect(first("linux", { XDG_STATE_HOME: "/var/ann" })).toBe("/var/ann/ottla-streams");
   expect(first("darwin")).toBe("/home/ann/Library/Application Support/ottla-streams");

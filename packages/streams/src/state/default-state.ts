@@ -3,7 +3,7 @@ import path from "node:path";
 import type { Host } from "@ottla/host";
 import { LevelState } from "./level-state.ts";
 import { programDirectory } from "./program-directory.ts";
-import { openFree } from "./state-directory.ts";
+import { openUnlessLocked } from "./state-directory.ts";
 
 /** Name of the directory that holds the states of all programs of a user. */
 const NAME = "ottla-streams";
@@ -21,7 +21,7 @@ export interface DefaultStateOptions {
  * containers, in the temporary directory. */
 export async function openDefaultState({ host, program, newName, onDamaged }: DefaultStateOptions): Promise<LevelState> {
   let failure: unknown;
-  for (const root of places(process.platform, process.env))
+  for (const root of stateRootCandidates(process.platform, process.env))
     try {
       await host.disk.makeDirectory(root, { isPrivate: true });
       const directory = programDirectory(root, program);
@@ -35,7 +35,7 @@ export async function openDefaultState({ host, program, newName, onDamaged }: De
 
 /** Candidates for the directory that holds the states of all programs, the preferred one first.
  * @see https://specifications.freedesktop.org/basedir-spec/latest/ */
-export function places(platform: NodeJS.Platform, env: NodeJS.ProcessEnv): string[] {
+export function stateRootCandidates(platform: NodeJS.Platform, env: NodeJS.ProcessEnv): string[] {
   const temporary = path.join(tmpdir(), `${NAME}-${process.getuid?.() ?? "state"}`);
   const { XDG_STATE_HOME: xdg = "", LOCALAPPDATA: local = "" } = env;
   if (platform === "win32") return [...(local === "" ? [] : [path.join(local, NAME)]), temporary];
@@ -61,7 +61,7 @@ async function moveLegacyStates({ disk, stores }: DefaultStateOptions["host"], f
   for (const name of await disk.list(from)) {
     if (!/^\d+$/.test(name)) continue;
     const former = path.join(from, name);
-    const store = await openFree(stores, former).catch(() => null);
+    const store = await openUnlessLocked(stores, former).catch(() => null);
     if (store === null) continue; // locked by another process, or owned by another user
     await store.close();
     await stores.rename(former, path.join(to, name)).catch(() => stores.remove(former)); // the rename fails across file systems; the state is then restored from the cluster

@@ -28,11 +28,11 @@ interface Encode<T> {
 }
 
 /** Creates an `encode` from a function that returns the encoded bytes as a latin1 string. Keys are looked up by that string, so a lookup allocates no bytes. */
-export function writesLatin1<T>(latin1: (value: T) => string): (value: T) => Uint8Array {
+export function latin1Encoder<T>(latin1: (value: T) => string): (value: T) => Uint8Array {
   return Object.assign((value: T) => bytesOf(latin1(value)), { latin1 }) satisfies Encode<T>;
 }
 
-/** Encodes a value and returns the bytes as a latin1 string. For a string that is retained, such as a Map key, use {@link keptText}. */
+/** Encodes a value and returns the bytes as a latin1 string. For a string that is retained, such as a Map key, use {@link retainedText}. */
 export function encodedText<T>(codec: Codec<T>, value: T): string {
   const encode: Encode<T> | undefined = codec.encode;
   if (encode?.latin1 !== undefined) return encode.latin1(value);
@@ -43,7 +43,7 @@ export function encodedText<T>(codec: Codec<T>, value: T): string {
 
 /** As {@link encodedText}, for a string that is retained. If the codec returns its input unchanged, the string is copied: it may be a slice, such as
  * `line.split(",")[0]`, which would keep the whole line in memory. */
-export function keptText<T>(codec: Codec<T>, value: T): string {
+export function retainedText<T>(codec: Codec<T>, value: T): string {
   const text = encodedText(codec, value);
   return text === value && text.length > MAX_COPIED_LENGTH ? textOf(bytesOf(text)) : text;
 }

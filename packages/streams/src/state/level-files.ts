@@ -21,7 +21,7 @@ const [COMPARATOR, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 5, 6, 7];
 /** Verifies the checksums of all blocks of a LevelDB table file. LevelDB does not verify them on reads, so a flipped bit would silently change or hide a
  * value.
  * @see https://github.com/google/leveldb/blob/main/doc/table_format.md */
-export async function isTableWhole(bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
+export async function isTableIntact(bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
   const table = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC) return false;
   const footer = new FieldReader(table.subarray(table.length - FOOTER_BYTES));
@@ -42,7 +42,7 @@ export async function isTableWhole(bytes: Uint8Array, codecs: Codecs): Promise<b
 /** The file numbers of the live tables of a store. The directory may contain other tables, left by an interrupted compaction.
  * @param manifest not verified here: LevelDB verifies its checksums when it opens the store
  * @see https://github.com/google/leveldb/blob/main/db/version_edit.cc */
-export function tablesOf(manifest: Uint8Array): Set<number> {
+export function liveTableNumbers(manifest: Uint8Array): Set<number> {
   const tables = new Set<number>();
   const fields = new FieldReader(joinFragments(Buffer.from(manifest.buffer, manifest.byteOffset, manifest.length)));
   while (!fields.isAtEnd) {

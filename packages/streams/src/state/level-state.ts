@@ -1,8 +1,8 @@
 import path from "node:path";
 import { DiskError, type Host, type StoreOperation } from "@ottla/host";
 import { DamagedStateError, isDamage } from "./damage.ts";
-import { batchKey, NUMBERED_BATCHES, type StateDirectory, type StateDirectoryHost, openStateDirectory } from "./state-directory.ts";
-import { RESTORED, type RestoredFile, RestoredValues } from "./restored-values.ts";
+import { batchKey, RETAINED_BATCH_MARKERS, type StateDirectory, type StateDirectoryHost, openStateDirectory } from "./state-directory.ts";
+import { RESTORED_FILE_PREFIX, type RestoredFile, RestoredValues } from "./restored-values.ts";
 import { idOf, type StorePartition, type StorePartitionWrites, type Position, type State } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
 
@@ -183,11 +183,11 @@ export class LevelState implements State {
       await this.#explainFailure(this.#batch([this.#positionWrite(id, position)]));
       await this.#removeValueFile(restored);
     }
-    if (restored.isSynced || (restored.grownBytes < SYNC_EVERY_BYTES && !isComplete)) return;
-    await restored.saved;
-    restored.saved = this.#explainFailure(restored.sync().then(() => this.#batch([this.#positionWrite(id, position)])));
-    if (isComplete) await restored.saved;
-    else restored.saved.catch(() => {}); // the next sync awaits `positionSaved` and throws the error
+    if (restored.isSynced || (restored.bytesSinceSync < SYNC_EVERY_BYTES && !isComplete)) return;
+    await restored.positionSaved;
+    restored.positionSaved = this.#explainFailure(restored.sync().then(() => this.#batch([this.#positionWrite(id, position)])));
+    if (isComplete) await restored.positionSaved;
+    else restored.positionSaved.catch(() => {}); // the next sync awaits `positionSaved` and throws the error
   }
 
   async clear(part: StorePartition): Promise<void> {
@@ -195,7 +195,7 @@ export class LevelState implements State {
     const restored = this.#valueFiles.get(idOf(part));
     this.#valueFiles.delete(idOf(part));
     // A sync in the background would store the former position again, after the one below.
-    await restored?.saved.catch(() => {});
+    await restored?.positionSaved.catch(() => {});
     // If the process dies before all entries are deleted, the next one finds this position and clears the partition again.
     await this.write([{ ...part, writes: [], position: UNUSABLE }]);
     if (restored !== undefined) await this.#removeValueFile(restored);
@@ -220,7 +220,7 @@ export class LevelState implements State {
     await store.close();
     await this.#host.stores.remove(directory);
     this.#directory = { ...this.#directory, store: await this.#host.stores.openCache(directory) };
-    this.#nextBatch = NUMBERED_BATCHES;
+    this.#nextBatch = RETAINED_BATCH_MARKERS;
     this.#damaged = this.#newDamagePromise();
     await this.rename(this.#name);
   }
@@ -265,12 +265,12 @@ export class LevelState implements State {
       const restored = checked ?? unchecked;
       const values = restored && (await RestoredValues.open(disk, directory, restored.file, checked !== undefined));
       if (values) this.#valueFiles.set(id, values);
-      else if (restored) onDamaged(`the file ${RESTORED}${restored.file.id} is missing or truncated`);
+      else if (restored) onDamaged(`the file ${RESTORED_FILE_PREFIX}${restored.file.id} is missing or truncated`);
       this.#positions.set(id, restored && values ? restored.position : position);
     }
     const referencedFiles = new Set(Array.from(this.#valueFiles.values(), (values) => path.basename(values.path)));
     for (const name of await disk.list(directory))
-      if (name.startsWith(RESTORED) && !referencedFiles.has(name)) await disk.remove(path.join(directory, name));
+      if (name.startsWith(RESTORED_FILE_PREFIX) && !referencedFiles.has(name)) await disk.remove(path.join(directory, name));
   }
 
   /** The file of large values, if the partition is still being restored. */
@@ -281,7 +281,7 @@ export class LevelState implements State {
 
   #positionWrite(id: string, position: Position): StoreOperation {
     const restored = this.#valueFiles.get(id);
-    const part = restored && { file: restored.described, position };
+    const part = restored && { file: restored.description, position };
     const stored: StoredPosition =
       part === undefined ? position : { ...UNUSABLE, [restored?.hasChecksums === true ? "checked" : "restored"]: part };
     return { type: "put", key: Buffer.from(POSITION_PREFIX + id), value: Buffer.from(JSON.stringify(stored)) };
@@ -304,7 +304,7 @@ export class LevelState implements State {
     // Each batch adds a marker key with its number, and deletes the oldest marker.
     const markers: StoreOperation[] = [
       { type: "put", key: batchKey(number), value: Buffer.alloc(0) },
-      { type: "delete", key: batchKey(number - NUMBERED_BATCHES) },
+      { type: "delete", key: batchKey(number - RETAINED_BATCH_MARKERS) },
     ];
     const written = this.#lastWrite.then(() => this.#directory.store.batch([...markers, ...operations]));
     this.#lastWrite = written.catch(() => {}); // the caller gets the error

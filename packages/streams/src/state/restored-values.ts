@@ -14,7 +14,7 @@ const POINTER_BYTES = 8 + 8 + 4 + 4;
 const UNCHECKED_POINTER_BYTES = POINTER_BYTES - 4;
 
 /** Prefix of the names of the files. */
-export const RESTORED = "restored-";
+export const RESTORED_FILE_PREFIX = "restored-";
 
 /** What a restarted process needs to reopen a file and continue appending to it. */
 export interface RestoredFile {
@@ -40,7 +40,7 @@ export class RestoredValues {
   /** The size that the latest sync covers, even if it is still in progress. */
   #syncedOrSyncing: number;
   /** Resolves once the position of the partition is stored, as of the latest sync. */
-  saved: Promise<void> = Promise.resolve();
+  positionSaved: Promise<void> = Promise.resolve();
 
   private constructor({ id, size, until }: RestoredFile, file: DiskFile, hasChecksums: boolean) {
     this.until = until;
@@ -54,14 +54,14 @@ export class RestoredValues {
 
   static async create({ disk, random }: Pick<Host, "disk" | "random">, directory: string, until: number): Promise<RestoredValues> {
     const id = Buffer.from(random.bytes(8)).readBigUInt64BE().toString(16);
-    const file = await disk.open(path.join(directory, RESTORED + id), "create-new", { background: true });
+    const file = await disk.open(path.join(directory, RESTORED_FILE_PREFIX + id), "create-new", { background: true });
     await disk.syncDirectory(directory);
     return new RestoredValues({ id, size: 0, until }, file, true);
   }
 
   /** @returns null if the file is missing or too short */
   static async open(disk: Disk, directory: string, file: RestoredFile, hasChecksums: boolean): Promise<RestoredValues | null> {
-    const filePath = path.join(directory, RESTORED + file.id);
+    const filePath = path.join(directory, RESTORED_FILE_PREFIX + file.id);
     if (!(await disk.exists(filePath))) return null;
     const opened = await disk.open(filePath, "write", { background: true });
     if ((await opened.size()) >= file.size) return new RestoredValues(file, opened, hasChecksums);
@@ -79,7 +79,7 @@ export class RestoredValues {
   }
 
   /** How much was added since the latest {@link sync} began. */
-  get grownBytes(): number {
+  get bytesSinceSync(): number {
     return this.#size - this.#syncedOrSyncing;
   }
 
@@ -88,7 +88,7 @@ export class RestoredValues {
   }
 
   /** Describes the file as of the last {@link sync}. */
-  get described(): RestoredFile {
+  get description(): RestoredFile {
     return { id: this.#id.toString(16), size: this.#synced, until: this.until };
   }
 
@@ -139,9 +139,7 @@ export class RestoredValues {
     const isIntact =
       this.#file.readSync(value, position) === value.length && (!this.hasChecksums || crc32c(value) === pointer.getUint32(20));
     if (isIntact) return value;
-    throw new DamagedStateError(
-      new Error(`the value of ${value.length} bytes at ${position} in ${this.#file.path} is corrupt`),
-    );
+    throw new DamagedStateError(new Error(`the value of ${value.length} bytes at ${position} in ${this.#file.path} is corrupt`));
   }
 
   get #pointerBytes(): number {

@@ -7,7 +7,7 @@ export type StateDirectoryHost = Pick<Host, "disk" | "stores" | "codecs">;
 /** Prefix of the marker keys that record the numbers of the latest write batches. A gap in the numbers reveals a batch that LevelDB has lost. */
 const BATCH_PREFIX = "@batch/";
 /** How many of the latest batches keep their marker key. This is more than fit into LevelDB's log, which is flushed to a table at 32 MB. */
-export const NUMBERED_BATCHES = 200_000;
+export const RETAINED_BATCH_MARKERS = 200_000;
 
 /** A directory for the state, locked for this process, with the open store in it. */
 export interface StateDirectory {
@@ -45,7 +45,7 @@ export async function openStateDirectory(
 
 /** Opens a store.
  * @returns null if it is in use */
-export async function openFree(stores: StoreFactory, directory: string): Promise<Store | null> {
+export async function openUnlessLocked(stores: StoreFactory, directory: string): Promise<Store | null> {
   try {
     return await stores.openCache(directory);
   } catch (error) {
@@ -56,12 +56,12 @@ export async function openFree(stores: StoreFactory, directory: string): Promise
 
 async function openGuard({ disk, stores }: StateDirectoryHost, directory: string): Promise<Store | null> {
   try {
-    return await openFree(stores, directory);
+    return await openUnlessLocked(stores, directory);
   } catch (error) {
     if (!isDamage(error)) throw error;
     // The guard has no entries to lose. Its LOCK file must stay: otherwise a second process could create and lock another one.
     for (const name of await disk.list(directory)) if (name !== "LOCK") await disk.remove(path.join(directory, name));
-    return await openFree(stores, directory);
+    return await openUnlessLocked(stores, directory);
   }
 }
 
@@ -73,7 +73,7 @@ async function openStore(
   let damage = await findDamage(host, directory);
   let store: Store | null = null;
   try {
-    store = await openFree(host.stores, directory);
+    store = await openUnlessLocked(host.stores, directory);
     if (store === null) return null;
     const next = damage === null ? await nextBatch(store) : null;
     if (next !== null) return { store, next };
@@ -84,8 +84,8 @@ async function openStore(
   await store?.close();
   await host.stores.remove(directory);
   onDamaged(damage ?? "some writes are missing, for example after a power failure");
-  store = await openFree(host.stores, directory);
-  return store && { store, next: NUMBERED_BATCHES };
+  store = await openUnlessLocked(host.stores, directory);
+  return store && { store, next: RETAINED_BATCH_MARKERS };
 }
 
 /** The number for the next batch.
@@ -97,8 +97,8 @@ async function nextBatch(store: Store): Promise<number | null> {
     if (next !== null && number !== next) return null;
     next = number + 1;
   }
-  // Each batch deletes the marker that is NUMBERED_BATCHES before its own. Numbering starts there, so that no such number is negative.
-  return next ?? NUMBERED_BATCHES;
+  // Each batch deletes the marker that is RETAINED_BATCH_MARKERS before its own. Numbering starts there, so that no such number is negative.
+  return next ?? RETAINED_BATCH_MARKERS;
 }
 
 export function batchKey(number: number): Buffer {

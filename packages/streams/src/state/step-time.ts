@@ -2,18 +2,18 @@ import { json, string } from "@ottla/client";
 import type { Store, StoreDefinition } from "./store.ts";
 
 /** Defines the store for the stream time of a step. */
-export function timesOf(step: string): StoreDefinition<number, string> {
-  return { name: `${step}-times`, meaning: TIMES, key: string(), value: json() };
+export function streamTimeStore(step: string): StoreDefinition<number, string> {
+  return { name: `${step}-times`, meaning: STREAM_TIME_MEANING, key: string(), value: json() };
 }
 
 /** The {@link StoreDefinition.meaning} by which stores of stream time are recognized. */
-export const TIMES = "times";
+export const STREAM_TIME_MEANING = "times";
 
 /** The store keys of the stream time, and of the latest record timestamp, which is stored only while it is ahead of the stream time. */
 const [NOW, LATEST] = ["now", "latest"];
 
-/** The time of the latest record that has reached a step, from the store that {@link timesOf} defines. */
-export function latestIn(store: Pick<Store<number, string>, "get">): number {
+/** The time of the latest record that has reached a step, from the store that {@link streamTimeStore} defines. */
+export function latestRecordTime(store: Pick<Store<number, string>, "get">): number {
   return Math.max(store.get(NOW) ?? 0, store.get(LATEST) ?? 0);
 }
 
@@ -34,13 +34,17 @@ export class StepTime {
   /** @param settledMs the stream time at which all results of records up to `latestMs` have been emitted
    * @param readsOnlyInternalTopics if true, other processes report the time up to which the input topics are complete, so stream time
    * can advance without further records, until the last results have been emitted */
-  constructor(store: Store<number, string>, settledMs: (latestMs: number) => number = (latestMs) => latestMs, readsOnlyInternalTopics = false) {
+  constructor(
+    store: Store<number, string>,
+    settledMs: (latestMs: number) => number = (latestMs) => latestMs,
+    readsOnlyInternalTopics = false,
+  ) {
     this.#store = store;
     this.#settledMs = settledMs;
     this.#readsOnlyInternalTopics = readsOnlyInternalTopics;
     this.#now = store.get(NOW) ?? 0;
     this.#stored = this.#now;
-    this.#latest = latestIn(store);
+    this.#latest = latestRecordTime(store);
   }
 
   get now(): number {

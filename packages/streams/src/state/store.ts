@@ -1,6 +1,6 @@
 import type { Codec } from "@ottla/client";
 import type { Change } from "../program/record.ts";
-import { bytesOf, keptText, textOf } from "./latin1.ts";
+import { bytesOf, retainedText, textOf } from "./latin1.ts";
 
 /** The name of a store, and how its keys and values are encoded. */
 export interface StoreDefinition<V = unknown, K = unknown> {
@@ -58,17 +58,17 @@ export class Store<V = unknown, K = unknown> {
   }
 
   get(key: K): V | null {
-    return this.#get(keptText(this.#definition.key, key));
+    return this.#get(retainedText(this.#definition.key, key));
   }
 
   /** @param value null deletes the key */
   set(key: K, value: V | null): void {
-    this.#set(keptText(this.#definition.key, key), value);
+    this.#set(retainedText(this.#definition.key, key), value);
   }
 
   /** Replaces the value of a key with the result of `next`, and returns the old and the new value. */
   change(key: K, next: (before: V | null) => V | null): Change<V> {
-    const id = keptText(this.#definition.key, key);
+    const id = retainedText(this.#definition.key, key);
     const before = this.#get(id);
     const after = next(before);
     if (before !== null || after !== null) this.#set(id, after);

@@ -1,15 +1,15 @@
 import { json } from "@ottla/client";
-import { chosenKey } from "../program/keys.ts";
+import { checkedKey } from "../program/keys.ts";
 import { synchronous } from "../program/synchronous.ts";
 import type { Change, StreamRecord, Windowed } from "../program/record.ts";
-import { Step, type StepContext, type Stores, storesBehind, type TopicUse, type Worker, writeTo } from "../program/step.ts";
+import { Step, type StepContext, type Stores, upstreamStores, type TopicUse, type Worker, writeTo } from "../program/step.ts";
 import type { Lookup, TableParts } from "../program/table.ts";
 import { bytesOf, textOf } from "../state/latin1.ts";
-import { timesOf } from "../state/step-time.ts";
+import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { inheritedWindows } from "./computed-table.ts";
-import { materialized } from "./kept-table.ts";
-import { type Answer, answering, type Subscription } from "./subscriptions.ts";
+import { materialized } from "./stored-table.ts";
+import { type SubscriptionAnswer, answerSubscriptions, type Subscription } from "./subscriptions.ts";
 
 export interface ForeignJoinParts<V, W, R, K, N> {
   readonly kind: string;
@@ -46,17 +46,17 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
   // A table with `changesTwice` may emit intermediate values that it never really had. Storing its values gives each change the right previous value.
   const table = options.table.changesTwice === true ? materialized(options.table, `${name}-values`) : options.table;
   const subscriptions: TopicUse = { name: `${name}-input`, key: other.keys, value: json<Subscription>(), isInternal: true };
-  const answers: TopicUse = { name: `${name}-answers`, key: table.keys, value: json<Answer>(), isInternal: true };
+  const answers: TopicUse = { name: `${name}-answers`, key: table.keys, value: json<SubscriptionAnswer>(), isInternal: true };
   const joined = { ...options, table };
   const store: StoreDefinition<Match, K> = {
     name,
     meaning: "matches by foreign key",
     key: table.keys,
     value: json(),
-    follows: storesBehind(table.step),
+    follows: upstreamStores(table.step),
   };
   const subscriptionWriter = writeTo(subscribeStep(joined, store), subscriptions);
-  const answerWriter = answering({ name, other, subscriptions, answers, after: subscriptionWriter });
+  const answerWriter = answerSubscriptions({ name, other, subscriptions, answers, after: subscriptionWriter });
   const answerReader = new Step({ kind: "from", reads: answers, after: answerWriter, open: ({ forward }) => ({ take: forward }) });
   const step = new Step({
     kind,
@@ -92,7 +92,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
 /** The step that subscribes each row of the table to its foreign key, and unsubscribes it from its previous foreign key. */
 function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, store: StoreDefinition<Match, K>): Step {
   const { name, table, other } = options;
-  const times = timesOf(name);
+  const times = streamTimeStore(name);
   const hasWindows = table.groupKeys !== undefined;
   return new Step({
     kind: "subscribe",
@@ -144,13 +144,13 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
     this.#values = options.table.lookup(context);
   }
 
-  take(record: StreamRecord<Change<V>, K> | StreamRecord<Answer, K>, input: number): void {
+  take(record: StreamRecord<Change<V>, K> | StreamRecord<SubscriptionAnswer, K>, input: number): void {
     const { key } = record;
     if (key === null) return;
     const storedMatch = this.#matches.get(key);
     // Input 0 has the changes of the table, and input 1 the answers.
     if (input === 0) this.#onRowChange(record as StreamRecord<Change<V>, K>, key, storedMatch);
-    else this.#onAnswer(record as StreamRecord<Answer, K>, key, storedMatch);
+    else this.#onAnswer(record as StreamRecord<SubscriptionAnswer, K>, key, storedMatch);
   }
 
   #onRowChange(record: StreamRecord<Change<V>, K>, key: K, storedMatch: Match | null): void {
@@ -175,7 +175,7 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
     this.#emit(record, resultOf(this.#options, storedMatch, before), resultOf(this.#options, match, after));
   }
 
-  #onAnswer(record: StreamRecord<Answer, K>, key: K, storedMatch: Match | null): void {
+  #onAnswer(record: StreamRecord<SubscriptionAnswer, K>, key: K, storedMatch: Match | null): void {
     const { foreign, value } = record.value;
     const waiting = storedMatch?.waiting;
     const present = this.#values.get(key) ?? (waiting === undefined ? null : this.#options.table.values.decode(bytesOf(waiting)));
@@ -220,6 +220,6 @@ function foreignKeyOf<V, W, R, K, N>(
   value: V | null,
   key: K,
 ): { readonly key: N; readonly text: string } | null {
-  const foreign = value === null ? null : chosenKey(choose(value, key), kind);
+  const foreign = value === null ? null : checkedKey(choose(value, key), kind);
   return foreign === null ? null : { key: foreign, text: textOf(other.keys.encode(foreign)) };
 }

@@ -4,7 +4,7 @@ import type { Change, StreamRecord, Windowed } from "../program/record.ts";
 import { Step } from "../program/step.ts";
 import type { TableParts } from "../program/table.ts";
 import { bytesOf, textOf } from "../state/latin1.ts";
-import { timesOf } from "../state/step-time.ts";
+import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { sweeper } from "./sweeper.ts";
 
@@ -52,7 +52,7 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
     key: windowedKey(keys),
     value: json(),
   };
-  const times = timesOf(store.name);
+  const times = streamTimeStore(store.name);
   const step = new Step({
     kind: "remember",
     inputs: [table.step],

@@ -1,14 +1,14 @@
 import { type Codec, json } from "@ottla/client";
-import { type GroupParts, type ResultParts, returned, withCopies } from "../program/aggregation.ts";
+import { type GroupParts, type ResultParts, checkedResult, withCopies } from "../program/aggregation.ts";
 import { changeCodec } from "../program/codecs.ts";
-import { chosenKey } from "../program/keys.ts";
-import { withAllNumbers } from "../program/numbers.ts";
+import { checkedKey } from "../program/keys.ts";
+import { withNonFiniteNumbers } from "../program/numbers.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
-import { Step, type Stores, storesBehind, writeTo } from "../program/step.ts";
+import { Step, type Stores, upstreamStores, writeTo } from "../program/step.ts";
 import type { TableParts } from "../program/table.ts";
 import { bytesOf, textOf } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
-import { materialized } from "./kept-table.ts";
+import { materialized } from "./stored-table.ts";
 
 /** Implements `Table.groupBy`: repartitions the changes of a table by another key, through an internal topic. */
 export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key: K) => N | null, keys: Codec<N>): GroupParts<V, N> {
@@ -18,7 +18,7 @@ export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key:
     keys,
     values,
     repartition(result) {
-      const topic = { name: `${result}-input`, key: keys, value: changeCodec(withAllNumbers(values)), isInternal: true };
+      const topic = { name: `${result}-input`, key: keys, value: changeCodec(withNonFiniteNumbers(values)), isInternal: true };
       // A table with `changesTwice` may emit intermediate values that it never really had. Storing its values gives each change the right previous value.
       const { step } = table.changesTwice === true ? materialized(table, `${result}-values`) : table;
       const after = writeTo(changesByGroup(step, key, keys), topic);
@@ -36,7 +36,7 @@ function changesByGroup<V, K, N>(input: Step, key: (value: V, key: K) => N | nul
       take(record: StreamRecord<Change<V>, K>) {
         const { key: rowKey, value } = record;
         if (rowKey === null) return;
-        const groupOf = (one: V | null): N | null => (one === null ? null : chosenKey(key(one, rowKey), "groupBy"));
+        const groupOf = (one: V | null): N | null => (one === null ? null : checkedKey(key(one, rowKey), "groupBy"));
         const [from, to] = [groupOf(value.before), groupOf(value.after)];
         if (from !== null && to !== null && textOf(keys.encode(from)) === textOf(keys.encode(to))) return forward({ ...record, key: to });
         if (from !== null) forward({ ...record, key: from, value: { ...value, after: null } });
@@ -47,7 +47,7 @@ function changesByGroup<V, K, N>(input: Step, key: (value: V, key: K) => N | nul
 }
 
 /** Functions that add a value to the result of a group and remove it again. */
-export interface Membership<A, V> {
+export interface AddAndSubtract<A, V> {
   add(all: A | null, value: V): A;
   subtract(all: A, value: V): A;
 }
@@ -59,14 +59,14 @@ interface Group<A> {
 }
 
 /** Aggregates a grouped table. When a row changes, its old value is subtracted from the result of its group, and its new value is added. */
-export function groupTable<A, V, K>(options: ResultParts<A, K> & Membership<A, V>): TableParts<A, K> {
+export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<A, V>): TableParts<A, K> {
   const { kind, name, input, keys, values, add, subtract } = options;
   const store: StoreDefinition<Group<A>, K> = {
     name,
     meaning: `${kind} of a table's values`,
     key: keys,
-    value: groupCodec(withAllNumbers(values)),
-    follows: storesBehind(input),
+    value: groupCodec(withNonFiniteNumbers(values)),
+    follows: upstreamStores(input),
   };
   const step = new Step({
     kind,
@@ -96,8 +96,8 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & Membership<A, V
 
   /** @param all the result so far; null if the group has no other values */
   function applyChange(all: A | null, { before, after }: Change<V>): A | null {
-    const rest = all === null || before === null ? all : returned(subtract(all, before), kind);
-    return after === null ? rest : returned(add(rest, after), kind);
+    const rest = all === null || before === null ? all : checkedResult(subtract(all, before), kind);
+    return after === null ? rest : checkedResult(add(rest, after), kind);
   }
 
   return {

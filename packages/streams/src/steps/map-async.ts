@@ -2,7 +2,7 @@ import type { Codec } from "@ottla/client";
 import { deadline, Limiter } from "@ottla/host";
 import { type StreamRecord, withValue } from "../program/record.ts";
 import type { StepContext, Worker } from "../program/step.ts";
-import { keptText } from "../state/latin1.ts";
+import { retainedText } from "../state/latin1.ts";
 
 export interface AsyncOptions<V, K, W> {
   readonly keys: Codec<K>;
@@ -50,7 +50,7 @@ export function mapAsync<V, K, W>(
   return {
     take(record: StreamRecord<V, K>) {
       // Records without a key share the empty key, so their calls also run one after the other.
-      const key = record.key === null ? "" : keptText(keys, record.key);
+      const key = record.key === null ? "" : retainedText(keys, record.key);
       const calling = call(record, calls.get(key));
       calls.set(key, calling);
       const forget = (): void => void (calls.get(key) === calling && calls.delete(key));

@@ -75,7 +75,7 @@ export class OpenWindows<A, K> {
 
   /** With `onClose`, emits the results of windows that have closed. Deletes windows after their retention time.
    * @returns the range of start times whose windows were deleted */
-  async end(): Promise<readonly [fromMs: number, untilMs: number]> {
+  async closeDueWindows(): Promise<readonly [fromMs: number, untilMs: number]> {
     const { includesEnd, onClose } = this.#times;
     const { openFrom } = this;
     if (onClose)

@@ -29,7 +29,7 @@ export class RecordPages<R extends StoredRecord, K> {
     for (let start = this.#startOf(Math.max(0, fromMs)); start <= toMs; start += this.#intervalMs) yield* this.#pagesOf(key, start);
   }
 
-  keep(key: K, record: R): void {
+  add(key: K, record: R): void {
     const start = this.#startOf(record.timestamp);
     const last = [...this.#pagesOf(key, start)].at(-1);
     const [pageKey, page] = last ?? [{ key, start, end: 0 }, []];

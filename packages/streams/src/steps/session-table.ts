@@ -1,13 +1,13 @@
 import { json } from "@ottla/client";
 import type { Merging, Result } from "../program/aggregation.ts";
 import { startBytes, windowedKey, windowedText } from "../program/codecs.ts";
-import { withAllNumbers } from "../program/numbers.ts";
+import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { Change, StreamRecord, Windowed } from "../program/record.ts";
 import { Step, type StepContext, type Stores, type Worker } from "../program/step.ts";
 import { Table } from "../program/table.ts";
 import type { SessionWindows } from "../program/windows.ts";
 import { bytesOf, textOf } from "../state/latin1.ts";
-import { type StepTime, timesOf } from "../state/step-time.ts";
+import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";
 import { sweeper } from "./sweeper.ts";
@@ -40,8 +40,8 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     key: windowedKey(keys),
     value: json(),
   };
-  const times = timesOf(name);
-  const stored = { ...options, values: withAllNumbers(values) };
+  const times = streamTimeStore(name);
+  const stored = { ...options, values: withNonFiniteNumbers(values) };
   const read = ({ result }: Session): A => stored.values.decode(bytesOf(result));
 
   const step = new Step({
@@ -53,7 +53,13 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
         pendingMs: () => work.pendingMs,
         settledMs: (latestMs) => (onClose ? latestMs + gapMs + windows.graceMs + 1 : latestMs),
       });
-      const work: SessionWorker<A, V, K> = new SessionWorker(stored, context, context.store(store), onClose ? context.store(ends) : null, time);
+      const work: SessionWorker<A, V, K> = new SessionWorker(
+        stored,
+        context,
+        context.store(store),
+        onClose ? context.store(ends) : null,
+        time,
+      );
       return work;
     },
   });

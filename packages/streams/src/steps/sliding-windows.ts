@@ -86,13 +86,13 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     const after = timestamp + 1;
     if (near.some((other) => other.timestamp > timestamp) && !this.#windows.has(key, after))
       this.#windows.change(record, key, after, () => this.#resultOf(key, near, after));
-    this.#records.keep(key, stored);
+    this.#records.add(key, stored);
     return true;
   }
 
   /** Deletes the pages that no window needs any more, after the windows that begin in this range were deleted.
    * Records in a page, and the windows that contain them, reach up to two window sizes beyond its start. */
-  async forget(fromMs: number, untilMs: number): Promise<void> {
+  async onWindowsDeleted(fromMs: number, untilMs: number): Promise<void> {
     const { store } = this.#records;
     const before = (ms: number): Buffer => startBytes(Math.max(0, ms - 2 * this.#sizeMs - 2));
     for await (const [at] of store.scan(before(fromMs), before(untilMs))) store.set(at, null);

@@ -4,7 +4,7 @@ import type { StreamRecord, Windowed } from "../program/record.ts";
 import { Step, type StepContext } from "../program/step.ts";
 import { synchronous } from "../program/synchronous.ts";
 import { bytesOf, textOf } from "../state/latin1.ts";
-import { type StepTime, timesOf } from "../state/step-time.ts";
+import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { type StoredRecord, RecordPages } from "./record-pages.ts";
 
@@ -19,7 +19,7 @@ export interface JoinSide<V> {
   readonly step: Step;
   readonly values: Codec<V>;
   /** Whether records of this side are also emitted without a match, as in an outer join. */
-  readonly alone: boolean;
+  readonly emitsUnmatched: boolean;
 }
 
 export interface StreamJoinOptions<V, W, R, K> {
@@ -42,7 +42,7 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
     key: windowedKey(keys as Codec<unknown>),
     value: json(),
   });
-  const [left, right, times] = [definition("left"), definition("right"), timesOf(name)];
+  const [left, right, times] = [definition("left"), definition("right"), streamTimeStore(name)];
   return new Step({
     kind,
     inputs: sides.map(({ step }) => step),
@@ -50,7 +50,8 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
     open(context) {
       const time = context.openTime(times, () => work.expire(), {
         pendingMs: () => work.pendingMs,
-        settledMs: (latestMs) => (sides.some(({ alone }) => alone) ? latestMs + retentionMs(withinMs, options.graceMs) + 1 : latestMs),
+        settledMs: (latestMs) =>
+          sides.some(({ emitsUnmatched }) => emitsUnmatched) ? latestMs + retentionMs(withinMs, options.graceMs) + 1 : latestMs,
       });
       const work: JoinWorker<V, W, R, K> = new JoinWorker(options, context, [context.store(left), context.store(right)], time);
       return work;
@@ -96,7 +97,7 @@ class JoinWorker<V, W, R, K> {
     if (value === null) return this.#context.dropped("no value");
     if (key === null) {
       // A record without a key matches nothing.
-      if (!sides[input === 0 ? 0 : 1].alone) return this.#context.dropped("no key");
+      if (!sides[input === 0 ? 0 : 1].emitsUnmatched) return this.#context.dropped("no key");
       return input === 0 ? this.#emit(record, value as V, null) : this.#emit(record, null, value as W);
     }
     this.#time.observe(timestamp);
@@ -104,7 +105,7 @@ class JoinWorker<V, W, R, K> {
     const [own, others] = input === 0 ? this.#pagesBySide : ([this.#pagesBySide[1], this.#pagesBySide[0]] as const);
     const matches = this.#match(others, key, timestamp);
     const encoded = ((input === 0 ? sides[0] : sides[1]).values as Codec<V | W>).encode(value);
-    own.keep(key, { timestamp, value: textOf(encoded), isMatched: matches.length > 0 });
+    own.add(key, { timestamp, value: textOf(encoded), isMatched: matches.length > 0 });
     for (const match of matches) {
       const other = this.#valueOf(1 - input, match);
       const [left, right] = input === 0 ? [value, other] : [other, value];
@@ -114,7 +115,7 @@ class JoinWorker<V, W, R, K> {
 
   /** The earliest timestamp of a record that may still be emitted without a match; Infinity in an inner join. */
   get pendingMs(): number {
-    return this.#options.sides.some(({ alone }) => alone) ? this.#expiredBeforeMs : Infinity;
+    return this.#options.sides.some(({ emitsUnmatched }) => emitsUnmatched) ? this.#expiredBeforeMs : Infinity;
   }
 
   /** Deletes records that no later record can match. In an outer join, emits those without a match. */
@@ -125,7 +126,7 @@ class JoinWorker<V, W, R, K> {
     for (const [side, { store }] of this.#pagesBySide.entries())
       for await (const [at, page] of store.scan(null, startBytes(expiredBeforeMs))) {
         store.set(at, null);
-        if (sides[side]?.alone !== true) continue;
+        if (sides[side]?.emitsUnmatched !== true) continue;
         for (const kept of page) if (!kept.isMatched) this.#context.attempt(() => this.#emitUnmatched(side, at.key as K, kept));
       }
   }

@@ -1,5 +1,5 @@
 import type { GlobalTable } from "../program/global-table.ts";
-import { chosenKey } from "../program/keys.ts";
+import { checkedKey } from "../program/keys.ts";
 import { type StreamRecord, withValue } from "../program/record.ts";
 import { Step } from "../program/step.ts";
 import { synchronous } from "../program/synchronous.ts";
@@ -61,7 +61,7 @@ export function globalTableJoin({ kind, input, isOuter, pair, table, key }: Glob
     looksIn: table,
     open: ({ globals, forward }) => ({
       take(record: StreamRecord) {
-        const chosen = chosenKey(key(record.value, record), kind);
+        const chosen = checkedKey(key(record.value, record), kind);
         const match = chosen === null ? null : globals.get(table, chosen);
         if (match !== null || isOuter) forward(withValue(record, synchronous(pair(record.value, match), kind)));
       },

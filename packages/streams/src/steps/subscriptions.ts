@@ -17,7 +17,7 @@ export interface Subscription {
 }
 
 /** The response to a subscription: the other table's current value for a foreign key. */
-export interface Answer {
+export interface SubscriptionAnswer {
   /** The foreign key, as latin1 text. A row whose foreign key has changed since it subscribed ignores the answer. */
   readonly foreign: string;
   /** The other table's encoded value, as latin1 text; null if it has none. */
@@ -30,7 +30,7 @@ interface SubscriptionKey {
   readonly key: string | null;
 }
 
-export interface AnsweringOptions<W, N> {
+export interface AnswerSubscriptionsOptions<W, N> {
   readonly name: string;
   readonly other: TableParts<W, N>;
   readonly subscriptions: TopicUse;
@@ -41,7 +41,7 @@ export interface AnsweringOptions<W, N> {
 
 /** Creates the steps that store the subscriptions to the keys of the other (right) table, and answer each with the current value of its key.
  * @returns the step that writes the answers */
-export function answering<W, N>({ name, other, subscriptions, answers, after }: AnsweringOptions<W, N>): Step {
+export function answerSubscriptions<W, N>({ name, other, subscriptions, answers, after }: AnswerSubscriptionsOptions<W, N>): Step {
   const subscribed = new Step({ kind: "from", reads: subscriptions, after, open: ({ forward }) => ({ take: forward }) });
   const store: StoreDefinition<number, SubscriptionKey> = {
     name: `${name}-subscriptions`,
@@ -70,7 +70,7 @@ export function answering<W, N>({ name, other, subscriptions, answers, after }: 
 
 /** An answer with the subscriber that it is for. */
 interface AddressedAnswer extends Pick<Subscription, "key" | "partition"> {
-  readonly answer: Answer;
+  readonly answer: SubscriptionAnswer;
 }
 
 class AnswerWorker<W, N> implements Worker {

@@ -1,10 +1,10 @@
 import { json } from "@ottla/client";
 import { checkKeys } from "../program/keys.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
-import { Step, type Stores, topicsBehind } from "../program/step.ts";
+import { Step, type Stores, upstreamTopics } from "../program/step.ts";
 import { synchronous } from "../program/synchronous.ts";
 import type { Lookup, TableParts, WindowedTable } from "../program/table.ts";
-import { keptText } from "../state/latin1.ts";
+import { retainedText } from "../state/latin1.ts";
 import { inheritedWindows } from "./computed-table.ts";
 
 /** Joins two tables that have the same keys. The result has no store: lookups pair the values again.
@@ -42,8 +42,8 @@ export function joinTables<V, W, R, K>(
     return { get: (key, atMs) => pair(lefts.get(key, atMs), rights.get(key, atMs)) };
   };
   const tables = [left, right];
-  const rightTopics = topicsBehind(right.step);
-  const hasCommonTopic = [...topicsBehind(left.step)].some((topic) => rightTopics.has(topic));
+  const rightTopics = upstreamTopics(right.step);
+  const hasCommonTopic = [...upstreamTopics(left.step)].some((topic) => rightTopics.has(topic));
   return {
     name,
     step,
@@ -61,7 +61,7 @@ export function joinTables<V, W, R, K>(
       const seen = new Set<string>();
       for (const { scan } of tables)
         for await (const [key] of scan(stores, fromMs, toMs)) {
-          const id = keptText(keys, key);
+          const id = retainedText(keys, key);
           const value = seen.has(id) ? null : results.get(key);
           seen.add(id);
           if (value !== null) yield [key, value] as const;

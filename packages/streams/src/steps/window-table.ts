@@ -1,10 +1,10 @@
 import { type Result, withCopies } from "../program/aggregation.ts";
 import { startBytes, windowedKey, windowedText } from "../program/codecs.ts";
-import { withAllNumbers } from "../program/numbers.ts";
+import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import { Step, type Stores, type Worker } from "../program/step.ts";
 import { Table, type WindowedTable, type WindowResult } from "../program/table.ts";
-import { latestIn, timesOf } from "../state/step-time.ts";
+import { latestRecordTime, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";
 import { DELETED_UNTIL, OpenWindows, EMITTED_UNTIL, type WindowTimes } from "./open-windows.ts";
@@ -25,7 +25,7 @@ export interface WindowWorker<V, K> {
    * @returns false if the record is too late for all windows */
   take(record: StreamRecord<V, K>, key: K): boolean;
   /** Called after the windows that begin in this range were deleted. */
-  forget?(fromMs: number, untilMs: number): Promise<void>;
+  onWindowsDeleted?(fromMs: number, untilMs: number): Promise<void>;
 }
 
 /** Creates the table of a windowed aggregation, which has a result for each key and window. */
@@ -36,9 +36,9 @@ export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape
     name,
     meaning: `${kind} in ${meaning}`,
     key: windowedKey(keys),
-    value: withAllNumbers(values),
+    value: withNonFiniteNumbers(values),
   };
-  const times = timesOf(name);
+  const times = streamTimeStore(name);
   const windowed: WindowedTable = { times, onClose, neededBy: new Set() };
   const step = new Step({
     kind,
@@ -46,8 +46,8 @@ export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape
     stores: [store, ...shape.stores, times],
     open(context): Worker {
       const onAdvance = async (): Promise<void> => {
-        const [fromMs, untilMs] = await windows.end();
-        if (untilMs > fromMs) await worker.forget?.(fromMs, untilMs);
+        const [fromMs, untilMs] = await windows.closeDueWindows();
+        if (untilMs > fromMs) await worker.onWindowsDeleted?.(fromMs, untilMs);
       };
       const time = context.openTime(times, onAdvance, {
         pendingMs: () => windows.pendingMs,
@@ -86,7 +86,7 @@ export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape
     windowsOf(stores, key: K, fromMs, toMs) {
       const [kept, timeStore] = [stores.store(store), stores.store(times)];
       const results: WindowResult<A>[] = [];
-      const [first, last] = [Math.max(fromMs, timeStore.get(DELETED_UNTIL) ?? 0), Math.min(toMs, latestIn(timeStore))];
+      const [first, last] = [Math.max(fromMs, timeStore.get(DELETED_UNTIL) ?? 0), Math.min(toMs, latestRecordTime(timeStore))];
       for (const start of shape.startsOf(stores, key, first, last)) {
         const end = shape.endOf(start);
         const value = kept.get({ key, start, end });

@@ -41,7 +41,7 @@ export interface NoteLogOptions {
   /** This process's member id in the group, which may change. */
   memberId(): string;
   /** Called when notes were read. */
-  onNews(): void;
+  onProgress(): void;
   /** Called when notes cannot be read or written any more. */
   onFailed(error: unknown): void;
 }
@@ -53,7 +53,7 @@ export class NoteLog implements AsyncDisposable {
   /** The member ids of the processes that have announced themselves. */
   readonly members = new Set<string>();
   /** How many batches of notes were read. */
-  arrivals = 0;
+  batchesRead = 0;
   readonly #options: NoteLogOptions;
   readonly #topic: Topic<WrittenNote, string>;
   readonly #producer: Producer;
@@ -128,9 +128,9 @@ export class NoteLog implements AsyncDisposable {
         if (key.startsWith(PROCESS_PREFIX)) this.members.add(value.member ?? "");
         else this.#onNoteRead(key, { timeMs: value.time, ends: value.ends });
       }
-      this.arrivals++;
+      this.batchesRead++;
       this.publish(this.#ownNotes);
-      this.#options.onNews();
+      this.#options.onProgress();
     }
   }
 

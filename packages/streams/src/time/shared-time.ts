@@ -6,8 +6,8 @@ import type { Layout } from "../run/layout.ts";
 import type { RunningTask } from "../run/running-task.ts";
 import { HeadStart } from "./head-start.ts";
 import { NoteLog } from "./note-log.ts";
-import { findOthers, type Others } from "./others.ts";
-import { type KnownTasks, noteOf, type TaskNote, writtenBy } from "./task-notes.ts";
+import { findOtherProcesses, type OtherProcesses } from "./other-processes.ts";
+import { type KnownTasks, noteOf, type TaskNote, progressOfStage } from "./task-notes.ts";
 import { Writers } from "./writers.ts";
 
 /** How often an idle process exchanges progress notes (see {@link TaskNote}) with the other processes. */
@@ -31,9 +31,9 @@ export interface SharedTimeOptions {
   /** Aborts when this process stops running its tasks. */
   readonly signal: AbortSignal;
   /** Moves the position of an input with no buffered records past offsets that have none, such as transaction markers. */
-  passGaps(input: Input): Promise<void>;
+  skipOffsetGaps(input: Input): Promise<void>;
   /** Called when the stream time of a task may advance. */
-  onNews(): void;
+  onProgress(): void;
   onFailed(error: unknown): void;
 }
 
@@ -58,7 +58,7 @@ export class SharedTime implements AsyncDisposable {
   readonly #watermarks = new WeakMap<Input, PendingWatermark[]>();
   /** The notes of this process's tasks. */
   #ownNotes: ReadonlyMap<RunningTask, TaskNote> = new Map();
-  #others: Others | null = null;
+  #others: OtherProcesses | null = null;
   #isUpdating = false;
   /** When end offsets were last requested, and how many batches of notes had been read by then. */
   #lastRequest = { batchesRead: -1, atMs: -Infinity };
@@ -97,23 +97,25 @@ export class SharedTime implements AsyncDisposable {
     if (log === null) return;
     this.#others ??= await this.#findOthers(log);
     // Processes of an earlier version publish no notes to wait for.
-    for (const { task } of tasks) task.waitForNobody(this.#others.areOlder);
+    for (const { task } of tasks) task.setIgnoresHeldTopics(this.#others.hasOlderVersion);
     const inputs = tasks.flatMap((task) => task.inputs.map(({ input }) => input));
-    await Promise.all(inputs.filter(({ isEmpty }) => isEmpty).map((input) => this.#options.passGaps(input)));
+    await Promise.all(inputs.filter(({ isEmpty }) => isEmpty).map((input) => this.#options.skipOffsetGaps(input)));
     const writingTasks = tasks.filter(({ task }) => this.#writers.stages.has(task.stage));
     const { heldTopics } = this;
     const { isIdleTimeOn } = this.#options;
     const formerMs = ({ task }: RunningTask): number => log.notes.get(this.#writers.nameOf(task))?.timeMs ?? 0;
-    this.#ownNotes = new Map(writingTasks.map((task) => [task, noteOf(task, { heldTopics, isIdleTimeOn, formerMs: formerMs(task) })]));
+    this.#ownNotes = new Map(
+      writingTasks.map((task) => [task, noteOf(task, { heldTopics, isIdleTimeOn, previousNoteMs: formerMs(task) })]),
+    );
     log.publish(new Map(Array.from(this.#ownNotes, ([{ task }, note]) => [this.#writers.nameOf(task), note])));
     this.advance(tasks);
     const nowMs = this.#options.clock.monotonicMs();
-    const isWaiting = this.#others.areOlder || tasks.some(({ task, isAhead }) => isAhead || task.waitsForOthers);
+    const isWaiting = this.#others.hasOlderVersion || tasks.some(({ task, isAhead }) => isAhead || task.waitsForOthers);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : null;
     // End offsets are requested when new notes have arrived, and every EXCHANGE_MS while a task waits for other processes.
-    const isDue = log.arrivals > this.#lastRequest.batchesRead || (isWaiting && nowMs >= this.#lastRequest.atMs + EXCHANGE_MS);
+    const isDue = log.batchesRead > this.#lastRequest.batchesRead || (isWaiting && nowMs >= this.#lastRequest.atMs + EXCHANGE_MS);
     if (!isDue || this.#isUpdating) return;
-    this.#lastRequest = { batchesRead: log.arrivals, atMs: nowMs };
+    this.#lastRequest = { batchesRead: log.batchesRead, atMs: nowMs };
     this.#isUpdating = true;
     this.#updateWatermarks(log, tasks)
       .catch((error: unknown) => {
@@ -154,7 +156,7 @@ export class SharedTime implements AsyncDisposable {
       ),
     ]);
     const known: KnownTasks = { notes, ends, stopped: this.#stopped };
-    const stageProgress = new Map([...this.#writers.stages].map((stage) => [stage, writtenBy(stage, this.#writers, known)]));
+    const stageProgress = new Map([...this.#writers.stages].map((stage) => [stage, progressOfStage(stage, this.#writers, known)]));
     for (const { input, name } of heldInputs) {
       const writer = this.#writers.writerOf(name);
       const { isDone, untilMs } = (writer && stageProgress.get(writer)) ?? { isDone: false, untilMs: 0 };
@@ -172,15 +174,15 @@ export class SharedTime implements AsyncDisposable {
       ),
       Math.min(...sources.map(([, { isDone, untilMs }]) => (isDone ? Infinity : untilMs))),
     );
-    this.#options.onNews();
+    this.#options.onProgress();
   }
 
   get #stopped(): KnownTasks["stopped"] {
     return this.#others?.stopped ?? new Set();
   }
 
-  #findOthers(log: NoteLog): Promise<Others> {
-    return findOthers({ ...this.#options, writers: this.#writers, log });
+  #findOthers(log: NoteLog): Promise<OtherProcesses> {
+    return findOtherProcesses({ ...this.#options, writers: this.#writers, log });
   }
 
   /** The current end offsets of the partitions that tasks have read completely, according to their notes. */
@@ -195,7 +197,7 @@ export class SharedTime implements AsyncDisposable {
     return await this.#endOffsets(partitions, "read_committed");
   }
 
-  /** @returns an empty map if a topic was deleted. The next `findOthers` finds the tasks that the deletion has stopped */
+  /** @returns an empty map if a topic was deleted. The next `findOtherProcesses` finds the tasks that the deletion has stopped */
   async #endOffsets(
     partitions: readonly TopicPartition[],
     isolation: "read_committed" | "read_uncommitted",

@@ -11,7 +11,7 @@ import { Task } from "../run/task.ts";
 import { GlobalValues } from "../state/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
-import { noteOf, type TaskNote, writtenBy } from "./task-notes.ts";
+import { noteOf, type TaskNote, progressOfStage } from "./task-notes.ts";
 import { heldTopics } from "./writers.ts";
 
 const stageReading = (topic: string): Stage => ({ steps: [], reads: new Map([[topic, []]]), stores: [], convertingLoops: new Map() });
@@ -30,36 +30,40 @@ function known(notes: Readonly<Record<string, TaskNote>>, ends: Readonly<Record<
 const until = (untilMs: number) => ({ isDone: false, untilMs });
 
 test("a stage is complete up to the time of its slowest task", () => {
-  expect(writtenBy(first, writers, known({ "orders/0": working(5_000), "orders/1": working(2_000) }))).toEqual(until(2_000));
+  expect(progressOfStage(first, writers, known({ "orders/0": working(5_000), "orders/1": working(2_000) }))).toEqual(until(2_000));
 });
 
 test("a task without a note holds up the others, unless it cannot run", () => {
   const notes = { "orders/0": working(5_000) };
-  expect(writtenBy(first, writers, known(notes))).toEqual(until(0));
-  expect(writtenBy(first, writers, known(notes, {}, ["orders/1"]))).toEqual(until(5_000));
+  expect(progressOfStage(first, writers, known(notes))).toEqual(until(0));
+  expect(progressOfStage(first, writers, known(notes, {}, ["orders/1"]))).toEqual(until(5_000));
 });
 
 test("a task that has read its whole partition is waited for again once that has more records", () => {
   const notes = { "orders/0": working(5_000), "orders/1": done(2_000, { "orders-1": 10 }) };
-  expect(writtenBy(first, writers, known(notes, { "orders-1": 10 }))).toEqual(until(5_000));
-  expect(writtenBy(first, writers, known(notes, { "orders-1": 11 }))).toEqual(until(2_000));
+  expect(progressOfStage(first, writers, known(notes, { "orders-1": 10 }))).toEqual(until(5_000));
+  expect(progressOfStage(first, writers, known(notes, { "orders-1": 11 }))).toEqual(until(2_000));
 });
 
 test("a task that waits for a slower stage is not done, although it has read all of its input", () => {
   const idle = { "by-country/0": done(3_000, { "by-country-0": 7 }), "orders/0": done(3_000, { "orders-0": 4 }) };
   const ends = { "by-country-0": 7, "orders-0": 4, "orders-1": 10 };
-  expect(writtenBy(second, writers, known({ ...idle, "orders/1": done(2_000, { "orders-1": 10 }) }, ends))).toEqual({
+  expect(progressOfStage(second, writers, known({ ...idle, "orders/1": done(2_000, { "orders-1": 10 }) }, ends))).toEqual({
     isDone: true,
     untilMs: 3_000,
   });
-  expect(writtenBy(second, writers, known({ ...idle, "orders/1": working(2_000) }, ends))).toEqual(until(3_000));
+  expect(progressOfStage(second, writers, known({ ...idle, "orders/1": working(2_000) }, ends))).toEqual(until(3_000));
 });
 
 test("a task is not done while it has results of windows to emit that closed with the last record", () => {
   const ends = { "by-country-0": 7, "orders-0": 4, "orders-1": 10 };
   const sources = { "orders/0": done(3_000, { "orders-0": 4 }), "orders/1": done(4_000, { "orders-1": 10 }) };
-  expect(writtenBy(second, writers, known({ ...sources, "by-country/0": done(3_999, { "by-country-0": 7 }) }, ends))).toEqual(until(3_999));
-  expect(writtenBy(second, writers, known({ ...sources, "by-country/0": done(4_000, { "by-country-0": 7 }) }, ends)).isDone).toBe(true);
+  expect(progressOfStage(second, writers, known({ ...sources, "by-country/0": done(3_999, { "by-country-0": 7 }) }, ends))).toEqual(
+    until(3_999),
+  );
+  expect(progressOfStage(second, writers, known({ ...sources, "by-country/0": done(4_000, { "by-country-0": 7 }) }, ends)).isDone).toBe(
+    true,
+  );
 });
 
 /** The task of a stage that has read `records` of its only topic and worked on some of them. */
@@ -96,7 +100,7 @@ async function taskOf(program: Program, topic: string, records: readonly number[
   input.add({ records: [waitingBatch(batch)], highWatermark: records.length });
   running.work(worked, Infinity);
   await task.runDueWork();
-  return { task, note: () => noteOf(running, { heldTopics: held, isIdleTimeOn: false, formerMs: 0 }) };
+  return { task, note: () => noteOf(running, { heldTopics: held, isIdleTimeOn: false, previousNoteMs: 0 }) };
 }
 
 test("a task that has read everything is done only after it has emitted the windows that close with the last record", async () => {

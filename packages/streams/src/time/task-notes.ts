@@ -31,11 +31,11 @@ export interface StageProgress {
 }
 
 /** Computes the progress of a stage: that of its slowest task, or, if all are done, the time that its input has reached. */
-export function writtenBy(stage: Stage, writers: Pick<Writers, "writerOf" | "tasksOf">, known: KnownTasks): StageProgress {
+export function progressOfStage(stage: Stage, writers: Pick<Writers, "writerOf" | "tasksOf">, known: KnownTasks): StageProgress {
   const { notes, stopped, ends } = known;
   const sources = [...stage.reads.keys()].flatMap((topic) => {
     const writer = writers.writerOf(topic);
-    return writer === undefined ? [] : [writtenBy(writer, writers, known)];
+    return writer === undefined ? [] : [progressOfStage(writer, writers, known)];
   });
   // When the upstream stage is done, this task may still have to emit the results of windows that close as a consequence.
   const isDone = ({ ends: read, timeMs }: TaskNote): boolean =>
@@ -58,14 +58,14 @@ export interface NoteContext {
   /** Whether the program has the option `idleAfter`, with which stream time advances without records. */
   readonly isIdleTimeOn: boolean;
   /** The time of the task's last note, which may be that of another process; 0 without one. */
-  readonly formerMs: number;
+  readonly previousNoteMs: number;
 }
 
 /** Creates the note of a task for the other processes, between two transactions. */
-export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTimeOn, formerMs }: NoteContext): TaskNote {
+export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTimeOn, previousNoteMs }: NoteContext): TaskNote {
   const isDone = ({ input }: TaskInput): boolean => input.isEmpty && input.position >= input.end;
   // If stream time has advanced since the last transaction, windows may have closed whose results are not written yet, so the previous time is repeated.
-  if (task.hasTimeAdvanced) return { timeMs: formerMs, ends: null };
+  if (task.hasTimeAdvanced) return { timeMs: previousNoteMs, ends: null };
   // A task that has read all its input may still write results, if its own stream time is held back for upstream tasks.
   const isCaughtUp = reachedMs.every(([from]) => isDone(from)) && !task.waitsForOthers;
   // The earliest time of a result that the task has yet to emit, such as that of an open window; Infinity if there is none.
@@ -81,7 +81,7 @@ export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTim
   // If no input sets a limit, the task has reached the time of its latest record.
   if (timeMs === Infinity && !hasMore) timeMs = Math.max(...reachedMs.map(([, ms]) => ms));
   return {
-    timeMs: Math.max(formerMs, Math.min(timeMs, pendingMs)),
+    timeMs: Math.max(previousNoteMs, Math.min(timeMs, pendingMs)),
     ends: isCaughtUp && !hasMore ? Object.fromEntries(reachedMs.map(([{ input }]) => [partitionName(input), input.position])) : null,
   };
 }

@@ -1,7 +1,7 @@
 import type { Plan, Stage } from "../program/plan.ts";
 import type { Layout } from "../run/layout.ts";
-import { ownedTasks, type TaskPlace } from "../run/placement.ts";
-import { TIMES } from "../state/step-time.ts";
+import { ownedTasks, type TaskId } from "../run/placement.ts";
+import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 
 /** Maps each held topic to the stage (sub-topology) that writes it, and each stage to the names of its tasks. A held topic is an internal topic whose
  * readers hold back their stream time until its writers have reached it. */
@@ -35,7 +35,7 @@ export class Writers {
   }
 
   /** Names a task after the first topic that it reads: this name is the same in all versions of a program. */
-  nameOf({ stage, partition }: TaskPlace): string {
+  nameOf({ stage, partition }: TaskId): string {
     const topic = this.topicsOf(stage).find((name) => partition < (this.#layout.inputs.get(name)?.partitions ?? 0));
     return `${topic}/${partition}`;
   }
@@ -72,6 +72,7 @@ export function heldTopics({ stages, topicNames }: Pick<Plan, "stages" | "topicN
   // `forward` has the topics that are not part of a cycle of stages.
   const forward = links.filter(({ writer, reader }) => !downstreamOf(reader).has(writer));
   const usesStreamTime = (stage: Stage): boolean =>
-    stage.stores.some(({ meaning }) => meaning === TIMES) || forward.some(({ writer, reader }) => writer === stage && usesStreamTime(reader));
+    stage.stores.some(({ meaning }) => meaning === STREAM_TIME_MEANING) ||
+    forward.some(({ writer, reader }) => writer === stage && usesStreamTime(reader));
   return new Map(forward.filter(({ reader }) => usesStreamTime(reader)).map(({ topic, writer }) => [topic, writer]));
 }

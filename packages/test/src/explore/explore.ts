@@ -45,9 +45,7 @@ export async function explore(options: ExploreOptions, scenario: Scenario): Prom
     const events = failure.events.slice(-SHOWN_EVENTS).map((event) => `  ${event}`);
     const more = failure.events.length > SHOWN_EVENTS ? [`  … ${failure.events.length - SHOWN_EVENTS} earlier events`] : [];
     throw new Error(
-      [`Seed ${seed}: ${failure.text}`, "", "What happened:", ...more, ...events, "", `To reproduce: ${SEED_VARIABLE}=${seed}`].join(
-        "\n",
-      ),
+      [`Seed ${seed}: ${failure.text}`, "", "What happened:", ...more, ...events, "", `To reproduce: ${SEED_VARIABLE}=${seed}`].join("\n"),
       { cause: failure.cause },
     );
   }

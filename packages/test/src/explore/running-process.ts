@@ -9,4 +9,4 @@ export interface RunningProcess {
 }
 
 /** The simulated process of the running code. It follows that code through promises and timers. */
-export const running = new AsyncLocalStorage<RunningProcess>();
+export const currentProcess = new AsyncLocalStorage<RunningProcess>();

@@ -2,9 +2,9 @@ import { Ottla } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost, messageOf, type SeededRandom, silentLogger } from "@ottla/host";
 import { Cluster, Trace } from "@ottla/simulator";
 import type { TopicOptions } from "../options.ts";
-import { type ReceivedRecord, readable } from "../records.ts";
-import { disturb } from "./disturbances.ts";
-import { running } from "./running-process.ts";
+import { type ReceivedRecord, toReceivedRecord } from "../records.ts";
+import { injectFaults } from "./faults.ts";
+import { currentProcess } from "./running-process.ts";
 import { type Program, SimulatedProcess } from "./simulated-process.ts";
 
 /** The number of simulated machines for programs. Each program needs one. */
@@ -98,12 +98,17 @@ export class SeedRun {
     const { clock } = this.#driver;
     await this.#startCluster();
     const owner = { name: "the scenario", clock, random: this.#random.fork() };
-    await running.run(owner, async () => scenario(this.#scene()));
+    await currentProcess.run(owner, async () => scenario(this.#scene()));
     const untilMs = clock.monotonicMs() + this.#options.faultsMs;
     const targets = { cluster: this.#cluster, processes: this.#processes.filter(({ dies }) => dies), clock, random: this.#random.fork() };
-    await disturb(targets, untilMs, (text) => this.#logEvent(text));
+    await injectFaults(targets, untilMs, (text) => this.#logEvent(text));
     this.#logEvent("all faults are over");
-    await using checker = new Ottla({ host: this.#checkerHost, bootstrap: this.#cluster.bootstrap, clientId: "judge", logger: silentLogger });
+    await using checker = new Ottla({
+      host: this.#checkerHost,
+      bootstrap: this.#cluster.bootstrap,
+      clientId: "judge",
+      logger: silentLogger,
+    });
     await this.#waitUntilIdle(checker);
     return await this.#runChecks(await readAllTopics(checker));
   }
@@ -223,7 +228,7 @@ async function readAllTopics(checker: Ottla): Promise<Topics> {
   const records = new Map<string, ReceivedRecord[]>(names.map((name) => [name, []]));
   await using consumer = checker.consumer({ assign: names, until: "end" });
   for await (const { headers, ...record } of consumer)
-    records.get(record.topic)?.push(readable({ ...record, headers: headers.map(({ key, value }) => [key, value]) }));
+    records.get(record.topic)?.push(toReceivedRecord({ ...record, headers: headers.map(({ key, value }) => [key, value]) }));
   for (const each of records.values()) each.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
   return <V>(name: string) => {
     const found = records.get(name);

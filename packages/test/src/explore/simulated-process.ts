@@ -2,7 +2,7 @@ import { Ottla, type OttlaOptions } from "@ottla/client";
 import { type Host, messageOf, silentLogger } from "@ottla/host";
 import type { Cluster, ProgramMachine } from "@ottla/simulator";
 import { Gate, heldSession, ProcessClock, Traffic } from "@ottla/testbed";
-import { running } from "./running-process.ts";
+import { currentProcess } from "./running-process.ts";
 
 /** The code of a simulated process, which gets a client of the cluster. The process ends when the result resolves, and is restarted when it rejects.
  * @param connection the options with which `run` of `@ottla/streams`, or a further client, works on the simulated machine */
@@ -55,7 +55,7 @@ export class SimulatedProcess {
     const owner = { name, clock: host.clock, random: host.random };
     const connection = { host, bootstrap: cluster.bootstrap, logger: silentLogger };
     const ottla = new Ottla({ ...connection, clientId: clientIdOf(name) });
-    running
+    currentProcess
       .run(owner, async () => {
         await program(ottla, connection);
         await ottla.close();

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import timers from "node:timers/promises";
-import { type RunningProcess, running } from "./running-process.ts";
+import { type RunningProcess, currentProcess } from "./running-process.ts";
 import { setVirtualImmediate, setVirtualInterval, setVirtualTimeout, virtualDate, virtualDelay, VirtualTimer } from "./virtual-timers.ts";
 
 type AnyFunction = (...args: never[]) => unknown;
@@ -30,7 +30,7 @@ export function installVirtualGlobals(): Disposable {
   const replace = (object: object, name: string, virtual: ForProcess): void => {
     const original = Reflect.get(object, name) as AnyFunction;
     set(object, name, function (this: unknown, ...args: never[]) {
-      const owner = running.getStore();
+      const owner = currentProcess.getStore();
       return owner === undefined ? Reflect.apply(original, this, args) : virtual(owner, ...args);
     });
   };

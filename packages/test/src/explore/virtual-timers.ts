@@ -1,5 +1,5 @@
 import { delay, type Timer } from "@ottla/host";
-import { type RunningProcess, running } from "./running-process.ts";
+import { type RunningProcess, currentProcess } from "./running-process.ts";
 
 type Callback = (...args: unknown[]) => void;
 
@@ -42,7 +42,7 @@ export class VirtualTimer {
 }
 
 export function setVirtualTimeout(owner: RunningProcess, run: Callback, delayMs = 0, ...args: unknown[]): VirtualTimer {
-  return new VirtualTimer(() => owner.clock.after(Math.max(1, delayMs), () => running.run(owner, run, ...args)));
+  return new VirtualTimer(() => owner.clock.after(Math.max(1, delayMs), () => currentProcess.run(owner, run, ...args)));
 }
 
 export function setVirtualInterval(owner: RunningProcess, run: Callback, delayMs = 0, ...args: unknown[]): VirtualTimer {
@@ -55,7 +55,7 @@ export function setVirtualInterval(owner: RunningProcess, run: Callback, delayMs
 }
 
 export function setVirtualImmediate(owner: RunningProcess, run: Callback, ...args: unknown[]): VirtualTimer {
-  return new VirtualTimer(() => owner.clock.soon(() => running.run(owner, run, ...args)));
+  return new VirtualTimer(() => owner.clock.soon(() => currentProcess.run(owner, run, ...args)));
 }
 
 /** As `setTimeout` of `node:timers/promises`. */
@@ -71,7 +71,7 @@ export async function virtualDelay(
 
 /** A replacement for `Date` that gives virtual time in simulated processes, and real time elsewhere. */
 export function virtualDate(RealDate: DateConstructor): DateConstructor {
-  const now = (): number => running.getStore()?.clock.wallMs() ?? RealDate.now();
+  const now = (): number => currentProcess.getStore()?.clock.wallMs() ?? RealDate.now();
   return new Proxy(RealDate, {
     construct: (_, args, target) => Reflect.construct(RealDate, args.length === 0 ? [now()] : args, target) as Date,
     apply: () => new RealDate(now()).toString(),

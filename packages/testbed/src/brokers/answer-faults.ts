@@ -27,7 +27,7 @@ export interface FaultyRequests {
 }
 
 /** The client id of the test cluster's own client. Its requests get no faults. */
-export const OWN_CLIENT = "ottla-test";
+export const OWN_CLIENT_ID = "ottla-test";
 
 /** The pending faults for the next requests of clients, shared by all brokers. */
 export class AnswerFaults {
@@ -38,14 +38,14 @@ export class AnswerFaults {
   }
 
   /** Queues a fault. */
-  order(requests: FaultyRequests): void {
+  add(requests: FaultyRequests): void {
     this.#pending.push({ requests, left: requests.times });
   }
 
   /** Queues a `lost-answer` fault once more. Called when the broker has answered the chosen request with an error, because the fault is meant to lose the
    * answer to a successful request. */
-  again(requests: FaultyRequests): void {
-    this.order({ ...requests, times: 1 });
+  requeue(requests: FaultyRequests): void {
+    this.add({ ...requests, times: 1 });
   }
 
   clear(): void {
@@ -57,7 +57,7 @@ export class AnswerFaults {
     const found = this.#pending.find(
       ({ requests }) =>
         requests.api === api.name &&
-        clientId !== OWN_CLIENT &&
+        clientId !== OWN_CLIENT_ID &&
         (requests.clientId === null || requests.clientId === clientId) &&
         (requests.topic === null || containsText(content, [requests.topic.name, requests.topic.id])),
     );

@@ -1,7 +1,7 @@
 import { Ottla } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import type { Settings } from "@ottla/node";
-import { AnswerFaults, OWN_CLIENT } from "./answer-faults.ts";
+import { AnswerFaults, OWN_CLIENT_ID } from "./answer-faults.ts";
 import { Broker, type BrokerPorts } from "./broker.ts";
 import { watchedSession } from "./client-requests.ts";
 import { FetchedPartitions } from "./fetched-partitions.ts";
@@ -9,7 +9,7 @@ import { watchedConnection } from "./kafka-requests.ts";
 import { OpenClients } from "./open-clients.ts";
 import { PortBlock } from "./port-block.ts";
 import type { ClientConnections } from "./process-network.ts";
-import { type Logins, Secured, type Users } from "./secured.ts";
+import { type Logins, ClusterSecurity, type Users } from "./cluster-security.ts";
 
 /** The defaults of test clusters. A new group does not wait for more members. Topics have a partition for each broker, because kafkajs sleeps for 5 s when a
  * broker leads nothing, and notices neither a dead leader nor a disconnect meanwhile. Timestamps in the future are allowed, for tests that fake the date. */
@@ -31,7 +31,7 @@ interface Parts {
   readonly faults: AnswerFaults;
   readonly fetched: FetchedPartitions;
   readonly clients: OpenClients;
-  readonly secured: Secured | null;
+  readonly secured: ClusterSecurity | null;
 }
 
 /** A test cluster whose brokers all run in the current thread. It has its own client, `ottla`, which carries out the test's calls. */
@@ -51,14 +51,14 @@ export class BrokerCluster implements AsyncDisposable {
     this.faults = faults;
     this.fetched = fetched;
     this.#clients = clients;
-    this.ottla = new Ottla({ bootstrap: this.bootstrap, clientId: OWN_CLIENT, logger: false, ...secured?.administrator });
+    this.ottla = new Ottla({ bootstrap: this.bootstrap, clientId: OWN_CLIENT_ID, logger: false, ...secured?.administrator });
     this.logins = secured?.logins ?? null;
   }
 
   /** Resolves when all brokers accept requests.
    * @param users null for a cluster without encryption, authentication and ACLs */
   static async start(count: number, settings: Settings, users: Users | null = null): Promise<BrokerCluster> {
-    const secured = users === null ? null : await Secured.create(users);
+    const secured = users === null ? null : await ClusterSecurity.create(users);
     const ports = await PortBlock.take();
     const faults = new AnswerFaults();
     const fetched = new FetchedPartitions();
@@ -91,7 +91,7 @@ export class BrokerCluster implements AsyncDisposable {
     const cluster = new BrokerCluster({ brokers, ports, faults, fetched, clients, secured });
     try {
       await Promise.all(brokers.map((broker) => broker.start()));
-      if (secured !== null && secured.rules.length > 0) await cluster.ottla.admin().createAcls(secured.rules);
+      if (secured !== null && secured.acls.length > 0) await cluster.ottla.admin().createAcls(secured.acls);
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();

@@ -73,7 +73,7 @@ export function watchedSession(session: Session, { clock, faults }: { readonly c
       if (injected?.fault.kind === "late") await delay(clock, injected.fault.ms);
       if (injected?.fault.kind === "lost-answer") {
         if (!hasError(answer)) return session.close();
-        faults.again(injected);
+        faults.requeue(injected);
       }
       return session.send(copy);
     },

@@ -16,11 +16,11 @@ export class FetchedPartitions {
   readonly #clientIds = new Set<string>();
 
   /** Records the client id of a request in Kafka's protocol. */
-  heard(clientId: string | null): void {
+  recordClient(clientId: string | null): void {
     if (clientId !== null) this.#clientIds.add(clientId);
   }
 
-  fetched(connection: object, clientId: string | null, request: kafka.FetchRequest, nowMs: number): void {
+  recordFetch(connection: object, clientId: string | null, request: kafka.FetchRequest, nowMs: number): void {
     const fetching = this.#connections.get(connection) ?? { clientId, partitions: new Set(), latestMs: nowMs };
     this.#connections.set(connection, fetching);
     fetching.latestMs = nowMs;
@@ -32,7 +32,7 @@ export class FetchedPartitions {
       for (const partition of partitions) fetching.partitions.delete(`${topic === "" ? topicId : topic} ${partition}`);
   }
 
-  closed(connection: object): void {
+  removeConnection(connection: object): void {
     this.#connections.delete(connection);
   }
 

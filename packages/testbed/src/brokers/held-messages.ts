@@ -15,7 +15,7 @@ class Outbox {
   }
 
   send(frame: Frame): Promise<void> {
-    if (this.#held === 0 && this.#traffic.isFree) return this.#send(frame);
+    if (this.#held === 0 && this.#traffic.passesAtOnce) return this.#send(frame);
     // The sender may use its buffers again as soon as this returns.
     const copy = frame.map((part) => part.slice());
     this.#held++;
@@ -32,7 +32,7 @@ class Outbox {
 /** Yields the incoming frames, each once `traffic` lets it pass. The end of the connection is held back too, because a frozen process would not notice it. */
 async function* heldFrames(frames: AsyncIterable<Uint8Array>, traffic: Traffic): AsyncGenerator<Uint8Array, void> {
   for await (const frame of frames) {
-    if (!traffic.isFree) await traffic.pass();
+    if (!traffic.passesAtOnce) await traffic.pass();
     yield frame;
   }
   await traffic.pass();

@@ -3,7 +3,7 @@ import { assert, errors, kafka } from "@ottla/protocol";
 import { type AnswerFaults, type FaultyRequests, hasError } from "./answer-faults.ts";
 import type { FetchedPartitions } from "./fetched-partitions.ts";
 
-export interface KafkaRequests {
+export interface WatchOptions {
   readonly clock: Clock;
   readonly faults: AnswerFaults;
   readonly fetched: FetchedPartitions;
@@ -35,10 +35,10 @@ const injectedClose = { code: "ORDERED", message: "a test has broken the connect
 
 /** Watches the requests of a Kafka client on their way to the broker, and injects the pending faults.
  * @returns the connection as the broker sees it */
-export function watchedConnection(connection: FramedConnection, watched: KafkaRequests): FramedConnection {
+export function watchedConnection(connection: FramedConnection, watched: WatchOptions): FramedConnection {
   const requests = new WatchedRequests(connection, watched);
   const { peer, local, remote, certificate, closed } = connection;
-  void closed.then(() => watched.fetched.closed(connection));
+  void closed.then(() => watched.fetched.removeConnection(connection));
   return {
     peer,
     local,
@@ -57,13 +57,13 @@ export function watchedConnection(connection: FramedConnection, watched: KafkaRe
 
 class WatchedRequests {
   readonly #connection: FramedConnection;
-  readonly #watched: KafkaRequests;
+  readonly #watched: WatchOptions;
   /** The handlers of the responses that are intercepted, by correlation id. */
   readonly #responseHandlers = new Map<number, ResponseHandler>();
   #lastSent: Promise<void> | null = null;
   #hasSoftwareName = false;
 
-  constructor(connection: FramedConnection, watched: KafkaRequests) {
+  constructor(connection: FramedConnection, watched: WatchOptions) {
     this.#connection = connection;
     this.#watched = watched;
   }
@@ -94,9 +94,9 @@ class WatchedRequests {
   #intercept(request: Request, frame: Uint8Array): Uint8Array | null {
     const { clock, faults, fetched } = this.#watched;
     const { api, header, content } = request;
-    fetched.heard(header.clientId);
+    fetched.recordClient(header.clientId);
     if (api.name === "Fetch") {
-      fetched.fetched(this.#connection, header.clientId, content as kafka.FetchRequest, clock.wallMs());
+      fetched.recordFetch(this.#connection, header.clientId, content as kafka.FetchRequest, clock.wallMs());
       shortenWait(frame, header);
     }
     if (api.name === "ApiVersions" && header.apiVersion >= FIRST_WITH_SOFTWARE_NAME) this.#hasSoftwareName = true;
@@ -122,7 +122,7 @@ class WatchedRequests {
         this.#responseHandlers.set(correlationId, async (answer) => {
           const { body } = kafka.decodeResponse(api, apiVersion, Buffer.concat(answer));
           if (!hasError(body)) return connection.close(injectedClose);
-          this.#watched.faults.again(injected);
+          this.#watched.faults.requeue(injected);
           return connection.send(answer);
         });
         return frame;

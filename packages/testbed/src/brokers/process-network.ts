@@ -67,7 +67,7 @@ export class ProcessNetwork implements Network {
         if (isClientSession) opened(session);
         const heldBack = heldSession(session, traffic);
         const accept = (): ReturnType<Service["accept"]> => service.accept(isClientSession ? sessionWithFaults(heldBack) : heldBack);
-        return traffic.isFree ? accept() : traffic.pass().then(accept);
+        return traffic.passesAtOnce ? accept() : traffic.pass().then(accept);
       },
     }));
     return this.#track(await this.#sockets.listen(at, held, options));
@@ -95,7 +95,7 @@ export class ProcessNetwork implements Network {
   /** Resolves when other brokers can be reached, or the signal aborts, which the sockets then report. */
   async #waitUntilReachable(signal: AbortSignal): Promise<void> {
     const { brokers } = this.#options;
-    if (brokers.isFree) return;
+    if (brokers.passesAtOnce) return;
     const aborted = new Promise<void>((resolve) => onAbort(signal, resolve));
     if (!signal.aborted) await Promise.race([brokers.pass(), aborted]);
   }

@@ -17,7 +17,7 @@ export class Traffic {
   }
 
   /** Whether messages pass at once. */
-  get isFree(): boolean {
+  get passesAtOnce(): boolean {
     return this.#process.isOpen && this.#network.isOpen && this.delayMs === 0;
   }
 

@@ -1,7 +1,7 @@
 import { Ottla } from "@ottla/client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { BrokerCluster } from "../brokers/broker-cluster.ts";
-import { shareAnswers } from "./planned-faults.ts";
+import { shareGroupFaults } from "./planned-faults.ts";
 import { removeMember } from "./remove-member.ts";
 
 let cluster: BrokerCluster;
@@ -35,7 +35,7 @@ test("a member of @ottla/client is thrown out, joins again and goes on", async (
 
 test("a worker of @ottla/client does its jobs while each of the failed answers for share groups meets it", async () => {
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
-  for (const answer of shareAnswers) cluster.faults.order({ ...answer, times: 1, topic: null, clientId: null });
+  for (const answer of shareGroupFaults) cluster.faults.add({ ...answer, times: 1, topic: null, clientId: null });
   const consumer = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });
   const running = consumer.run({ eachRecord: () => {} });
   const producer = ottla.producer();

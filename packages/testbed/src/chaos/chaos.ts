@@ -40,7 +40,7 @@ async function inject(
     case "answer":
     case "share-answer":
       if (fault.kind === "share-answer" && !(await hasShareWorkers(cluster))) return undefined;
-      cluster.faults.order({ api: fault.api, fault: fault.fault, times: 1, topic: null, clientId: null });
+      cluster.faults.add({ api: fault.api, fault: fault.fault, times: 1, topic: null, clientId: null });
       report(`the next ${fault.api} ${describeFault(fault.fault)}`);
       return true;
     case "remove-member": {

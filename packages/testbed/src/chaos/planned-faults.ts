@@ -4,7 +4,7 @@ import type { AnswerFault } from "../brokers/answer-faults.ts";
 /** A fault that begins `afterMs` after the previous one. `draw` is a random number that chooses the member to remove. */
 export type PlannedFault = { readonly afterMs: number } & (
   | { readonly kind: "kill" | "freeze"; readonly nodeId: number; readonly forMs: number }
-  | ({ readonly kind: "answer" | "share-answer" } & FailedAnswer)
+  | ({ readonly kind: "answer" | "share-answer" } & ApiFault)
   | { readonly kind: "remove-member"; readonly draw: number }
 );
 
@@ -13,20 +13,20 @@ const AFTER_MS = { min: 200, max: 1500 };
 const DOWN_MS = { min: 100, max: 1500 };
 const LATE_MS = { min: 50, max: 1000 };
 
-export interface FailedAnswer {
+export interface ApiFault {
   readonly api: string;
   readonly fault: AnswerFault;
 }
 
 /** Errors from which Kafka's clients recover by themselves: they refresh their metadata, or rejoin their group. */
-const refusals: readonly [FailedAnswer, ...FailedAnswer[]] = [
+const refusals: readonly [ApiFault, ...ApiFault[]] = [
   { api: "Produce", fault: { kind: "error", error: "NOT_LEADER_OR_FOLLOWER" } },
   { api: "Fetch", fault: { kind: "error", error: "NOT_LEADER_OR_FOLLOWER" } },
   { api: "Heartbeat", fault: { kind: "error", error: "REBALANCE_IN_PROGRESS" } },
 ];
 
 /** Faults from which members of share groups recover. A lost ShareFetch response is left out: its records would stay locked for half a minute. */
-export const shareAnswers: readonly [FailedAnswer, ...FailedAnswer[]] = [
+export const shareGroupFaults: readonly [ApiFault, ...ApiFault[]] = [
   { api: "ShareFetch", fault: { kind: "error", error: "SHARE_SESSION_NOT_FOUND" } },
   { api: "ShareFetch", fault: { kind: "late", ms: 300 } },
   { api: "ShareAcknowledge", fault: { kind: "error", error: "NOT_LEADER_OR_FOLLOWER" } },
@@ -53,6 +53,6 @@ export function* plannedFaults(seed: number, brokers: number): Generator<Planned
     else if (drawn === 7) yield { afterMs, kind: "answer", api: "Produce", fault: { kind: pick(["lost-answer", "lost-request"]) } };
     else yield { afterMs, kind: "answer", ...pick(refusals) };
     // Faults for share groups are added without a pause, so that a service without share groups gets no fewer faults.
-    if (random.below(3) === 0) yield { afterMs: 0, kind: "share-answer", ...pick(shareAnswers) };
+    if (random.below(3) === 0) yield { afterMs: 0, kind: "share-answer", ...pick(shareGroupFaults) };
   }
 }

@@ -6,7 +6,7 @@ import type { ClientWarnings } from "../../client-warnings.ts";
 import { Attempts } from "./attempts.ts";
 import type { Exchange, Reply } from "./exchange.ts";
 import { AuthenticationFailed } from "./failure.ts";
-import { certifiedIdentity, type Identity, identityOf } from "./identity.ts";
+import { certificateIdentity, type Identity, identityOf } from "./identity.ts";
 import { KnownCredentials } from "./known-credentials.ts";
 import { OauthBearerExchange } from "./oauthbearer.ts";
 import { Passwords } from "./passwords.ts";
@@ -90,7 +90,7 @@ export class Authentication {
     client: ConnectingClient,
   ): Identity | null | Promise<Identity> {
     if (authorization !== undefined) return this.logIn(authorization, client).then(({ identity }) => identity);
-    const identity = this.ofCertificate(certificate, client);
+    const identity = this.identifyByCertificate(certificate, client);
     const { grpcSecurityProtocol, httpSecurityProtocol } = this.#options.config;
     const protocol = client.listener === "HTTP" ? httpSecurityProtocol : grpcSecurityProtocol;
     if (identity !== null || !protocol.startsWith("SASL_")) return identity;
@@ -98,7 +98,7 @@ export class Authentication {
       "missing",
       "it sends no credentials; give the client a user and password, a token or a certificate",
     );
-    this.refused("none", client, failure);
+    this.recordFailure("none", client, failure);
     throw failure;
   }
 
@@ -122,18 +122,18 @@ export class Authentication {
 
   /** @returns null for a client without a certificate
    * @throws AuthenticationFailed when the certificate maps to no valid user name */
-  ofCertificate(certificate: PeerCertificate | null, client: ConnectingClient): Identity | null {
+  identifyByCertificate(certificate: PeerCertificate | null, client: ConnectingClient): Identity | null {
     if (certificate === null) return null;
     const rules = configOfListener(this.#options.config, client.listener).sslPrincipalMappingRules;
     try {
       const names = principalOfCertificate(rules, certificate);
-      if (names !== null) return certifiedIdentity(names);
+      if (names !== null) return certificateIdentity(names);
       throw new AuthenticationFailed(
         "certificate",
         `no rule of ssl.principal.mapping.rules matches its certificate ${JSON.stringify(certificate.subject)}; add DEFAULT as the last rule`,
       );
     } catch (error) {
-      if (error instanceof AuthenticationFailed) this.refused("certificate", client, error);
+      if (error instanceof AuthenticationFailed) this.recordFailure("certificate", client, error);
       throw error;
     }
   }
@@ -149,7 +149,7 @@ export class Authentication {
   }
 
   /** Logs and counts that a client was refused. */
-  refused(mechanism: string, { peer, listener }: ConnectingClient, { kind, message }: AuthenticationFailed): void {
+  recordFailure(mechanism: string, { peer, listener }: ConnectingClient, { kind, message }: AuthenticationFailed): void {
     this.#countersOf(listener, mechanism).failed++;
     this.#options.clientWarnings.warn(
       `authentication ${kind}`,
@@ -200,7 +200,7 @@ export class Authentication {
       if (result.identity !== null) this.#countersOf(client.listener, mechanism).succeeded++;
       return result;
     } catch (error) {
-      if (error instanceof AuthenticationFailed) this.refused(mechanism, client, error);
+      if (error instanceof AuthenticationFailed) this.recordFailure(mechanism, client, error);
       throw error;
     }
   }

@@ -27,7 +27,7 @@ export class AuthenticationFailed extends Error {
 
   /** The text for a client whose password was not checked: that client should retry, not conclude that its password is wrong. Null if the credentials were
    * refused. */
-  get tryAgain(): string | null {
+  get retryMessage(): string | null {
     return this.kind === "too many attempts" ? "Too many failed attempts to authenticate as this user; try again" : null;
   }
 }
@@ -37,6 +37,6 @@ export function wrongPassword(user: string): AuthenticationFailed {
 }
 
 /** The text for the client. It is the same for an unknown user and for a wrong password. */
-export function forClient(mechanism: string): string {
+export function failureTextForClient(mechanism: string): string {
   return `Authentication failed: the credentials are not valid for ${mechanism}`;
 }

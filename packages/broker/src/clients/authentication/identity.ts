@@ -1,5 +1,5 @@
 import { reservedUserNames, userNameProblem } from "@ottla/protocol";
-import type { CertifiedNames } from "./principal-of-certificate.ts";
+import type { CertificateUserNames } from "./principal-of-certificate.ts";
 import { AuthenticationFailed } from "./failure.ts";
 
 /** The user that a client has authenticated as. */
@@ -36,7 +36,7 @@ export function identityOf(name: string, proof: Identity["proof"], expiresMs = I
 
 /** The identity of a client that authenticated with a certificate.
  * @throws AuthenticationFailed as {@link identityOf} */
-export function certifiedIdentity({ name, alias }: CertifiedNames): Identity {
+export function certificateIdentity({ name, alias }: CertificateUserNames): Identity {
   const identity = identityOf(name, "certificate");
   // The alias comes from Java's form of the certificate's subject. It is not checked as strictly, because that form may contain characters that
   // names of users must not have.

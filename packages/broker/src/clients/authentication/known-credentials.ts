@@ -40,7 +40,7 @@ export class KnownCredentials {
   }
 
   /** The reason, for the log, why a user has no credential for the mechanism. */
-  missing(user: string, mechanism?: ScramMechanism): string {
+  whyMissing(user: string, mechanism?: ScramMechanism): string {
     const credentials = this.#credentials();
     if (credentials.userCount === 0)
       return "the cluster has no users yet; list the first ones in sasl.initial.users, and add others with: ottla user set";

@@ -59,7 +59,7 @@ export class Passwords {
       }
     }
     const known = scramMechanisms.find((mechanism) => this.#credentials.find(user, mechanism).isReal);
-    throw known === undefined ? new AuthenticationFailed("unknown user", this.#credentials.missing(user)) : wrongPassword(user);
+    throw known === undefined ? new AuthenticationFailed("unknown user", this.#credentials.whyMissing(user)) : wrongPassword(user);
   }
 
   #remember(key: string, credential: StoredCredential): void {

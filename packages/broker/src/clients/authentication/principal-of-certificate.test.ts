@@ -1,8 +1,8 @@
 import { loadNodeConfig } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { type CertifiedNames, principalOfCertificate } from "./principal-of-certificate.ts";
+import { type CertificateUserNames, principalOfCertificate } from "./principal-of-certificate.ts";
 
-function names(rules: string, subject: string, javaName = subject): CertifiedNames | null {
+function names(rules: string, subject: string, javaName = subject): CertificateUserNames | null {
   const { config } = loadNodeConfig({ flags: { "ssl.principal.mapping.rules": rules } });
   return principalOfCertificate(config.sslPrincipalMappingRules, { subject, javaName });
 }

@@ -4,7 +4,7 @@ import { AuthenticationFailed } from "./failure.ts";
 import { patternOf } from "./principal-patterns.ts";
 
 /** The names of a certificate's user, without `User:`. */
-export interface CertifiedNames {
+export interface CertificateUserNames {
   readonly name: string;
   /** The name that Kafka would give the client, if it is different. ACLs and quotas for that name apply too. */
   readonly alias: string | undefined;
@@ -22,7 +22,7 @@ export interface CertifiedNames {
 export function principalOfCertificate(
   rules: readonly PrincipalRule[],
   { subject, javaName }: Pick<PeerCertificate, "subject" | "javaName">,
-): CertifiedNames | null {
+): CertificateUserNames | null {
   let alias: string | null = null;
   for (const rule of rules) {
     const name = applyRule(rule, subject);

@@ -3,7 +3,7 @@ import { errors } from "@ottla/protocol";
 import type { AuthSession } from "../client-protocol.ts";
 import type { Authentication, ConnectingClient } from "./authentication.ts";
 import type { Exchange } from "./exchange.ts";
-import { AuthenticationFailed, forClient } from "./failure.ts";
+import { AuthenticationFailed, failureTextForClient } from "./failure.ts";
 import type { Identity } from "./identity.ts";
 
 /** The response to SaslHandshake. An error closes the connection. */
@@ -73,7 +73,7 @@ export class SaslSession implements AuthSession {
       this.#identity === null
         ? `it requests the mechanism ${asked}; sasl.enabled.mechanisms has ${mechanisms.join(", ")}`
         : `it re-authenticates with ${asked}, but first authenticated with ${this.#mechanism}`;
-    authentication.refused("none", client, new AuthenticationFailed("mechanism", why));
+    authentication.recordFailure("none", client, new AuthenticationFailed("mechanism", why));
     return { errorCode: errors.UNSUPPORTED_SASL_MECHANISM.code, mechanisms: offered };
   }
 
@@ -89,7 +89,7 @@ export class SaslSession implements AuthSession {
     } catch (error) {
       if (!(error instanceof AuthenticationFailed)) throw error;
       this.#failed = true;
-      return refused(errors.SASL_AUTHENTICATION_FAILED.code, forClient(this.#mechanism));
+      return refused(errors.SASL_AUTHENTICATION_FAILED.code, failureTextForClient(this.#mechanism));
     }
   }
 
@@ -101,8 +101,11 @@ export class SaslSession implements AuthSession {
     this.#exchange = null;
     const previousPrincipal = this.#identity?.principal ?? identity.principal;
     if (previousPrincipal !== identity.principal) {
-      const failure = new AuthenticationFailed("principal", `it first authenticated as ${previousPrincipal}, but re-authenticates as ${identity.principal}`);
-      authentication.refused(this.#mechanism, client, failure);
+      const failure = new AuthenticationFailed(
+        "principal",
+        `it first authenticated as ${previousPrincipal}, but re-authenticates as ${identity.principal}`,
+      );
+      authentication.recordFailure(this.#mechanism, client, failure);
       throw failure;
     }
     this.#identity = identity;

@@ -69,7 +69,7 @@ export class ScramExchange implements Exchange {
     // ClientProof is ClientKey XOR ClientSignature, so a second XOR recovers ClientKey, whose hash must be StoredKey.
     const clientKey = xor(hmacOf(hash, credential.storedKey, message), Buffer.from(proof, "base64"));
     const isProofValid = sameSecret(hashOf(hash, clientKey), credential.storedKey);
-    if (!isReal) throw new AuthenticationFailed("unknown user", this.#credentials.missing(user, this.#mechanism));
+    if (!isReal) throw new AuthenticationFailed("unknown user", this.#credentials.whyMissing(user, this.#mechanism));
     if (!isProofValid) throw wrongPassword(user);
     const signature = Buffer.from(hmacOf(hash, credential.serverKey, message)).toString("base64");
     return { bytes: Buffer.from(`v=${signature}`), identity: identityOf(user, "password") };

@@ -39,7 +39,9 @@ export class Tokens {
   async check(token: string): Promise<Identity> {
     const { saslOauthbearerJwksEndpointUrl, saslOauthbearerSubClaimName: nameClaim } = this.#config;
     if (saslOauthbearerJwksEndpointUrl === "")
-      throw refusal("it sends a token, but tokens are not enabled; set sasl.oauthbearer.jwks.endpoint.url to the URL of the keys that verify them");
+      throw refusal(
+        "it sends a token, but tokens are not enabled; set sasl.oauthbearer.jwks.endpoint.url to the URL of the keys that verify them",
+      );
     const claims = await this.#verify(token);
     this.#checkScopes(claims);
     const name = claims[nameClaim];

@@ -12,7 +12,7 @@ export type AskBroker = (nodeId: number, service: string, request: Frame, signal
 
 /** @param network reaches every broker by its node id, see `ClientNetwork`; it is called for each request
  * @returns a function that throws NetworkError, and the ProtocolError NETWORK_EXCEPTION when the broker closes the session or does not answer in time */
-export function askingBrokers(clock: Clock, network: () => Network): AskBroker {
+export function createAskBroker(clock: Clock, network: () => Network): AskBroker {
   return async (nodeId, service, request, signal) => {
     const limit = deadline(clock, TIMEOUT_MS, `A request to broker ${nodeId}`, signal);
     try {

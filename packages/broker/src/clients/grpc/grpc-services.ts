@@ -22,9 +22,9 @@ export interface SessionHandling {
 /** Clients use one stream for produce, one for fetch and one for all other calls. */
 interface GrpcServices {
   /** For clients that connect to this broker, at grpc.listeners. */
-  readonly ofClients: readonly Service[];
+  readonly forDirectClients: readonly Service[];
   /** For clients that are connected to another broker, which relays their requests to node.listeners. */
-  readonly ofRelayedClients: readonly Service[];
+  readonly forRelayedClients: readonly Service[];
 }
 
 /** The services of gRPC clients. Each accepts a session once the client is authenticated, and serves it with limits of its own. */
@@ -104,12 +104,12 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     },
   });
   return {
-    ofClients: [
+    forDirectClients: [
       directService(services.produce, protocols.produce),
       directService(services.fetch, protocols.fetch),
       directService(services.call, protocols.call),
     ],
-    ofRelayedClients: [
+    forRelayedClients: [
       relayedService(services.relayedProduce, protocols.produce),
       relayedService(services.relayedFetch, protocols.fetch),
       relayedService(services.relayedCall, protocols.call),

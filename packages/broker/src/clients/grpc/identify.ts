@@ -25,7 +25,7 @@ export function identify(authentication: Authentication, session: Session): Iden
 /** Converts an authentication failure to the error for the client. The message must not reveal whether the user exists. */
 function rejectionFor(error: unknown): unknown {
   if (!(error instanceof AuthenticationFailed)) return error;
-  if (error.tryAgain !== null) return rejection("BROKER_NOT_AVAILABLE", error.tryAgain);
+  if (error.retryMessage !== null) return rejection("BROKER_NOT_AVAILABLE", error.retryMessage);
   const why =
     error.kind === "missing" ? "the node requires a user with a password, a token or a certificate" : "the credentials are not valid";
   return rejection("SASL_AUTHENTICATION_FAILED", why);

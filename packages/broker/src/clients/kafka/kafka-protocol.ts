@@ -48,11 +48,15 @@ function requireApi({ apis }: KafkaParts, { apiKey: key, apiVersion: version }: 
   const api = apis.get(key);
   if (api === undefined) {
     const name = kafka.apiByKey(key)?.name;
-    throw new CloseConnection(`API ${name === undefined ? key : `${name} (${key})`} is not supported; ApiVersions lists the supported APIs`);
+    throw new CloseConnection(
+      `API ${name === undefined ? key : `${name} (${key})`} is not supported; ApiVersions lists the supported APIs`,
+    );
   }
   if (version < api.minVersion || version > api.maxVersion)
     throw new CloseConnection(`version ${version} of ${api.name} is not supported; ${api.minVersion} to ${api.maxVersion} are`);
   if (bytes > api.maxBytes)
-    throw new CloseConnection(`the ${api.name} request has ${bytes} bytes; at most ${api.maxBytes} are allowed: split it into smaller requests`);
+    throw new CloseConnection(
+      `the ${api.name} request has ${bytes} bytes; at most ${api.maxBytes} are allowed: split it into smaller requests`,
+    );
   return api;
 }

@@ -39,7 +39,7 @@ export class ClientQuota implements Quota {
   }
 
   /** Counts a new connection from an address. If the address has opened too many, the first request of this connection waits. */
-  connected(address: string): void {
+  countConnection(address: string): void {
     const { image, rates } = this.#options;
     const limit = image.quotas.size === 0 ? null : image.quotas.ofAddress(address);
     if (limit !== null) this.#pause("connection_creation_rate", rates.use(limit, 1));

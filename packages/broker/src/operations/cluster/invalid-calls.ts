@@ -18,7 +18,7 @@ export function checkReplicationFactor({ factor }: pb.AlterReplicationFactorCall
 /** @throws ProtocolError INVALID_REQUEST */
 export function checkFeature({ name }: pb.UpdateFeaturesCall): void {
   if (name === "")
-    throw new ProtocolError("INVALID_REQUEST", "The name of the feature to change is missing: "ottla feature describe" lists the features");
+    throw new ProtocolError("INVALID_REQUEST", "The name of the feature to change is missing: ottla feature describe lists the features");
 }
 
 /** Why a reassignment is invalid whatever the state of the cluster; null if it may be valid. */

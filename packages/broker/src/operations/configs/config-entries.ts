@@ -7,7 +7,7 @@ import {
   describeTopicConfig,
   type NodeConfig,
   nodeDefaults,
-  ownLogSettings,
+  perBrokerLogSettings,
   pb,
   ProtocolError,
   topicSettingName,
@@ -159,9 +159,9 @@ function nodeEntries(parts: BrokerParts): ConfigEntry[] {
     // The cluster's value takes precedence over the configuration of the node.
     const isSetByCluster = clusterValue !== undefined && (clusterValue !== value || ownSynonym.source !== configSource.default);
     if (isSetByCluster) synonyms.unshift({ name, value: clusterValue, source: configSource.cluster });
-    const brokerValue = ownLogSettings.has(name) ? brokerConfigs.get(name) : undefined;
+    const brokerValue = perBrokerLogSettings.has(name) ? brokerConfigs.get(name) : undefined;
     if (brokerValue !== undefined) synonyms.unshift({ name, value: brokerValue, source: configSource.broker });
-    const readOnly = row.readOnly && !isSetByCluster && !ownLogSettings.has(name);
+    const readOnly = row.readOnly && !isSetByCluster && !perBrokerLogSettings.has(name);
     return entryOf({ ...row, readOnly }, resolveAutomaticValues(parts, synonyms));
   });
   return [...fromFile, ...brokerEntries(brokerConfigs, clusterConfigs)];

@@ -15,6 +15,9 @@ export function configResources({ image }: BrokerParts, _: RequestContext, types
     if (type === pb.ResourceType.RESOURCE_BROKER) return Array.from(image.brokers.keys(), (id) => ({ type, name: String(id) }));
     if (type === pb.ResourceType.RESOURCE_GROUP) return Array.from(image.groupsWithConfigs(), (name) => ({ type, name }));
     if (unsupportedTypes.has(type)) return [];
-    throw new ProtocolError("UNSUPPORTED_VERSION", `Cannot list resources of type ${type}: the supported types are 2 (topic), 4 (broker) and 32 (group)`);
+    throw new ProtocolError(
+      "UNSUPPORTED_VERSION",
+      `Cannot list resources of type ${type}: the supported types are 2 (topic), 4 (broker) and 32 (group)`,
+    );
   });
 }

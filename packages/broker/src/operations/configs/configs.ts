@@ -2,7 +2,7 @@ import { needs } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { requireCodec } from "./codec-packages.ts";
 import { configEntries, configSource } from "./config-entries.ts";
-import { askAllowed, refusalOf, clusterRefusalOf } from "../../access/checks.ts";
+import { runForAuthorized, refusalOf, clusterRefusalOf } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
@@ -64,5 +64,5 @@ export async function alterConfigs(
     for (const { name, changes } of allowed) await requireCodec(parts, `alter the settings of "${name}"`, changes);
     return (await relay(parts, context, "alterConfigs", { resources: [...allowed], validateOnly })).resources;
   };
-  return { resources: await askAllowed(resources, refusalFor, refused, alter) };
+  return { resources: await runForAuthorized(resources, refusalFor, refused, alter) };
 }

@@ -1,6 +1,6 @@
 import { LEVEL_OF_MANY_GROUPS, needs } from "@ottla/metadata";
 import { type pb, type ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { askAllowed, mayList, refusalById, refusalOf, requireRight, topicRefusals } from "../../access/checks.ts";
+import { runForAuthorized, mayList, refusalById, refusalOf, requireRight, topicRefusals } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { checkProducer } from "../transactions/transactions.ts";
@@ -19,7 +19,7 @@ export async function commitOffsets(
   const refusals = topicRefusals(parts, context, needs.commitOffsets);
   const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
   const commit = (offsets: readonly pb.OffsetCommit[]): Promise<pb.OffsetOutcome[]> => relayCommit(parts, context, call, offsets);
-  return { offsets: await askAllowed(call.offsets, refusalFor, refusedOffset, commit) };
+  return { offsets: await runForAuthorized(call.offsets, refusalFor, refusedOffset, commit) };
 }
 
 /** The authorization error if the client may not commit offsets for the group or in the transaction; otherwise null. The rights on the topics are checked
@@ -117,5 +117,5 @@ export async function deleteOffsets(
   const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
   const remove = async (allowed: readonly pb.TopicPartition[]): Promise<pb.OffsetOutcome[]> =>
     (await relay(parts, context, "deleteOffsets", { group, partitions: [...allowed] })).offsets;
-  return { offsets: await askAllowed(partitions, refusalFor, refusedOffset, remove) };
+  return { offsets: await runForAuthorized(partitions, refusalFor, refusedOffset, remove) };
 }

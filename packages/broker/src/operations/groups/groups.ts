@@ -1,6 +1,6 @@
 import { needs } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import { askAllowed, mayList, refusalById, refusalOf, requireRight } from "../../access/checks.ts";
+import { runForAuthorized, mayList, refusalById, refusalOf, requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { groupsMayHaveMembers } from "./members.ts";
@@ -26,7 +26,9 @@ export async function deleteGroups(
   const refused = (group: string, { code, message }: ProtocolError): pb.GroupOutcome => ({ group, errorCode: code, errorMessage: message });
   const remove = async (allowed: readonly string[]): Promise<pb.GroupOutcome[]> =>
     (await relay(parts, context, "deleteGroups", { groups: [...allowed] })).groups;
-  return { groups: await askAllowed(groups, (group) => refusalOf(parts, context, needs.deleteGroups, "group", group), refused, remove) };
+  return {
+    groups: await runForAuthorized(groups, (group) => refusalOf(parts, context, needs.deleteGroups, "group", group), refused, remove),
+  };
 }
 
 /** The controllers' information about one group. */
@@ -120,5 +122,12 @@ function describeMember({ image }: BrokerParts, member: pb.GroupMemberRecord, pr
     const topic = image.topicByName(name);
     return topic ? { topicId: uuidToBytes(topic.id), partitions: [...partitions] } : [];
   });
-  return { ...common, rack: subscription?.rackId ?? "", topics: [...(subscription?.topics ?? [])], pattern: "", assigned, target: assigned };
+  return {
+    ...common,
+    rack: subscription?.rackId ?? "",
+    topics: [...(subscription?.topics ?? [])],
+    pattern: "",
+    assigned,
+    target: assigned,
+  };
 }

@@ -39,7 +39,7 @@ function rig(isHeard: () => boolean = () => false) {
     connect() {
       const connection = new AbortController();
       return {
-        beat: (o: Partial<pb.ConsumerHeartbeatCall> = {}) => connections.heard(parts, connection, { ...call, ...o }),
+        beat: (o: Partial<pb.ConsumerHeartbeatCall> = {}) => connections.recordHeartbeat(parts, connection, { ...call, ...o }),
         end: (kind: Reason["kind"], code?: string) =>
           connection.abort(new NetworkError({ kind, ...(code !== undefined && { code }), message: "the connection has ended" })),
       };

@@ -24,7 +24,7 @@ export class MemberConnections {
   readonly #members = new Map<string, ConnectedMember>();
 
   /** Call this with each heartbeat of a consumer. */
-  heard(parts: Parts, { signal }: Pick<RequestContext, "signal">, call: pb.ConsumerHeartbeatCall): void {
+  recordHeartbeat(parts: Parts, { signal }: Pick<RequestContext, "signal">, call: pb.ConsumerHeartbeatCall): void {
     if (call.disconnectTimeoutMs === 0 && this.#members.size === 0) return;
     // The length of the group id keeps the key unambiguous, because both ids may contain spaces.
     const key = `${call.group.length} ${call.group} ${call.memberId}`;
@@ -52,7 +52,8 @@ export class MemberConnections {
   }
 
   #endSessionLater(parts: Parts, key: string, call: pb.ConsumerHeartbeatCall, attempts: number): void {
-    if (attempts > 0) parts.timeouts.after(call.disconnectTimeoutMs + RELAY_MARGIN_MS, () => void this.#endSession(parts, key, call, attempts));
+    if (attempts > 0)
+      parts.timeouts.after(call.disconnectTimeoutMs + RELAY_MARGIN_MS, () => void this.#endSession(parts, key, call, attempts));
   }
 
   async #endSession(parts: Parts, key: string, call: pb.ConsumerHeartbeatCall, attempts: number): Promise<void> {

@@ -43,7 +43,7 @@ export async function consumerHeartbeat(
   call: pb.ConsumerHeartbeatCall,
 ): Promise<pb.ConsumerHeartbeatAnswer> {
   if (parts.access.isOn) requireConsumerRights(parts, context, call);
-  parts.memberConnections.heard(parts, context, call);
+  parts.memberConnections.recordHeartbeat(parts, context, call);
   const { group, memberId, memberEpoch, instanceId, waitMs } = call;
   const { subscription, held, tasks, rack, rebalanceTimeoutMs } = call;
   // An absent, empty or zero field means "unchanged", so such a heartbeat only keeps the session alive.
@@ -75,7 +75,7 @@ export async function heartbeatGroup(parts: BrokerParts, context: RequestContext
  * metadata.version has no batched heartbeats; a full heartbeat must then be sent */
 function sendPlainHeartbeat({ image, link, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
   if (image.metadataVersion < LEVEL_OF_MANY_GROUPS) return null;
-  link.contact.require();
+  link.contact.throwIfLost();
   return heartbeats.send(member);
 }
 

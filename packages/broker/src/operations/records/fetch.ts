@@ -3,7 +3,7 @@ import type { pb, ProtocolError, Uuid } from "@ottla/protocol";
 import { topicRefusals } from "../../access/checks.ts";
 import { MemoryReservation } from "../memory-reservation.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
-import { askAgainIfBeyondEnd, viewPartition, type PartitionView } from "./partition-view.ts";
+import { makeBeyondEndRetriable, viewPartition, type PartitionView } from "./partition-view.ts";
 import { mapInTurns } from "../bulk.ts";
 import { ParkedFetch } from "./parked-fetch.ts";
 import { readPartitions } from "./read-partitions.ts";
@@ -96,7 +96,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     if (views.some(({ isBeyondEnd }) => isBeyondEnd)) {
       const isCurrent = await parts.link.caughtUp();
       views = await viewAll();
-      if (!isCurrent) views = views.map(askAgainIfBeyondEnd);
+      if (!isCurrent) views = views.map(makeBeyondEndRetriable);
     }
     const reserved = reserveMemory(parts, context, partitions, views, maxBytes);
     if (reserved instanceof Promise) request.onWait?.();

@@ -11,7 +11,7 @@ export function nearestReplica(parts: BrokerParts, context: RequestContext, lead
   if (rack === "" || rack === config.brokerRack || config.replicaSelectorClass !== RACK_AWARE_SELECTOR) return -1;
   let nearest = -1;
   let highestEndOffset = -1;
-  for (const { nodeId, endOffset } of leader.inSync.servingFrom(offset)) {
+  for (const { nodeId, endOffset } of leader.inSync.followersServing(offset)) {
     const broker = image.brokers.get(nodeId);
     if (broker === undefined || broker.rack !== rack || broker.fenced || broker.shuttingDown || endOffset <= highestEndOffset) continue;
     if (addressOf(parts, context, broker) === null) continue;

@@ -92,7 +92,7 @@ function viewOf(partition: Partition, readable: Readable, isolation: Isolation):
 
 /** Replaces OFFSET_OUT_OF_RANGE, for an offset beyond the log end, by the retriable OFFSET_NOT_AVAILABLE. Used while it is uncertain whether this broker is
  * still the leader. */
-export function askAgainIfBeyondEnd(view: PartitionView): PartitionView {
+export function makeBeyondEndRetriable(view: PartitionView): PartitionView {
   if (!view.isBeyondEnd) return view;
   const why =
     "it is beyond the end of this broker's log, but the controllers have not confirmed that this broker is still the leader; try again";

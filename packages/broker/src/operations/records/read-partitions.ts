@@ -44,7 +44,8 @@ function readOne(
 ): FetchedPartition | Promise<FetchedPartition> {
   const { partition, end } = view;
   if (view.error !== null || partition === null) return errorResult(parts, wanted, view.error);
-  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !isFirst)) return successResult(view, wanted.fetchOffset, null);
+  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !isFirst))
+    return successResult(view, wanted.fetchOffset, null);
   const options = { from: wanted.fetchOffset, until: end, maxBytes: Math.max(1, limit) };
   const recent = partition.log.readCached(options);
   if (recent !== null) {

@@ -1,6 +1,6 @@
 import { needs } from "@ottla/metadata";
 import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { askAllowed, mayList, refusalById, refusalOf, requireRight, topicRefusals } from "../../access/checks.ts";
+import { runForAuthorized, mayList, refusalById, refusalOf, requireRight, topicRefusals } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
@@ -42,7 +42,7 @@ export async function alterShareOffsets(
   requireShareGroups(parts);
   requireRight(parts, context, needs.alterShareOffsets, "group", group);
   const refusals = topicRefusals(parts, context, needs.alterShareOffsets);
-  const outcomes = await askAllowed(
+  const outcomes = await runForAuthorized(
     partitions,
     refusals && (({ topicId }) => refusals(uuidFromBytes(topicId))),
     ({ topicId, partition }, { code, message }): pb.OffsetOutcome => ({ topicId, partition, errorCode: code, errorMessage: message }),

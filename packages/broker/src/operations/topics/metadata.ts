@@ -61,7 +61,11 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
 }
 
 /** The authorization errors, by topic name, for the topics that the client may not describe. */
-async function authorizationErrors(parts: BrokerParts, context: RequestContext, names: readonly string[]): Promise<Map<string, ProtocolError>> {
+async function authorizationErrors(
+  parts: BrokerParts,
+  context: RequestContext,
+  names: readonly string[],
+): Promise<Map<string, ProtocolError>> {
   const denied = new Map<string, ProtocolError>();
   if (!parts.access.isOn) return denied;
   await mapInTurns(parts.clock, names, (name) => {
@@ -96,7 +100,10 @@ async function autoCreate(parts: BrokerParts, context: RequestContext, names: re
   for (const name of wanted.splice(CREATED_MAX))
     refused.set(
       name,
-      new ProtocolError("LEADER_NOT_AVAILABLE", `Topic "${name}" was not created yet, because the request names too many missing topics: try again`),
+      new ProtocolError(
+        "LEADER_NOT_AVAILABLE",
+        `Topic "${name}" was not created yet, because the request names too many missing topics: try again`,
+      ),
     );
   if (wanted.length === 0) return refused;
   try {

@@ -1,7 +1,7 @@
 import { type Needs, needs } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { lowSpace } from "../../partition/errors.ts";
-import { askAllowed, refusalById, refusalOf } from "../../access/checks.ts";
+import { runForAuthorized, refusalById, refusalOf } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { requireCodec } from "../configs/codec-packages.ts";
 import { relay } from "../relay.ts";
@@ -25,7 +25,9 @@ export async function createTopics(
     for (const { name, configs } of allowed) await requireCodec(parts, `create topic ${name}`, configs);
     return (await relay(parts, context, "createTopics", { topics: [...allowed], validateOnly })).topics;
   };
-  return { topics: await askAllowed(topics, ({ name }) => refusalOf(parts, context, needs.createTopics, "topic", name), refused, create) };
+  return {
+    topics: await runForAuthorized(topics, ({ name }) => refusalOf(parts, context, needs.createTopics, "topic", name), refused, create),
+  };
 }
 
 export async function deleteTopics(
@@ -58,7 +60,7 @@ export async function deleteTopics(
     };
     return (await relay(parts, context, "deleteTopics", call)).topics;
   };
-  return { topics: await askAllowed(asked, refusalFor, refused, remove) };
+  return { topics: await runForAuthorized(asked, refusalFor, refused, remove) };
 }
 
 /** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full */
@@ -81,7 +83,7 @@ export async function createPartitions(
     return (await relay(parts, context, "createPartitions", { topics: [...allowed], validateOnly })).topics;
   };
   return {
-    topics: await askAllowed(topics, ({ name }) => refusalOf(parts, context, needs.createPartitions, "topic", name), refused, create),
+    topics: await runForAuthorized(topics, ({ name }) => refusalOf(parts, context, needs.createPartitions, "topic", name), refused, create),
   };
 }
 

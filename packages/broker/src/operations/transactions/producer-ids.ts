@@ -26,7 +26,7 @@ export class ProducerIds {
         ({ firstId: this.#next, count: this.#left } = this.#spare);
         this.#spare = null;
       } else {
-        this.#link.contact.require();
+        this.#link.contact.throwIfLost();
         await this.#fetch();
       }
     }

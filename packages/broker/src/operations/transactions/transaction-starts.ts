@@ -45,7 +45,8 @@ export class TransactionStarts {
     const previousAppend = this.#queues.get(key);
     // No verification is needed if the batch continues a transaction that is already open in this partition. The exception is a new leader, which may
     // not know yet whether that transaction has ended, because its log may lack the end marker.
-    const needsNoVerification = (): boolean => !partition.producers.beginsTransaction(header) && !partition.leader?.mayHaveEnded(header.producerId);
+    const needsNoVerification = (): boolean =>
+      !partition.producers.beginsTransaction(header) && !partition.leader?.mayHaveEnded(header.producerId);
     if (previousAppend === undefined && needsNoVerification()) return null;
     const appended = (previousAppend ?? Promise.resolve()).then(async () => {
       // An earlier batch has begun the transaction in this partition, so this one needs no verification.

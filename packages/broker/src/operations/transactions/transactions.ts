@@ -29,7 +29,11 @@ export async function initProducerId(
 }
 
 /** Gives a transactional producer its id and epoch. If an earlier instance has left a transaction open, that is aborted first. */
-export async function initProducer(parts: BrokerParts, context: RequestContext, command: pb.InitProducerCommand): Promise<ProducerIdAndEpoch> {
+export async function initProducer(
+  parts: BrokerParts,
+  context: RequestContext,
+  command: pb.InitProducerCommand,
+): Promise<ProducerIdAndEpoch> {
   requireRight(parts, context, needs.initProducerId, "transactionalId", command.transactionalId);
   requireTransactions(parts);
   // `former` is the id and epoch that the producer had so far; undefined for a new instance.

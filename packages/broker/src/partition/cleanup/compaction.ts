@@ -25,7 +25,10 @@ function compactable(replica: Replica, nowMs: number): Compactable {
 }
 
 /** Compaction stops at the last stable offset, and spares records that are younger than min.compaction.lag.ms. */
-function compactionLimits({ producers, highWatermark, settings }: Replica, nowMs: number): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
+function compactionLimits(
+  { producers, highWatermark, settings }: Replica,
+  nowMs: number,
+): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
   return { upTo: producers.stableOffset(highWatermark), minLagMs: settings.minCompactionLagMs, nowMs };
 }
 

@@ -1,7 +1,7 @@
 import type { Log } from "@ottla/log";
 import { ProtocolError } from "@ottla/protocol";
 import type { Leader } from "../leader/leader.ts";
-import { takesNoWrites } from "../errors.ts";
+import { logNotWritable } from "../errors.ts";
 
 /** Deletes the records below `offset` at this replica. If that is the whole log, a new segment is rolled first, so that the file of the active segment can
  * be deleted too. */
@@ -37,7 +37,7 @@ export async function deleteRecords(
   }
   if (offset > log.startOffset) {
     // The producers' state does not match the log while the log is being truncated, or after it has failed.
-    if (!producers.matchesLog) throw takesNoWrites(`delete records of ${name}`, log.failure);
+    if (!producers.matchesLog) throw logNotWritable(`delete records of ${name}`, log.failure);
     // The producers' state must be saved before their batches are deleted.
     await producers.save();
     requireLeading();

@@ -72,7 +72,7 @@ export class Retention {
 /** Deletes a leader's segments that have passed retention.ms or retention.bytes and are below the high watermark.
  * @param isLeading whether the replica still leads
  * @returns the number of deleted segments */
-export async function retainSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
+export async function deleteExpiredSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { log, producers } = replica;
   if (await mayHaveExpired(replica, nowMs)) await producers.save();
   // A batch is deleted only when a producer snapshot covers it. Otherwise the sequence number of its producer would be lost at a restart.

@@ -92,7 +92,7 @@ export class Follower {
     const wasInSync = this.inSync;
     this.#record = record;
     // Consumers whose fetches wait here must read from another replica.
-    if (wasInSync && !this.inSync) this.replica.notify();
+    if (wasInSync && !this.inSync) this.replica.wakeReaders();
     this.#mayRefetch = mayRefetch;
     this.#reportedDamaged = false;
     this.#attachAgainIfDamaged();
@@ -215,7 +215,10 @@ export class Follower {
     if (batchBytes === null) return;
     for (const { header, bytes: batch } of batches(batchBytes)) {
       if (header.leaderEpoch > this.epoch)
-        throw new ProtocolError("CORRUPT_MESSAGE", `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`);
+        throw new ProtocolError(
+          "CORRUPT_MESSAGE",
+          `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`,
+        );
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }

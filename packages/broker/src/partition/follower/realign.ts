@@ -26,7 +26,7 @@ export async function truncateLog(replica: Replica, offset: number, { leader, ep
       { partition: name, leaderEpoch: epoch, highWatermark, toEnd },
       `Truncated the log of ${name} to offset ${toEnd}, below its high watermark ${highWatermark}: committed records are lost here`,
     );
-  replica.boundHighWatermark();
+  replica.clampHighWatermark();
   if (toEnd === fromEnd) return;
   replica.traffic.truncated(fromEnd - toEnd);
   environment.logger.warn(
@@ -49,7 +49,7 @@ export async function resetLog(
   // it is valid.
   if (snapshot !== null && snapshot.offset === offset) await producers.installSnapshot(offset, snapshot.bytes);
   await producers.reloadAfter(environment.clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
-  replica.boundHighWatermark();
+  replica.clampHighWatermark();
   environment.logger.info(
     { partition: name, leader, fromEnd, offset },
     `Emptied the log of ${name}, which begins at offset ${offset} now: its leader no longer has the records or the tombstones that it lacked`,

@@ -58,7 +58,7 @@ export class Acknowledgements {
   }
 
   /** Fails all waiting producers with `error`, but keeps their batches in the queue: if a producer resends one, it may still be acknowledged. */
-  failForNow(error: ProtocolError): void {
+  failWaitersOnly(error: ProtocolError): void {
     this.failWithin(-Infinity, Infinity, error);
   }
 

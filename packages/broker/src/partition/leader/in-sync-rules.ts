@@ -35,7 +35,7 @@ export class InSyncRules {
   /** Whether at least min.insync.replicas members of the ISR accept writes. If so, the members that refuse writes can be removed at once. Otherwise they
    * stay until they lag: removing them would not let anything be committed, and waiting batches are still acknowledged if they accept writes again in
    * time. */
-  enoughTakeWrites(record: pb.PartitionRecord, remotes: ReadonlyMap<number, RemoteReplica>): boolean {
+  enoughAcceptWrites(record: pb.PartitionRecord, remotes: ReadonlyMap<number, RemoteReplica>): boolean {
     const { refusesWrites, environment, settings } = this.#replica;
     const writable = record.isr.filter((nodeId) =>
       nodeId === environment.nodeId ? !refusesWrites : remotes.get(nodeId)?.reported.refusesWrites !== true,
@@ -46,7 +46,12 @@ export class InSyncRules {
   /** Why a member must leave the in-sync set; null when it may stay.
    * @param remote undefined for the leader itself, and for a follower that has not reported in this epoch
    * @param enoughWritable the result of {@link enoughAcceptWrites} */
-  whyLeaving(record: pb.PartitionRecord, nodeId: number, remote: RemoteReplica | undefined, enoughWritable: boolean): LeavingReplica | null {
+  whyLeaving(
+    record: pb.PartitionRecord,
+    nodeId: number,
+    remote: RemoteReplica | undefined,
+    enoughWritable: boolean,
+  ): LeavingReplica | null {
     const { log, highWatermark, environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (nodeId === environment.nodeId) {

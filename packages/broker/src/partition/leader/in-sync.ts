@@ -77,7 +77,7 @@ export class InSync {
   /** Whether it is certain that no other replica has records from `offset` on: each of them has reported, in its current broker epoch, that its log ends
    * there or earlier, and was sent nothing beyond. Reports of detached replicas count too, because in this leader epoch only this leader can send them
    * records. */
-  noOtherHoldsFrom(offset: number): boolean {
+  noOtherReplicaHasRecordsFrom(offset: number): boolean {
     const { nodeId: ownId, peers } = this.#replica.environment;
     return this.#record.replicas.every((nodeId) => {
       if (nodeId === ownId) return true;
@@ -87,7 +87,7 @@ export class InSync {
   }
 
   /** The in-sync followers from which consumers may read `offset`: they have the record there, or get it next. */
-  servingFrom(offset: number): RemoteReplica[] {
+  followersServing(offset: number): RemoteReplica[] {
     return this.#record.isr.flatMap((nodeId) => {
       const remote = this.#remotes.get(nodeId);
       if (remote === undefined || !remote.attached || !remote.servesConsumers) return [];
@@ -103,7 +103,7 @@ export class InSync {
   }
 
   /** The other replicas that are alive or could be elected leader, and may still have records below `offset`. */
-  startingBefore(offset: number): number[] {
+  replicasWithRecordsBefore(offset: number): number[] {
     const { peers, nodeId: ownId } = this.#replica.environment;
     return this.#record.replicas.filter((nodeId) => {
       if (nodeId === ownId) return false;
@@ -119,7 +119,7 @@ export class InSync {
 
   /** Whether one of the replicas of {@link replicasWithRecordsBefore} is attached. */
   someAttachedStartsBefore(offset: number): boolean {
-    return this.startingBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.attached === true);
+    return this.replicasWithRecordsBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.attached === true);
   }
 
   /** Registers a follower to which this leader is about to send the partition.
@@ -172,7 +172,7 @@ export class InSync {
     const { environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;
-    const enoughWritable = this.#rules.enoughTakeWrites(this.#record, this.#remotes);
+    const enoughWritable = this.#rules.enoughAcceptWrites(this.#record, this.#remotes);
     const shouldLeave = this.#record.isr.flatMap(
       (nodeId) => this.#rules.whyLeaving(this.#record, nodeId, this.#remotes.get(nodeId), enoughWritable) ?? [],
     );

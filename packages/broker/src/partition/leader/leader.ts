@@ -15,7 +15,7 @@ import { InSync } from "./in-sync.ts";
 import { committedOffset } from "./in-sync-rules.ts";
 import { InheritedTransactions } from "../producers/inherited-transactions.ts";
 import { isCompacted } from "../cleanup/compaction.ts";
-import { keylessRecord, lostBatch, lowSpace, mayBeReplaced, takesNoWrites, tooFewAfterAppend, tooFewInSync } from "../errors.ts";
+import { keylessRecord, lostBatch, lowSpace, leadershipUncertain, logNotWritable, tooFewAfterAppend, tooFewInSync } from "../errors.ts";
 import type { ReportedLog, RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
 import type { Appended, ProduceOptions } from "../environment.ts";
@@ -61,7 +61,7 @@ export class Leader {
     this.epoch = record.leaderEpoch;
     this.#record = record;
     // If the disk has lost records that were not yet written, the high watermark may be above the log's end.
-    replica.boundHighWatermark();
+    replica.clampHighWatermark();
     this.startOffset = this.#announcedEnd = replica.log.endOffset;
     this.#announcedStart = replica.log.startOffset;
     this.inSync = new InSync(replica, record, this.startOffset);
@@ -94,7 +94,7 @@ export class Leader {
 
   /** Whether the producer's open transaction may have ended without its end marker in this log: see {@link InheritedTransactions}. */
   mayHaveEnded(producerId: number): boolean {
-    return this.inheritedTransactions.isAsked && this.replica.producers.openSince(producerId) >= 0;
+    return this.inheritedTransactions.isAwaitingReply && this.replica.producers.openSince(producerId) >= 0;
   }
 
   /** Applies a new partition record with the same leader epoch. */
@@ -110,8 +110,8 @@ export class Leader {
    * has changed. */
   review(): void {
     if (this.uncertain) {
-      this.#acknowledgements.failForNow(mayBeReplaced(this.replica.name, this.replica.environment.nodeId));
-      this.replica.notify();
+      this.#acknowledgements.failWaitersOnly(leadershipUncertain(this.replica.name, this.replica.environment.nodeId));
+      this.replica.wakeReaders();
     }
     this.inSync.review();
     this.deletions.review();
@@ -136,7 +136,7 @@ export class Leader {
         name,
         recordsWhere(batch, ({ keyLength }) => keyLength < 0),
       );
-    if (!producers.matchesLog) throw takesNoWrites(`append to ${name}`, log.failure);
+    if (!producers.matchesLog) throw logNotWritable(`append to ${name}`, log.failure);
     const original = producers.check(header, refusedBefore);
     if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
     producers.requireTransaction(header, transaction);
@@ -146,7 +146,8 @@ export class Leader {
       this.#warnIfExpired(times.latest, nowMs);
     }
     this.#requireSpace();
-    if (acks === -1 && this.#hasTooFewInSync) throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
+    if (acks === -1 && this.#hasTooFewInSync)
+      throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
     // The end marker of the producer's previous transaction is missing if it was lost, or if that transaction wrote nothing here. It is written now,
     // because the number of an open transaction is that of the last end marker plus one.
     if (producers.missesEndMarker(header, transaction))
@@ -164,7 +165,7 @@ export class Leader {
    * @throws ProtocolError KAFKA_STORAGE_ERROR, LogFailedError */
   endTransaction(marker: TransactionEnd, timeoutMs: number, nowMs: number): Promise<ProtocolError | null> {
     const { log, producers, highWatermark, name } = this.replica;
-    if (!producers.matchesLog) throw takesNoWrites(`end a transaction in ${name}`, log.failure);
+    if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
     const markerOffset = producers.endMarkerOffset(marker);
     if (markerOffset >= 0) return this.#acknowledgements.resent(markerOffset + 1, -1, timeoutMs, highWatermark);
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
@@ -227,7 +228,11 @@ export class Leader {
 
   /** Invariant P17: answers a duplicate of a batch that was appended before. The duplicate waits like the original, and is acknowledged only while enough
    * replicas are in sync (invariant P15). */
-  #acknowledgeDuplicate(original: { baseOffset: number; lastOffset: number; appendTimeMs: number }, acks: number, timeoutMs: number): Appended {
+  #acknowledgeDuplicate(
+    original: { baseOffset: number; lastOffset: number; appendTimeMs: number },
+    acks: number,
+    timeoutMs: number,
+  ): Appended {
     const { baseOffset, lastOffset, appendTimeMs } = original;
     const { highWatermark, heldOffset, log, name } = this.replica;
     if (log.isLost(baseOffset)) throw lostBatch(name, baseOffset, lastOffset + 1);

@@ -28,7 +28,7 @@ export class RecordDeletions {
   }
 
   /** The log start offset that the followers are told to adopt. */
-  get followersStart(): number {
+  get followerLogStartOffset(): number {
     return Math.max(this.#announced, this.#replica.log.startOffset);
   }
 
@@ -51,7 +51,7 @@ export class RecordDeletions {
    * @returns null on success; an error after the timeout, or if the leader fails the wait */
   whenDeletedEverywhere(offset: number, timeoutMs: number): Promise<ProtocolError | null> {
     return this.#waitUntil(
-      () => this.#replica.log.durableStart >= offset && this.#inSync.startingBefore(offset).length === 0,
+      () => this.#replica.log.durableStart >= offset && this.#inSync.replicasWithRecordsBefore(offset).length === 0,
       Math.max(0, timeoutMs),
       () => this.#timedOut(offset),
     );
@@ -83,7 +83,7 @@ export class RecordDeletions {
   }
 
   #timedOut(offset: number): ProtocolError {
-    const behind = this.#inSync.startingBefore(offset);
+    const behind = this.#inSync.replicasWithRecordsBefore(offset);
     return new ProtocolError(
       "REQUEST_TIMED_OUT",
       `The records of ${this.#replica.name} below offset ${offset} are deleted at its leader, but not yet at brokers ${behind.join(", ")}: delete them again once those brokers are in sync or no longer hold the partition`,

@@ -13,7 +13,7 @@ export class InheritedTransactions {
   }
 
   /** Whether the controllers were asked and have not replied yet. */
-  get isAsked(): boolean {
+  get isAwaitingReply(): boolean {
     return this.#isAwaitingReply;
   }
 

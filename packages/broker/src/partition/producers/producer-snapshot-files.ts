@@ -76,7 +76,8 @@ export class ProducerSnapshotFiles {
   async installSnapshot(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await this.#writing?.catch(() => {});
     const found = decodeProducerSnapshot(bytes, this.#limit);
-    if (found.offset !== offset) throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
+    if (found.offset !== offset)
+      throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
     await this.#disk.makeDirectory(log.directory);
     await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
   }

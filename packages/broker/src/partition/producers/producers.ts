@@ -151,7 +151,9 @@ export class Producers {
     const state = this.#states.get(producerId);
     const lastEnded = state?.epoch === producerEpoch ? (state.ended?.number ?? 0) : 0;
     if (transaction === null || transaction <= lastEnded)
-      throw invalidTransactionState(`The transaction of producer ${producerId} ended before this batch arrived: the batch was not appended`);
+      throw invalidTransactionState(
+        `The transaction of producer ${producerId} ended before this batch arrived: the batch was not appended`,
+      );
     // The first transaction of an epoch begins with sequence 0. If the partition has lost that part, it must not accept the rest: the transaction would
     // be incomplete.
     if (state === undefined && transaction === 1 && baseSequence > 0) throw outOfOrder(header, "as the first of its first transaction", 0);

@@ -129,7 +129,8 @@ export class LeaderLink {
     let at = 0;
     for (const part of parts) {
       const end = at + part.sizeBytes;
-      if (end > body.length) throw new ProtocolError("INVALID_REQUEST", `A data frame declares at least ${end} bytes, but has only ${body.length}`);
+      if (end > body.length)
+        throw new ProtocolError("INVALID_REQUEST", `A data frame declares at least ${end} bytes, but has only ${body.length}`);
       const bytes = body.subarray(at, end);
       this.#passTo(part, (follower) => {
         follower.append(part, bytes, nowMs);

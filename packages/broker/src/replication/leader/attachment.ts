@@ -135,8 +135,8 @@ export class Attachment implements FollowerStream {
   watermark(): pb.Watermark | null {
     const { replica, deletions } = this.leader;
     const { highWatermark } = replica;
-    if (highWatermark === this.#sentHighWatermark && deletions.followersStart === this.#sentStart) return null;
-    this.noteSent();
+    if (highWatermark === this.#sentHighWatermark && deletions.followerLogStartOffset === this.#sentStart) return null;
+    this.markWatermarksSent();
     return {
       topicId: this.#topicId,
       partition: replica.index,
@@ -147,9 +147,9 @@ export class Attachment implements FollowerStream {
   }
 
   /** Call this when the current high watermark and log start offset are sent to the follower. */
-  noteSent(): void {
+  markWatermarksSent(): void {
     this.#sentHighWatermark = this.leader.replica.highWatermark;
-    this.#sentStart = this.leader.deletions.followersStart;
+    this.#sentStart = this.leader.deletions.followerLogStartOffset;
   }
 
   /** Whether the first batch in these bytes begins at another offset than `nextOffset`. */
@@ -182,7 +182,7 @@ export class Attachment implements FollowerStream {
 
   #part(sizeBytes: number, chunkAt: number, chunkOf: number): pb.DataPart {
     const { replica, epoch } = this.leader;
-    this.noteSent();
+    this.markWatermarksSent();
     return {
       topicId: this.#topicId,
       partition: replica.index,

@@ -42,7 +42,7 @@ export class CatchUpLimits {
       if (bytesPerSecond !== null) limits.push({ throttle, bytesPerSecond });
     };
     add(this.#reassignmentThrottle, addingRate > 0 && adding.includes(this.#nodeId) ? addingRate : null);
-    add(this.#rates.leading, this.#rates.ofLeader(leader));
+    add(this.#rates.leaderThrottle, this.#rates.ofLeader(leader));
     add(this.#followerThrottle, this.#rates.ofFollower(leader, this.#nodeId));
     return limits;
   }

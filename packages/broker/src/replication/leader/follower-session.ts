@@ -8,7 +8,7 @@ import { Attachment } from "./attachment.ts";
 import { LogRepair } from "./log-repair.ts";
 import { CatchUpLimits } from "./catch-up-limits.ts";
 import { EarlyAttaches } from "./early-attaches.ts";
-import { offerGap } from "./gaps.ts";
+import { buildGapMessage } from "./gaps.ts";
 import { Sender } from "./sender.ts";
 import type { ThrottledRates } from "./throttled-rates.ts";
 
@@ -152,7 +152,7 @@ export class FollowerSession {
       offset,
       startAnew,
       highWatermark,
-      logStartOffset: leader.deletions.followersStart,
+      logStartOffset: leader.deletions.followerLogStartOffset,
       outOfSync,
       tombstonesRemovedTo,
     };
@@ -172,7 +172,7 @@ export class FollowerSession {
     });
     remote.servesConsumers = request.servesConsumers;
     const attachment = new Attachment(key, topicId, leader, remote, offset, this.#sender);
-    attachment.noteSent();
+    attachment.markWatermarksSent();
     this.#attachments.set(key, attachment);
     leader.addStream(attachment);
     leader.deletions.review();
@@ -196,7 +196,7 @@ export class FollowerSession {
         this.#stopAndRefuse(attachment, refusal);
       } else if (attachment.hasMore) this.#sender.ready(attachment);
     }
-    this.#sender.taken(framesTaken);
+    this.#sender.onFramesAcknowledged(framesTaken);
   }
 
   /** Puts records that the follower has sent into this broker's damaged log. */
@@ -215,7 +215,7 @@ export class FollowerSession {
   /** Called when the next records of a partition cannot be read, because the log has lost them or the disk fails. */
   async #handleReadFailure(attachment: Attachment, error: unknown): Promise<void> {
     try {
-      const gap = await offerGap(attachment, error);
+      const gap = await buildGapMessage(attachment, error);
       if (!this.#isAttached(attachment)) return;
       if (gap === null) return this.#stopAndRefuse(attachment, error);
       this.#stop(attachment);

@@ -7,14 +7,14 @@ import type { Attachment } from "./attachment.ts";
  * @param error why the offsets could not be read
  * @returns null if the offsets are not lost, and only this read has failed
  * @throws ProtocolError that names the offsets, while another replica may have them */
-export async function offerGap({ leader, nextOffset }: Attachment, error: unknown): Promise<pb.ReplicationGap | null> {
+export async function buildGapMessage({ leader, nextOffset }: Attachment, error: unknown): Promise<pb.ReplicationGap | null> {
   const { replica, epoch: leaderEpoch, inSync } = leader;
   const { log, topicId, index: partition, environment, name } = replica;
   if (error instanceof LogDamagedError) {
     // A leader with a damaged log leaves the in-sync set when another replica can lead.
     inSync.review();
     if (log.damagedRanges.some(({ from, until }) => from <= nextOffset && nextOffset < until)) {
-      if (!inSync.noOtherHoldsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);
+      if (!inSync.noOtherReplicaHasRecordsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);
       await log.markLost(nextOffset);
       leader.failLostBatches(nextOffset, error.until);
       environment.logger.error(

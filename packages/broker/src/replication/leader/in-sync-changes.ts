@@ -81,5 +81,11 @@ function settle(proposal: InSyncProposal, altered: pb.AlteredPartition | undefin
   if (altered.errorCode !== 0) proposal.settle(new ProtocolError(errorName(altered.errorCode), altered.errorMessage));
   // Every change of a partition raises its partition epoch, so a higher one means that the proposal was committed.
   else if (altered.partitionEpoch > proposal.partitionEpoch) proposal.settle(null);
-  else proposal.settle(new ProtocolError("INVALID_REQUEST", "The controllers accepted the proposal without changing the partition, so no new partition record will follow"));
+  else
+    proposal.settle(
+      new ProtocolError(
+        "INVALID_REQUEST",
+        "The controllers accepted the proposal without changing the partition, so no new partition record will follow",
+      ),
+    );
 }

@@ -35,7 +35,14 @@ export class LogRepair {
     const { from: fromOffset, until } = wanted;
     const untilOffset = Math.min(until, endOffset);
     const { compactedTo } = replica.log;
-    this.#sendRequest({ topicId: uuidToBytes(replica.topicId), partition: replica.index, leaderEpoch, fromOffset, untilOffset, compactedTo });
+    this.#sendRequest({
+      topicId: uuidToBytes(replica.topicId),
+      partition: replica.index,
+      leaderEpoch,
+      fromOffset,
+      untilOffset,
+      compactedTo,
+    });
     return true;
   }
 

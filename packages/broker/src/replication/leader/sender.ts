@@ -78,7 +78,7 @@ export class Sender implements AttachmentOwner {
   }
 
   /** Call this with the number of data frames that the follower has acknowledged. It acknowledges them when it has memory for more. */
-  taken(frames: number): void {
+  onFramesAcknowledged(frames: number): void {
     this.#framesAcknowledged = Math.max(this.#framesAcknowledged, frames);
     this.#sendFrames();
   }

@@ -39,7 +39,7 @@ export interface ThrottledRatesOptions {
 /** Kafka's replication throttles, which limit replicas that are not in sync: a rate for each leader, and one for each follower. */
 export class ThrottledRates {
   /** Limits what this broker sends as a leader, to all its followers together. */
-  readonly leading: Throttle;
+  readonly leaderThrottle: Throttle;
   readonly #options: ThrottledRatesOptions;
   /** The index (version) of the metadata image for which the maps below are valid. */
   #index = -1;
@@ -49,7 +49,7 @@ export class ThrottledRates {
 
   constructor(options: ThrottledRatesOptions) {
     this.#options = options;
-    this.leading = new Throttle(options.clock);
+    this.leaderThrottle = new Throttle(options.clock);
   }
 
   /** Bytes per second that this broker may send for the partition, null for no limit. */

@@ -80,7 +80,10 @@ function toWire({ principal, operation, resourceType, resource, prefixed = false
 function fromWire({ operation, resourceType, ...acl }: pb.Acl): Required<Acl> {
   const [operationName, typeName] = [operationNames.get(operation), typeNames.get(resourceType)];
   if (operationName === undefined || typeName === undefined)
-    throw new ProtocolError("UNSUPPORTED_VERSION", "An ACL has an operation or resource type that this client does not know; upgrade the client");
+    throw new ProtocolError(
+      "UNSUPPORTED_VERSION",
+      "An ACL has an operation or resource type that this client does not know; upgrade the client",
+    );
   return { ...acl, operation: operationName, resourceType: typeName };
 }
 

@@ -2,7 +2,7 @@ import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
-import { byPlace, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
+import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupDescription, PartitionLag, PartitionOwner } from "./api.ts";
 import { findCaughtUp } from "./caught-up.ts";
 import { describeGroups } from "./groups.ts";
@@ -35,7 +35,7 @@ export async function groupLag(cluster: Cluster, groups: readonly string[], ages
       }
   const order = new Map(groups.map((group, at) => [group, at]));
   const sorted = [...positions.values()].sort(
-    (one, other) => (order.get(one.group) ?? 0) - (order.get(other.group) ?? 0) || byPlace(one, other),
+    (one, other) => (order.get(one.group) ?? 0) - (order.get(other.group) ?? 0) || byTopicAndPartition(one, other),
   );
   return await withLag(cluster, sorted, ages, limits);
 }
@@ -93,7 +93,10 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
     const rows = positions.map((position) => {
       const partitionKey = `${position.topic}-${position.partition}`;
       const end = ends.get(partitionKey) ?? null;
-      const lag = end === null || position.committed === null ? null : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
+      const lag =
+        end === null || position.committed === null
+          ? null
+          : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
       return { ...position, end, lag };
     });
     // For each row with a lag, a request for its first unread record, whose timestamp gives the lag in time. `atOffset` overrides `timestamp`.

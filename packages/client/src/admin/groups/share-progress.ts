@@ -4,7 +4,7 @@ import { LATEST, listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartitionOffset } from "../../consumer/api.ts";
 import { requireSuccess } from "../results.ts";
-import { byPlace, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
+import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { ShareProgress } from "./api.ts";
 
 /** Returns the progress of share groups in each partition, including the live counters of the partition leaders. */
@@ -34,7 +34,12 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
     return topic === undefined || one.startOffset < 0 ? [] : { ...one, topic };
   });
   return withTopics(cluster, "describe the share group on", started, limits, async (topics) => {
-    const requests = started.map((one) => ({ topic: resolvedTopic(topics, one.topic), partition: one.partition, timestamp: LATEST, stored: one }));
+    const requests = started.map((one) => ({
+      topic: resolvedTopic(topics, one.topic),
+      partition: one.partition,
+      timestamp: LATEST,
+      stored: one,
+    }));
     const oldestRequests = requests.map((request) => ({ ...request, atOffset: request.stored.startOffset }));
     // The end offsets (isolation 0, read_uncommitted), the first unfinished records (isolation 1, read_committed), and the leaders' counters.
     const [ends, oldest, activities] = await Promise.all([
@@ -59,7 +64,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
         const oldestMs = left === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
         return { group, topic: topic.name, partition, start: stored.startOffset, end, left, taken, waiting, oldestMs, repeated, givenUp };
       })
-      .toSorted(byPlace);
+      .toSorted(byTopicAndPartition);
   });
 }
 

@@ -9,7 +9,7 @@ import { resolvedTopic, withTopics } from "./resolve.ts";
 const specialTimestamps = { earliest: EARLIEST, latest: LATEST, max: MAX_TIMESTAMP };
 
 /** Implements `Admin.listOffsets`: resolves the topic names, and asks the partition leaders for the offsets. */
-export function listedOffsets(
+export function listPartitionOffsets(
   cluster: Cluster,
   queries: readonly OffsetQuery[],
   isolation: Isolation,

@@ -75,7 +75,7 @@ export async function topicNames(cluster: Cluster, ids: readonly Uuid[], limits:
 }
 
 /** Sorts partitions by the names of their topics, then by their numbers. */
-export function byPlace(one: TopicPartition, other: TopicPartition): number {
+export function byTopicAndPartition(one: TopicPartition, other: TopicPartition): number {
   if (one.topic === other.topic) return one.partition - other.partition;
   return one.topic < other.topic ? -1 : 1;
 }

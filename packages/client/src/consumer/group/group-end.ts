@@ -12,15 +12,15 @@ import type { GroupSettings } from "./settings.ts";
 const LOG_INTERVAL_MS = 60_000;
 const deletedTopicErrors: ReadonlySet<ErrorName | undefined> = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"]);
 
-export interface GroupEndOptions extends AssignmentOptions {
+export interface GroupEndDetectorOptions extends AssignmentOptions {
   readonly commits: Commits;
   readonly group: GroupSettings;
   readonly partitions: Partitions;
 }
 
 /** Decides when a group member with the option `until: "end"` stops: once the whole group has processed all records that existed when this member began. */
-export class GroupEnd {
-  readonly #options: GroupEndOptions;
+export class GroupEndDetector {
+  readonly #options: GroupEndDetectorOptions;
   /** The end offsets that the group has not committed yet; null before {@link begin}. */
   #pendingEnds: Map<Partition, number> | null = null;
   #unwatchers: (() => void)[] = [];
@@ -29,7 +29,7 @@ export class GroupEnd {
   #remaining = "";
   #remainingSinceMs = 0;
 
-  constructor(options: GroupEndOptions) {
+  constructor(options: GroupEndDetectorOptions) {
     this.#options = options;
     options.signal.addEventListener("abort", () => this.#unwatch(), { once: true });
   }

@@ -6,12 +6,12 @@ import type { TopicPartition } from "../api.ts";
 import type { Cursor } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import { Partitions } from "../partitions.ts";
-import { GroupEnd } from "./group-end.ts";
+import { GroupEndDetector } from "./group-end.ts";
 import { Handover, type HandoverOptions } from "./handover.ts";
 import { Member } from "./member.ts";
-import { MissingWatch } from "./missing-watch.ts";
+import { MissingTopicsWatch } from "./missing-watch.ts";
 import { ProgressWatch } from "./progress-watch.ts";
-import { WaitingWatch } from "./waiting-watch.ts";
+import { NoPartitionsWatch } from "./waiting-watch.ts";
 
 /** How long a consumer that leaves its group waits for the record that is being processed. After this time the other members get its partitions anyway. */
 const LAST_RECORD_TIMEOUT_MS = 30_000;
@@ -30,10 +30,10 @@ export class GroupPartitions implements PartitionSource {
   readonly #handover: Handover;
   readonly #progressWatch: ProgressWatch;
   /** null unless the consumer has the option `until: "end"`. */
-  readonly #endDetector: GroupEnd | null;
+  readonly #endDetector: GroupEndDetector | null;
   /** null with `until: "end"`, where a missing topic is an error. */
-  readonly #missingTopicsWatch: MissingWatch | null;
-  readonly #noPartitionsWatch: WaitingWatch;
+  readonly #missingTopicsWatch: MissingTopicsWatch | null;
+  readonly #noPartitionsWatch: NoPartitionsWatch;
   /** Settles when the consumer has left the group because no loop or `run` read from it. */
   #leavingWhileIdle: Promise<void> = Promise.resolve();
   #started: Promise<void> | null = null;
@@ -50,7 +50,7 @@ export class GroupPartitions implements PartitionSource {
       cluster,
       settings: group,
       onAssignment: (topics) => {
-        if (!this.#isLeaving) this.#handover.begin(topics);
+        if (!this.#isLeaving) this.#handover.reconcile(topics);
       },
       onLost: (reason) => this.#onLost(reason),
       onRefused: (reason) => this.#onRefused(reason),
@@ -59,10 +59,10 @@ export class GroupPartitions implements PartitionSource {
     this.#handover = new Handover({ ...options, partitions: this.partitions, member: this.#member, onReady });
     const { clock } = cluster.host;
     const { partitions } = this;
-    this.#progressWatch = new ProgressWatch({ clock, logger: cluster.logger, group, partitions, onUnread: () => this.#leaveWhileIdle() });
-    this.#endDetector = options.settings.untilEnd ? new GroupEnd({ ...options, partitions }) : null;
-    this.#missingTopicsWatch = options.settings.untilEnd ? null : new MissingWatch(cluster, group, signal);
-    this.#noPartitionsWatch = new WaitingWatch(cluster, group, () => partitions.all.length === 0, signal);
+    this.#progressWatch = new ProgressWatch({ clock, logger: cluster.logger, group, partitions, onNoReader: () => this.#leaveWhileIdle() });
+    this.#endDetector = options.settings.untilEnd ? new GroupEndDetector({ ...options, partitions }) : null;
+    this.#missingTopicsWatch = options.settings.untilEnd ? null : new MissingTopicsWatch(cluster, group, signal);
+    this.#noPartitionsWatch = new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal);
     commits.committer = this.#member;
     const stopListening = cluster.metadata.onChange(() => this.partitions.leadersMayHaveMoved());
     signal.addEventListener("abort", stopListening, { once: true });
@@ -90,7 +90,7 @@ export class GroupPartitions implements PartitionSource {
         if (cursor !== null || this.#endDetector === null || ended.signal.aborted) return cursor;
         // Other members may still be reading, or die and leave their partitions to this consumer.
         if (await this.#endDetector.isReached(ended.signal)) return null;
-        if (this.partitions.finished && !ended.signal.aborted) await this.partitions.woken(END_CHECK_INTERVAL_MS);
+        if (this.partitions.finished && !ended.signal.aborted) await this.partitions.waitForWake(END_CHECK_INTERVAL_MS);
       }
     } catch (error) {
       if (ended.signal.aborted) return null;
@@ -101,8 +101,8 @@ export class GroupPartitions implements PartitionSource {
   }
 
   /** Called when a loop or `run` begins and ends. */
-  setRead(isActive: boolean): void {
-    this.#progressWatch.isRead = isActive;
+  setReaderActive(isActive: boolean): void {
+    this.#progressWatch.isReaderActive = isActive;
   }
 
   /** See {@link Member.id}. */
@@ -115,9 +115,9 @@ export class GroupPartitions implements PartitionSource {
     this.#member.takeOver(transactionalId);
   }
 
-  /** See {@link Member.confirm}. */
-  confirm(): Promise<void> {
-    return this.#member.confirm();
+  /** See {@link Member.confirmMembership}. */
+  confirmMembership(): Promise<void> {
+    return this.#member.confirmMembership();
   }
 
   /** See {@link Member.tasks}. */
@@ -148,7 +148,7 @@ export class GroupPartitions implements PartitionSource {
       this.#member.join();
       // The session of a killed process with the same instance id may outlast `requestTimeoutMs`. The member decides when it has waited long enough.
       const extendOrRethrow = (error: unknown): void => {
-        if (!limit.signal.aborted || signal.aborted || !this.#member.waitsForInstance) throw error;
+        if (!limit.signal.aborted || signal.aborted || !this.#member.waitsForInstanceId) throw error;
         limit = newLimit();
       };
       for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
@@ -160,7 +160,7 @@ export class GroupPartitions implements PartitionSource {
       if (!limit.signal.aborted || signal.aborted) throw error;
       const why = cluster.connectionErrors ?? messageOf(this.#member.failure ?? error);
       this.#member.stop();
-      this.#handover.lose();
+      this.#handover.dropAll();
       const within = `within ${cluster.requestTimeoutMs} ms (requestTimeoutMs)`;
       throw new GroupError("REQUEST_TIMED_OUT", group.group, `Cannot join group "${group.group}" ${within}: ${why}`, error);
     } finally {
@@ -171,7 +171,7 @@ export class GroupPartitions implements PartitionSource {
 
   #onLost(reason: ProtocolError): void {
     const { cluster, group } = this.#options;
-    const count = this.#handover.lose();
+    const count = this.#handover.dropAll();
     if (count === 0) return;
     const what = `group "${group.group}" took ${count} partition${count === 1 ? "" : "s"} from this consumer, which will rejoin: ${reason.message}`;
     cluster.logger.error({ group: group.group, partitions: count, error: reason.message }, what);
@@ -182,7 +182,7 @@ export class GroupPartitions implements PartitionSource {
     this.#progressWatch.stop();
     this.#missingTopicsWatch?.stop();
     this.#noPartitionsWatch.stop();
-    this.#handover.lose();
+    this.#handover.dropAll();
     // The error goes to `start` if that is waiting for the join, and otherwise to the reader.
     if (this.#joining === null) this.partitions.setFailure(reason);
     else this.#joining.refused(reason);
@@ -207,7 +207,8 @@ export class GroupPartitions implements PartitionSource {
       await this.#handover.releaseAll(LAST_RECORD_TIMEOUT_MS).catch(() => {}); // rejects only if the group took the partitions, which `onLost` has reported
       await this.#member.leave();
     } catch (error) {
-      const what = "cannot notify the cluster that the consumer leaves its group; other members get its partitions when its session expires";
+      const what =
+        "cannot notify the cluster that the consumer leaves its group; other members get its partitions when its session expires";
       cluster.logger.warn({ group: group.group, error: messageOf(error) }, what);
     } finally {
       this.#isLeaving = false;

@@ -26,7 +26,7 @@ export class GroupTopics {
   }
 
   /** Records which partitions exist before the consumer joins: partitions that are added later hold only new records. */
-  async noteFormer({ group, names, pattern }: GroupSettings, signal: AbortSignal): Promise<void> {
+  async recordStateBeforeJoin({ group, names, pattern }: GroupSettings, signal: AbortSignal): Promise<void> {
     if (this.#partitionCountsAtJoin !== null) return;
     const value = { group, partitions: [] };
     const { offsets } = await this.#cluster.call("fetchOffsets", { case: "fetchOffsets", value }, { signal });
@@ -71,7 +71,7 @@ export class GroupTopics {
   }
 
   /** Stops watching all topics except those in `ids`. */
-  keep(ids: ReadonlySet<Uuid>): void {
+  unwatchAllExcept(ids: ReadonlySet<Uuid>): void {
     for (const [id, unwatch] of this.#watched) {
       if (ids.has(id)) continue;
       unwatch();

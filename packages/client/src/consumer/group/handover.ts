@@ -52,11 +52,11 @@ export class Handover {
 
   /** Called before the consumer joins its group. */
   async prepare(signal: AbortSignal): Promise<void> {
-    if (this.#options.settings.offsetReset === "latest") await this.#topics.noteFormer(this.#options.group, signal);
+    if (this.#options.settings.offsetReset === "latest") await this.#topics.recordStateBeforeJoin(this.#options.group, signal);
   }
 
   /** Starts to release and add partitions until the consumer holds exactly those in `topics`. */
-  begin(topics: readonly pb.TopicPartitions[]): void {
+  reconcile(topics: readonly pb.TopicPartitions[]): void {
     const { member } = this.#options;
     const { signal } = this.#membership;
     this.#held.setTarget(topics);
@@ -71,7 +71,7 @@ export class Handover {
 
   /** Drops all partitions, because the cluster gives them to others without waiting for this consumer.
    * @returns how many there were */
-  lose(): number {
+  dropAll(): number {
     const { partitions } = this.#options;
     this.stop();
     const lost = partitions.all;
@@ -142,7 +142,7 @@ export class Handover {
   async #finishRecords(leaving: readonly Partition[], signal: AbortSignal): Promise<void> {
     const { cluster, group } = this.#options;
     const limit = deadline(cluster.host.clock, group.rebalanceTimeoutMs / 2, "Finishing the last records", signal);
-    for (const partition of leaving) partition.leave();
+    for (const partition of leaving) partition.revoke();
     try {
       await waitUntilIdle(leaving, limit.signal);
     } catch {
@@ -165,7 +165,7 @@ export class Handover {
     const added = [...found.values()];
     // Nothing is fetched or delivered until `onAssigned` has run, which may seek.
     for (const partition of added) partition.suspended = true;
-    await commits.update(added, { signal });
+    await commits.refreshCommitted(added, { signal });
     for (const [one, partition] of found) one.partition = partition;
     partitions.add(added);
     const findNew = (some: readonly Partition[]) => this.#topics.findNew(some, this.#options.settings.isolation, signal);
@@ -232,11 +232,11 @@ export class Handover {
 
   #forget(held: readonly HeldPartition[]): void {
     this.#held.remove(held);
-    this.#topics.keep(new Set(this.#held.all.map(({ id }) => id)));
+    this.#topics.unwatchAllExcept(new Set(this.#held.all.map(({ id }) => id)));
   }
 
   #reportHeld(): void {
-    this.#options.member.report(this.#held.toTopics());
+    this.#options.member.reportHeld(this.#held.toTopics());
   }
 }
 

@@ -2,7 +2,7 @@ import type { pb } from "@ottla/protocol";
 import type { GroupSettings } from "./settings.ts";
 
 /** The member epochs with a special meaning (KIP-848). */
-export const JOINS = 0;
+export const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
 /** Sent by a static member, which keeps its partitions until it rejoins or its session expires. */
 const TEMPORARY_LEAVE_EPOCH = -2;
@@ -49,12 +49,12 @@ export class HeartbeatRequests {
   }
 
   /** Whether heartbeats name the assignor "tasks", which older clusters do not know. */
-  get asksForTasks(): boolean {
+  get usesTaskAssignor(): boolean {
     return this.#tasks !== undefined && !this.#isTaskAssignorUnsupported;
   }
 
   /** Called when the cluster does not know the assignor "tasks": heartbeats name the configured assignor from now on. */
-  stopAskingForTasks(): void {
+  disableTaskAssignor(): void {
     this.#isTaskAssignorUnsupported = true;
   }
 
@@ -68,8 +68,8 @@ export class HeartbeatRequests {
    * @param waitMs how long the broker may wait for a new assignment before it answers */
   next(memberId: string, memberEpoch: number, waitMs: number, isFull: boolean): HeartbeatRequest {
     const { names, pattern, rebalanceTimeoutMs } = this.#settings;
-    const assignor = this.asksForTasks ? "tasks" : this.#settings.assignor;
-    const held = { topics: memberEpoch === JOINS ? [] : [...this.#held] };
+    const assignor = this.usesTaskAssignor ? "tasks" : this.#settings.assignor;
+    const held = { topics: memberEpoch === JOIN_EPOCH ? [] : [...this.#held] };
     const subscription = { topics: [...names], pattern, assignor };
     const allFields = { rebalanceTimeoutMs, subscription, held, takesOver: this.takesOver, tasks: this.#tasks };
     const changedFields = { ...(this.#heldChanged && { held }), ...(this.#tasksChanged && { tasks: this.#tasks }) };
@@ -79,7 +79,7 @@ export class HeartbeatRequests {
   }
 
   /** Builds the heartbeat that leaves the group. A static member leaves only temporarily, unless its option `returns` is false. */
-  leaving(memberId: string): HeartbeatRequest {
+  leaveRequest(memberId: string): HeartbeatRequest {
     const { instanceId, returns } = this.#settings;
     return this.#request(memberId, { memberEpoch: instanceId === undefined || !returns ? LEAVE_EPOCH : TEMPORARY_LEAVE_EPOCH });
   }
@@ -87,7 +87,7 @@ export class HeartbeatRequests {
   #request(memberId: string, fields: Partial<pb.ConsumerHeartbeatCall>): HeartbeatRequest {
     const { group, instanceId, rack, disconnectTimeoutMs } = this.#settings;
     const defaults = {
-      memberEpoch: JOINS,
+      memberEpoch: JOIN_EPOCH,
       rebalanceTimeoutMs: 0,
       subscription: undefined,
       held: undefined,

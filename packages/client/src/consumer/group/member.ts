@@ -6,7 +6,7 @@ import type { Cluster } from "../../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../../connection/pending-requests.ts";
 import { GroupError } from "../../errors.ts";
 import type { Committer } from "../commits.ts";
-import { HeartbeatRequests, JOINS } from "./heartbeat-requests.ts";
+import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const RETRY = { firstMs: 50, maxMs: 1_000 };
@@ -43,7 +43,7 @@ export class Member implements Committer {
   readonly #options: MemberOptions;
   readonly #requests: HeartbeatRequests;
   #id: string;
-  #epoch = JOINS;
+  #epoch = JOIN_EPOCH;
   #busy = false;
   #intervalMs = MAX_WAIT_MS;
   /** Ends the heartbeats; null while there are none. */
@@ -58,7 +58,7 @@ export class Member implements Committer {
   /** How many times in a row the cluster has refused the instance id, because a former process still holds it. */
   #instanceRefusals = 0;
   /** How often the group has removed this member. */
-  losses = 0;
+  removalCount = 0;
   /** The last heartbeat error; cleared by the next successful heartbeat. */
   failure: unknown = null;
 
@@ -69,13 +69,13 @@ export class Member implements Committer {
   }
 
   /** Whether the member waits until the session of a former process with the same instance id has expired. */
-  get waitsForInstance(): boolean {
+  get waitsForInstanceId(): boolean {
     return this.#instanceRefusals > 0;
   }
 
   /** Resolves at once if the cluster has confirmed the membership recently. After a pause of the process it waits for the next answer.
    * @throws GroupError when this is no longer a member */
-  async confirm(): Promise<void> {
+  async confirmMembership(): Promise<void> {
     // `identity` is called because it throws once this is no longer a member.
     while (this.identity() && this.#sinceConfirmedMs > MAX_UNCONFIRMED_INTERVALS * this.#intervalMs) {
       this.#isConfirming = true;
@@ -100,7 +100,7 @@ export class Member implements Committer {
    * @param transactionalId the transactional id of this process; empty without one */
   takeOver(transactionalId: string): void {
     // Only a member that has not joined yet needs to replace the former process.
-    this.#requests.takesOver = this.#epoch === JOINS;
+    this.#requests.takesOver = this.#epoch === JOIN_EPOCH;
     this.#requests.transactionalId = transactionalId;
   }
 
@@ -111,7 +111,7 @@ export class Member implements Committer {
   }
 
   /** Tells the cluster which partitions the member holds. Partitions that are no longer listed may be reassigned at once. */
-  report(held: readonly pb.TopicPartitions[]): void {
+  reportHeld(held: readonly pb.TopicPartitions[]): void {
     this.#requests.held = held;
     this.#wake();
   }
@@ -129,7 +129,7 @@ export class Member implements Committer {
     throw new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit for group "${group}": ${why}`, this.failure);
   }
 
-  async epochAfter(epoch: number, signal: AbortSignal): Promise<void> {
+  async waitForEpochChange(epoch: number, signal: AbortSignal): Promise<void> {
     while (this.#epoch === epoch) await abortable(this.#nextAnswer(), signal);
   }
 
@@ -139,7 +139,7 @@ export class Member implements Committer {
     if (this.#heartbeats === null) return;
     this.stop();
     try {
-      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaving(this.#id), { timeoutMs: LEAVE_TIMEOUT_MS });
+      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaveRequest(this.#id), { timeoutMs: LEAVE_TIMEOUT_MS });
     } catch (error) {
       if (!(error instanceof ProtocolError) || !removedErrors.has(error.error)) throw error;
     }
@@ -151,7 +151,7 @@ export class Member implements Committer {
     this.#heartbeats = null;
     this.#requests.clearHeld();
     this.#instanceRefusals = 0;
-    this.#setEpoch(JOINS);
+    this.#setEpoch(JOIN_EPOCH);
     this.#wake();
   }
 
@@ -180,15 +180,15 @@ export class Member implements Committer {
         // A broker that has not noticed the broken connection may still hold the last heartbeat, and answer it with an assignment that is then lost.
         repeatAtMs = clock.monotonicMs() + 2 * MAX_WAIT_MS;
         this.failure = error;
-        if (error instanceof ProtocolError && removedErrors.has(error.error) && this.#epoch !== JOINS) this.#onRemoved(error);
+        if (error instanceof ProtocolError && removedErrors.has(error.error) && this.#epoch !== JOIN_EPOCH) this.#onRemoved(error);
         else if (error instanceof ProtocolError && error.error === "UNRELEASED_INSTANCE_ID") {
           // The former process may just be leaving, which is not worth a line in the log.
           if (++this.#instanceRefusals === 2) this.#logInstanceInUse();
           refusedSinceMs ??= startedMs;
           if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#giveUp(error);
           await this.#pause(INSTANCE_RETRY_MS, signal);
-        } else if (error instanceof ProtocolError && error.error === "UNSUPPORTED_ASSIGNOR" && this.#requests.asksForTasks) {
-          this.#requests.stopAskingForTasks();
+        } else if (error instanceof ProtocolError && error.error === "UNSUPPORTED_ASSIGNOR" && this.#requests.usesTaskAssignor) {
+          this.#requests.disableTaskAssignor();
         } else if (error instanceof ProtocolError && error.retriable) {
           await this.#pause(backoffMs(this.#options.cluster.host.random, ++failures, RETRY), signal);
         } else return this.#giveUp(error);
@@ -238,8 +238,8 @@ export class Member implements Committer {
   }
 
   #onRemoved(reason: ProtocolError): void {
-    this.losses++;
-    this.#setEpoch(JOINS);
+    this.removalCount++;
+    this.#setEpoch(JOIN_EPOCH);
     this.#requests.clearHeld();
     // With the old id, a commit that is still in flight would be accepted for partitions that the member gets when it joins again.
     if (reason.error === "UNKNOWN_MEMBER_ID") this.#id = this.#newId();

@@ -1,7 +1,7 @@
 import { delay, onAbort } from "@ottla/host";
 import { errorName } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
-import { logMissing, REPEAT_MS } from "../missing-topics.ts";
+import { logMissing, MISSING_TOPIC_LOG_INTERVAL_MS } from "../missing-topics.ts";
 import type { GroupSettings } from "./settings.ts";
 
 type Subscription = Pick<GroupSettings, "group" | "names" | "expression">;
@@ -9,7 +9,7 @@ type Subscription = Pick<GroupSettings, "group" | "names" | "expression">;
 const RETRY_MS = 1_000;
 
 /** Logs subscribed topics that do not exist, at once and then every minute. The cluster reports no error for them; it just assigns no partitions. */
-export class MissingWatch {
+export class MissingTopicsWatch {
   readonly #cluster: Cluster;
   readonly #group: Subscription;
   /** The signals that stop the watch: those of the consumer and of the client. */
@@ -41,7 +41,7 @@ export class MissingWatch {
     while (!signal.aborted) {
       // Errors are not logged here: the heartbeats of the member report that no broker answers.
       const isCertain = await this.#check(signal).catch(() => false);
-      await delay(this.#cluster.host.clock, isCertain ? REPEAT_MS : RETRY_MS, signal).catch(() => {});
+      await delay(this.#cluster.host.clock, isCertain ? MISSING_TOPIC_LOG_INTERVAL_MS : RETRY_MS, signal).catch(() => {});
     }
   }
 

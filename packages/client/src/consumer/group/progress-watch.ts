@@ -11,7 +11,7 @@ export interface ProgressWatchOptions {
   readonly group: GroupSettings;
   readonly partitions: Partitions;
   /** Called when no loop or `run` has read from the consumer for `rebalanceTimeoutMs`. */
-  readonly onUnread: () => void;
+  readonly onNoReader: () => void;
 }
 
 /** Detects a group member that holds partitions but makes no progress: either no `for await` loop or `run` reads from it, or a callback never returns. */
@@ -22,7 +22,7 @@ export class ProgressWatch {
   #timer: Timer | null = null;
   #noReaderSinceMs: number | null = null;
   /** Whether a loop or `run` is active. */
-  isRead = false;
+  isReaderActive = false;
 
   constructor(options: ProgressWatchOptions) {
     this.#options = options;
@@ -45,9 +45,9 @@ export class ProgressWatch {
   }
 
   #check(nowMs: number): void {
-    const { group, partitions, onUnread } = this.#options;
-    this.#noReaderSinceMs = this.isRead ? null : (this.#noReaderSinceMs ?? nowMs);
-    if (this.#noReaderSinceMs !== null && nowMs - this.#noReaderSinceMs >= group.rebalanceTimeoutMs) return onUnread();
+    const { group, partitions, onNoReader } = this.#options;
+    this.#noReaderSinceMs = this.isReaderActive ? null : (this.#noReaderSinceMs ?? nowMs);
+    if (this.#noReaderSinceMs !== null && nowMs - this.#noReaderSinceMs >= group.rebalanceTimeoutMs) return onNoReader();
     for (const partition of this.#inProgress.keys()) if (!partition.processing.isActive) this.#inProgress.delete(partition);
     for (const partition of partitions.all.filter(({ processing }) => processing.isActive)) this.#checkRecord(partition, nowMs);
   }

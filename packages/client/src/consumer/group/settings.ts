@@ -74,7 +74,10 @@ function checkedTopics(topics: readonly (string | Topic<unknown, unknown>)[]): r
   if (!Array.isArray(topics) || topics.length === 0)
     throw new OptionError("topics", 'Cannot consume without topics: name them, such as topics: ["orders"], or give a regular expression');
   if (topics.length > MAX_TOPICS)
-    throw new OptionError("topics", `Cannot use topics: it lists ${topics.length} topics, the limit is ${MAX_TOPICS}; give a regular expression`);
+    throw new OptionError(
+      "topics",
+      `Cannot use topics: it lists ${topics.length} topics, the limit is ${MAX_TOPICS}; give a regular expression`,
+    );
   const names = new Set<string>();
   for (const topic of topics) {
     const name = checkedName(topicName(topic));

@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 import { LATEST } from "../../connection/list-offsets.ts";
 import { ConsumeError } from "../../errors.ts";
 import type { SeekTarget } from "../api.ts";
-import { type AssignmentOptions, isUnstable } from "../assignment.ts";
+import { type AssignmentOptions, isUnstableOffsetError } from "../assignment.ts";
 import { offsetsAt } from "../locate.ts";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
@@ -42,10 +42,10 @@ async function startWithRetries(options: StartOptions, some: readonly Partition[
     } catch (error) {
       if (signal.aborted) return;
       const mayRecover = error instanceof ProtocolError && error.retriable && error.error !== "KAFKA_STORAGE_ERROR";
-      if (!mayRecover) return pending.forEach((partition) => partitions.failed(partition, "UNKNOWN_SERVER_ERROR", error));
+      if (!mayRecover) return pending.forEach((partition) => partitions.failPartition(partition, "UNKNOWN_SERVER_ERROR", error));
       const labels = pending.map(({ label }) => label).join(", ");
       // `Commits.requireStable` already logs the wait for an open transaction.
-      if (!isUnstable(error))
+      if (!isUnstableOffsetError(error))
         cluster.logger.warn({ partitions: labels, error: messageOf(error) }, "cannot begin to read partitions; trying again");
       await delay(cluster.host.clock, RETRY_MS, signal).catch(() => {});
     }
@@ -56,7 +56,7 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   const { cluster, settings, signal, commits, partitions } = options;
   const unstable = pending.filter(({ unstableSinceMs }) => unstableSinceMs !== null);
   if (unstable.length > 0) {
-    await commits?.update(unstable, { signal });
+    await commits?.refreshCommitted(unstable, { signal });
     commits?.requireStable(unstable);
   }
   if (settings.untilEnd) {
@@ -86,7 +86,7 @@ function resetTarget({ settings, partitions }: StartOptions, partition: Partitio
   const { topic, partition: number, label } = partition;
   const why = `group "${settings.group}" has no committed offset and offsetReset is none`;
   const fix = "set offsetReset to earliest or latest, or commit an offset for the group";
-  partitions.failed(
+  partitions.failPartition(
     partition,
     "OFFSET_OUT_OF_RANGE",
     new ConsumeError("OFFSET_OUT_OF_RANGE", topic.name, number, `Cannot consume ${label}: ${why}; ${fix}`),

@@ -9,7 +9,7 @@ const REPORT_AFTER_MS = 2_000;
 const MAX_NAMED_MEMBERS = 3;
 
 /** When a consumer has joined its group but gets no partitions, logs which members own them. Those members may be dead processes. */
-export class WaitingWatch {
+export class NoPartitionsWatch {
   readonly #cluster: Cluster;
   readonly #group: GroupSettings;
   readonly #isWaiting: () => boolean;

@@ -28,7 +28,7 @@ export class Attempts {
   async process(task: Task, signal: AbortSignal): Promise<boolean> {
     let next: unknown;
     try {
-      next = task.deliver();
+      next = task.decode();
     } catch (error) {
       return await this.#failed(task, error, 0);
     }
@@ -62,7 +62,7 @@ export class Attempts {
     const { backoffMs } = this.#settings;
     const delayMs = Math.min(backoffMs * 2 ** Math.min(attempt - 1, 30), Math.max(backoffMs, MAX_BACKOFF_MS));
     const ended = new AbortController();
-    const signals = [signal, partition.leaving];
+    const signals = [signal, partition.revokedSignal];
     const stopListening = signals.map((each) => onAbort(each, () => ended.abort()));
     try {
       if (signals.some(({ aborted }) => aborted)) return false;

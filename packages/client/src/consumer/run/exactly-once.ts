@@ -69,9 +69,9 @@ export class ExactlyOnceRun {
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
       if (!signal.aborted) onFenced(transactionalId);
       while (!signal.aborted) {
-        const batch = delivery.batch();
+        const batch = delivery.nextBatch();
         if (batch !== undefined) await this.#process(batch);
-        else if (!(await delivery.fill(signal))) return;
+        else if (!(await delivery.waitForRecords(signal))) return;
       }
     } finally {
       for (const stop of stopListening) stop();
@@ -84,7 +84,7 @@ export class ExactlyOnceRun {
     // The generation of a partition changes with each seek, and when the consumer gives the partition up.
     const { partition, generation } = delivery.inProgress;
     try {
-      await commits.during(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));
+      await commits.runTransaction(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));
       delivery.finish();
       this.#failures = 0;
       this.#timeouts = 0;
@@ -115,11 +115,11 @@ export class ExactlyOnceRun {
         count++;
         if (partition.stopped || clock.monotonicMs() >= untilMs) break;
       }
-      if (partition.generation === generation) delivery.shorten(count);
+      if (partition.generation === generation) delivery.truncateBatch(count);
     }
     await tx.commitOffsets({
       commitWithin: (producer) => {
-        if (partition.generation === generation) return commits.storeWithin(producer, [{ partition, offset: partition.position }]);
+        if (partition.generation === generation) return commits.storeInTransaction(producer, [{ partition, offset: partition.position }]);
         const why = `Cannot commit ${partition.label}: the consumer does not read it any more, or a seek has moved it to another offset`;
         throw new ConsumeError("UNKNOWN_MEMBER_ID", partition.topic.name, partition.partition, why);
       },
@@ -136,7 +136,7 @@ export class ExactlyOnceRun {
       .catch((error: unknown) => {
         if (!isFinal(error)) throw error;
       });
-    await commits.update([partition], { signal });
+    await commits.refreshCommitted([partition], { signal });
     commits.requireStable([partition]);
     if (partition.generation === generation && partition.committed >= 0)
       await source.partitions.seek([{ partition, target: partition.committed }]);

@@ -187,7 +187,7 @@ export class ParallelRun {
     // Records are taken again when half of the lookahead is processed, because each refill costs a turn of the event loop.
     if (!partition.heldBack || unfinished.length > this.#lookahead / 2) return;
     partition.heldBack = false;
-    this.#options.source.partitions.arrived(partition);
+    this.#options.source.partitions.markReady(partition);
   }
 
   /** Leaves the records that are not processed to the next reader. */

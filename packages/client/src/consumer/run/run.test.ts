@@ -264,7 +264,10 @@ test.each([
   [{ eachRecord: () => {}, deadLeterTopic: "x" }, "did you mean deadLetterTopic?"],
   [{ eachRecord: () => {}, retry: 3 }, "Cannot use retry: 3: it must be an object, such as retry: { attempts: 3 }"],
   [{ eachRecord: () => {}, eachBatch: () => {} }, "Cannot run with eachRecord and eachBatch together: give one of them"],
-  [{ eachBatch: () => {}, deadLetterTopic: "x" }, "Cannot use deadLetterTopic with eachBatch: it applies only to single records; use eachRecord"],
+  [
+    { eachBatch: () => {}, deadLetterTopic: "x" },
+    "Cannot use deadLetterTopic with eachBatch: it applies only to single records; use eachRecord",
+  ],
 ])("run refuses %o", async (options, message) => {
   await using cluster = await FakeCluster.start();
   const consumer = cluster.client().consumer({ group: "g", topics: ["t"] });

@@ -1,5 +1,5 @@
 import { OptionError } from "../../errors.ts";
-import { oneOf, onlyKnown, show, wholeNumber } from "../../options.ts";
+import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../../options.ts";
 import { checkedName } from "../../topic/topic.ts";
 import type { Transaction } from "../../producer/api.ts";
 import type { ConsumerBatch, ExactlyOnceOptions, RunOptions } from "../api.ts";
@@ -31,7 +31,7 @@ export function exactlyOnceSettings<R>(options: ExactlyOnceOptions<R>): ExactlyO
       runOnlyOption,
       `Cannot use ${runOnlyOption} with runExactlyOnce: transactions run one at a time, and each fails as a whole; only run has this option`,
     );
-  onlyKnown("runExactlyOnce", options, ["signal", "transactionTimeoutMs", "eachRecord", "eachBatch"]);
+  rejectUnknownOptions("runExactlyOnce", options, ["signal", "transactionTimeoutMs", "eachRecord", "eachBatch"]);
   const transactionTimeoutMs = wholeNumber("transactionTimeoutMs", options.transactionTimeoutMs, 30_000, {
     min: 1_000,
     max: 86_400_000,
@@ -53,13 +53,13 @@ export function exactlyOnceSettings<R>(options: ExactlyOnceOptions<R>): ExactlyO
  * @throws OptionError */
 export function runSettings<R>(options: RunOptions<R>): RunSettings {
   const perRecordOptions = ["eachRecord", "order", "deadLetterTopic"];
-  onlyKnown("run", options, ["signal", "concurrency", "retry", "eachBatch", ...perRecordOptions]);
+  rejectUnknownOptions("run", options, ["signal", "concurrency", "retry", "eachBatch", ...perRecordOptions]);
   const { retry } = options;
   if (retry !== undefined && (typeof retry !== "object" || retry === null))
     throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
   if ("eachRecord" in options && "eachBatch" in options)
     throw new OptionError("eachBatch", "Cannot run with eachRecord and eachBatch together: give one of them");
-  if (retry !== undefined) onlyKnown("retry", retry, ["attempts", "backoffMs"]);
+  if (retry !== undefined) rejectUnknownOptions("retry", retry, ["attempts", "backoffMs"]);
   const common = {
     concurrency: wholeNumber("concurrency", options.concurrency, 1, { min: 1, max: 10_000 }),
     attempts: wholeNumber("attempts", retry?.attempts, 1, { min: 1, max: 1_000_000 }),

@@ -14,7 +14,7 @@ export interface Task {
   readonly lane: string;
   /** Decodes and returns the callback's argument.
    * @throws RecordDecodeError */
-  readonly deliver: () => unknown;
+  readonly decode: () => unknown;
   done: boolean;
 }
 
@@ -28,7 +28,7 @@ export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each
     if (first === undefined) return [];
     const last = part[part.length - 1];
     const nextOffset = last === undefined || last === cursor.records.at(-1) ? cursor.nextOffset : last.offset + 1;
-    return [{ partition, generation, records: [first, ...others], nextOffset, lane, deliver, done: false }];
+    return [{ partition, generation, records: [first, ...others], nextOffset, lane, decode: deliver, done: false }];
   };
   if (each === "record")
     return records.flatMap((record) =>

@@ -66,7 +66,8 @@ export class Transactions {
   async #waitForTurn(before: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
     const { cluster, timeoutMs } = this.#options;
     const refuse = (why: string): ProtocolError => new ProtocolError("CONCURRENT_TRANSACTIONS", `Cannot begin a transaction: ${why}`);
-    if (this.#waiting >= MAX_WAITING) throw refuse(`${this.#waiting} other transactions of this producer are waiting; await some of them first`);
+    if (this.#waiting >= MAX_WAITING)
+      throw refuse(`${this.#waiting} other transactions of this producer are waiting; await some of them first`);
     const limit = deadline(cluster.host.clock, timeoutMs, "Waiting for another transaction", signal);
     this.#waiting++;
     try {

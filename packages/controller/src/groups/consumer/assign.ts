@@ -19,7 +19,7 @@ export interface Cause {
 
 /** Bumps the group epoch and computes a new target assignment for every member (KIP-848). Each member then converges on its target through
  * {@link reconcile}. */
-export function shareOut(draft: Draft, groupId: string, cause: Cause): void {
+export function assignTargets(draft: Draft, groupId: string, cause: Cause): void {
   const group = draft.state.groups.get(groupId);
   assert(group !== undefined, `cannot assign the partitions of group "${groupId}": it does not exist`);
   const { record, members } = group;
@@ -45,14 +45,14 @@ export function shareOut(draft: Draft, groupId: string, cause: Cause): void {
 }
 
 /** Recomputes the target assignment if subscribed topics were created or deleted, or got more partitions. */
-export function followTopics(draft: Draft, groupId: string): void {
-  shareOutIfOutdated(draft, groupId, { kind: pb.GroupEvent_Kind.TOPICS_CHANGED, member: null });
+export function reassignAfterTopicChange(draft: Draft, groupId: string): void {
+  assignTargetsIfOutdated(draft, groupId, { kind: pb.GroupEvent_Kind.TOPICS_CHANGED, member: null });
 }
 
-/** As {@link shareOut}, unless every member would keep its target. */
-export function shareOutIfOutdated(draft: Draft, groupId: string, cause: Cause): void {
+/** As {@link assignTargets}, unless every member would keep its target. */
+export function assignTargetsIfOutdated(draft: Draft, groupId: string, cause: Cause): void {
   const group = draft.state.groups.get(groupId);
-  if (group?.record.type === pb.GroupType.CONSUMER && isOutdated(draft.state, group)) shareOut(draft, groupId, cause);
+  if (group?.record.type === pb.GroupType.CONSUMER && isOutdated(draft.state, group)) assignTargets(draft, groupId, cause);
 }
 
 function isOutdated(state: State, group: Group): boolean {

@@ -1,6 +1,6 @@
 import type { Uuid } from "@ottla/protocol";
 import { PartitionSet } from "../../partitions/partition-set.ts";
-import { byTasks } from "./task-assignor.ts";
+import { assignByTasks } from "./task-assignor.ts";
 
 /** A group member, as the input of an assignor. */
 export interface Assignee {
@@ -79,13 +79,13 @@ const range: Assignor = (members, topics) => {
 };
 
 /** The name of the assignor for stateful stream programs. It needs metadata.version {@link LEVEL_OF_TASKS}. */
-export const TASKS = "tasks";
+export const TASKS_ASSIGNOR = "tasks";
 
 /** The assignors by the names that consumers use. The first one is the default. */
 export const assignors: ReadonlyMap<string, Assignor> = new Map([
   ["uniform", uniform],
   ["range", range],
-  [TASKS, byTasks],
+  [TASKS_ASSIGNOR, assignByTasks],
 ]);
 
 export const DEFAULT_ASSIGNOR = "uniform";
@@ -110,7 +110,8 @@ function leastLoaded(allocations: readonly Allocation[], rack: string): Allocati
   let best: Allocation | undefined;
   for (const allocation of allocations) {
     const difference = allocation.partitions.size - (best?.partitions.size ?? Infinity);
-    if (difference < 0 || (difference === 0 && rack !== "" && allocation.member.rack === rack && best?.member.rack !== rack)) best = allocation;
+    if (difference < 0 || (difference === 0 && rack !== "" && allocation.member.rack === rack && best?.member.rack !== rack))
+      best = allocation;
   }
   return best;
 }

@@ -3,11 +3,11 @@ import { type pb, ProtocolError } from "@ottla/protocol";
 import { requireLevel } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { checkGroupId } from "../group-id.ts";
-import { assignors, TASKS } from "./assignors.ts";
+import { assignors, TASKS_ASSIGNOR } from "./assignors.ts";
 import { compilePattern } from "./subscriptions.ts";
 
 /** The member epoch that a static member sends when it leaves temporarily. A consumer that leaves permanently sends -1. */
-export const LEAVES_FOR_A_WHILE = -2;
+export const TEMPORARY_LEAVE_EPOCH = -2;
 
 const MAX_TOPICS = 10_000;
 /** The most partitions for which a member of a stream program may report that it has a ready copy of the state. */
@@ -27,8 +27,8 @@ export function checkHeartbeat({ draft }: Context, call: pb.ConsumerHeartbeatCal
   if (call.instanceId === "") refuse("the instance id is empty; leave it out for a dynamic member");
   if ((call.instanceId?.length ?? 0) > MAX_INSTANCE_ID_LENGTH)
     refuse(`its instance id has ${call.instanceId?.length} characters, the limit is ${MAX_INSTANCE_ID_LENGTH}`);
-  if (call.memberEpoch < LEAVES_FOR_A_WHILE) refuse(`the epoch ${call.memberEpoch} is invalid: use 0 to join, -1 or -2 to leave`);
-  if (call.memberEpoch === LEAVES_FOR_A_WHILE && call.instanceId === undefined) refuse("only a static member can leave temporarily");
+  if (call.memberEpoch < TEMPORARY_LEAVE_EPOCH) refuse(`the epoch ${call.memberEpoch} is invalid: use 0 to join, -1 or -2 to leave`);
+  if (call.memberEpoch === TEMPORARY_LEAVE_EPOCH && call.instanceId === undefined) refuse("only a static member can leave temporarily");
   // A consumer joins with epoch 0.
   if (call.memberEpoch === 0) {
     if (call.subscription === undefined) refuse("a consumer that joins must send its subscription");
@@ -45,7 +45,8 @@ export function checkHeartbeat({ draft }: Context, call: pb.ConsumerHeartbeatCal
     const prepared = stages.reduce((sum, stage) => sum + stage.prepared.length, 0);
     if (prepared > MAX_PREPARED) refuse(`it reports ready state for ${prepared} partitions, the limit is ${MAX_PREPARED}`);
   }
-  if (assignor === TASKS) requireLevel(draft.state, LEVEL_OF_TASKS, `The assignor "${TASKS}" is supported`, "UNSUPPORTED_ASSIGNOR");
+  if (assignor === TASKS_ASSIGNOR)
+    requireLevel(draft.state, LEVEL_OF_TASKS, `The assignor "${TASKS_ASSIGNOR}" is supported`, "UNSUPPORTED_ASSIGNOR");
   if (assignor !== "" && !assignors.has(assignor))
     throw new ProtocolError("UNSUPPORTED_ASSIGNOR", `There is no assignor "${assignor}": choose ${[...assignors.keys()].join(" or ")}`);
 }

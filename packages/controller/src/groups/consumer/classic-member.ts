@@ -1,9 +1,9 @@
 import { kafka, pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
 import type { Group } from "../../state/groups.ts";
-import { rebalancing } from "../members.ts";
-import { shareOut } from "./assign.ts";
-import { advance } from "./heartbeat.ts";
+import { rebalanceInProgress } from "../members.ts";
+import { assignTargets } from "./assign.ts";
+import { reconcileMember } from "./heartbeat.ts";
 import { assignmentBytes, CONSUMER_PROTOCOL, subscriptionOf, topicsOf } from "./group-type.ts";
 import { PartitionSet } from "../../partitions/partition-set.ts";
 import { reconcile } from "./reconcile.ts";
@@ -34,18 +34,18 @@ export function joinAsClassic(
   const generation = before?.generation ?? 0;
   const value = { ...member, generation, consumer: { ...consumerState, target, assigned, revoking, previousEpoch } };
   draft.write({ case: "groupMember", value });
-  if (!before) shareOut(draft, group, { kind: JOINED, member: value, reason });
+  if (!before) assignTargets(draft, group, { kind: JOINED, member: value, reason });
   // String() joins the topic names, so that the two lists are compared by content.
   else if (String(before.consumer?.subscription?.topics) !== String(consumerState.subscription?.topics))
-    shareOut(draft, group, { kind: SUBSCRIBED, member: value, reason });
+    assignTargets(draft, group, { kind: SUBSCRIBED, member: value, reason });
   const { ownedPartitions = [] } = (member.protocols[0] && kafka.decodeSubscription(member.protocols[0].metadata)) ?? {};
-  const after = advance(context, group, memberId, PartitionSet.of(topicsOf(draft.state, ownedPartitions)));
-  memberWatch.heard(after);
+  const after = reconcileMember(context, group, memberId, PartitionSet.of(topicsOf(draft.state, ownedPartitions)));
+  memberWatch.restartSessionTimeout(after);
   return { memberId, idRequired: false, generation: after.generation, skipAssignment: false };
 }
 
 /** The JoinGroup response for a classic-protocol member. It names no group leader, so the member just asks for its assignment with SyncGroup. */
-export function joinedAsClassic({ generation, protocols }: pb.GroupMemberRecord): pb.AwaitGroupReply {
+export function classicJoinResponse({ generation, protocols }: pb.GroupMemberRecord): pb.AwaitGroupReply {
   return { generation, protocolType: CONSUMER_PROTOCOL, protocol: protocols[0]?.name ?? "", leader: "", members: [] };
 }
 
@@ -59,9 +59,9 @@ export function syncAsClassic({ draft }: Context, member: pb.GroupMemberRecord):
 }
 
 /** @throws ProtocolError REBALANCE_IN_PROGRESS when the member has partitions to revoke or to acquire, which a classic member does by rejoining */
-export function checkPartitions(group: Group, member: pb.GroupMemberRecord): void {
+export function throwIfMustRejoin(group: Group, member: pb.GroupMemberRecord): void {
   const next = reconcile(group, member, null).consumer;
   const now = member.consumer;
-  if (!now || !next || next.revoking.length > now.revoking.length) throw rebalancing(member.group);
-  if (!PartitionSet.of(next.assigned).equals(PartitionSet.of(now.assigned))) throw rebalancing(member.group);
+  if (!now || !next || next.revoking.length > now.revoking.length) throw rebalanceInProgress(member.group);
+  if (!PartitionSet.of(next.assigned).equals(PartitionSet.of(now.assigned))) throw rebalanceInProgress(member.group);
 }

@@ -1,10 +1,10 @@
 import { errorName, kafka, pb, uuidFromBytes } from "@ottla/protocol";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { NotYet } from "../../commands/context.ts";
+import { RetryLaterError } from "../../commands/context.ts";
 import { expireOffsets } from "../expire-offsets.ts";
 import { completeJoin } from "../rebalance.ts";
-import { followTopics } from "./assign.ts";
+import { reassignAfterTopicChange } from "./assign.ts";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
 
 type Command = pb.Command["command"];
@@ -86,7 +86,7 @@ class Rig {
       if (reply.errorCode !== 0 || reply.reply.case === undefined) return errorName(reply.errorCode);
       return reply.reply.value as R;
     } catch (error) {
-      if (error instanceof NotYet) return "waits";
+      if (error instanceof RetryLaterError) return "waits";
       throw error;
     }
   }
@@ -113,7 +113,7 @@ class Rig {
   grow(total: number): void {
     const topic = { name: "t", total, assignments: [] };
     this.ask("createPartitions", { topics: [topic], validateOnly: false });
-    this.decisions.entry((draft) => followTopics(draft, "g"));
+    this.decisions.entry((draft) => reassignAfterTopicChange(draft, "g"));
   }
 
   history(): string[] {
@@ -252,11 +252,11 @@ test("when a topic is deleted under its readers they keep the others, and get it
   const both = { subscription: { ...names, topics: ["t", "u"] } };
   expect(a.beat(both)).toBe("t-0 t-1 t-2 t-3 u-0");
   rig.ask("deleteTopics", { names: ["u"], topicIds: [] });
-  rig.decisions.entry((draft) => followTopics(draft, "g"));
+  rig.decisions.entry((draft) => reassignAfterTopicChange(draft, "g"));
   a.held.delete("u-0");
   expect(a.beat()).toBe("t-0 t-1 t-2 t-3");
   rig.decisions.create({ name: "u" });
-  rig.decisions.entry((draft) => followTopics(draft, "g"));
+  rig.decisions.entry((draft) => reassignAfterTopicChange(draft, "g"));
   expect(a.beat()).toBe("t-0 t-1 t-2 t-3 u-0");
 });
 

@@ -3,8 +3,8 @@ import type { Context } from "../../commands/context.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Group } from "../../state/groups.ts";
 import type { State } from "../../state/state.ts";
-import { refuseShareGroup } from "../members.ts";
-import { commonProtocols, prepare } from "../rebalance.ts";
+import { throwIfShareGroup } from "../members.ts";
+import { commonProtocols, prepareRebalance } from "../rebalance.ts";
 
 // Converts groups between the classic protocol and the consumer protocol (KIP-848). When a consumer-protocol member joins, the classic members stay, and the
 // controllers assign their partitions too. When the last consumer-protocol member has left, the group leader assigns the partitions again.
@@ -17,7 +17,7 @@ export const CONSUMER_PROTOCOL = "consumer";
 /** Returns the group that a consumer joins. Creates the group or changes its type if necessary.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, as in Kafka, for a group whose members are not consumers */
 export function groupToJoin({ draft }: Context, id: string): Group {
-  refuseShareGroup(draft.state, id);
+  throwIfShareGroup(draft.state, id);
   const group = draft.state.groups.get(id);
   if (group?.record.type !== CONSUMER) {
     const members = [...(group?.members.values() ?? [])].map((member) => asConsumer(draft.state, member, group?.record.generation ?? 0));
@@ -32,7 +32,7 @@ export function groupToJoin({ draft }: Context, id: string): Group {
 }
 
 /** Whether the group has members and all of them use the classic protocol. */
-export function isClassicAgain({ members }: Group): boolean {
+export function hasOnlyClassicMembers({ members }: Group): boolean {
   // Only members of the classic protocol have `protocols`.
   return members.size > 0 && [...members.values()].every(({ protocols }) => protocols.length > 0);
 }
@@ -51,7 +51,7 @@ export function becomeClassic(draft: Draft, group: Group): void {
   }
   const value = { ...group.record, type: CLASSIC, phase: STABLE, protocol, leader: first?.memberId ?? "", changedMs: draft.decidedAtMs };
   draft.write({ case: "group", value });
-  prepare(draft, group);
+  prepareRebalance(draft, group);
 }
 
 /** Encodes an assignment for a client of the classic protocol, which usually gets it from the leader of its group. */

@@ -1,10 +1,10 @@
 import { LEVEL_OF_ACCESS, LEVEL_OF_TASKS } from "@ottla/metadata";
 import { groupConfig, pb, ProtocolError } from "@ottla/protocol";
-import { levelOf } from "../../cluster/metadata-version.ts";
-import { type Context, NotYet } from "../../commands/context.ts";
-import { fencedInstance, requireRoom, staticMember, unknownMember } from "../members.ts";
-import { shareOut, shareOutIfOutdated } from "./assign.ts";
-import { checkHeartbeat, LEAVES_FOR_A_WHILE } from "./check-heartbeat.ts";
+import { metadataVersionOf } from "../../cluster/metadata-version.ts";
+import { type Context, RetryLaterError } from "../../commands/context.ts";
+import { fencedInstance, requireGroupNotFull, staticMember, unknownMember } from "../members.ts";
+import { assignTargets, assignTargetsIfOutdated } from "./assign.ts";
+import { checkHeartbeat, TEMPORARY_LEAVE_EPOCH } from "./check-heartbeat.ts";
 import { groupToJoin } from "./group-type.ts";
 import { removeMember } from "../remove-member.ts";
 import { PartitionSet } from "../../partitions/partition-set.ts";
@@ -14,7 +14,7 @@ import { writeRebalanced } from "../history.ts";
 const { JOINED, REPLACED, SUBSCRIBED } = pb.GroupEvent_Kind;
 
 /** Handles a consumer's heartbeat (KIP-848): adds the member to the group if it is new, restarts its session timeout, and answers with its assignment.
- * @throws ProtocolError; NotYet while a long-polling consumer's epoch and assignment are unchanged */
+ * @throws ProtocolError; RetryLaterError while a long-polling consumer's epoch and assignment are unchanged */
 export function consumerHeartbeat(context: Context, call: pb.ConsumerHeartbeatCall): pb.ConsumerHeartbeatAnswer {
   checkHeartbeat(context, call);
   // A consumer leaves with a negative epoch, and joins with epoch 0.
@@ -23,12 +23,12 @@ export function consumerHeartbeat(context: Context, call: pb.ConsumerHeartbeatCa
   const recordCountBefore = draft.records.length;
   const existing = call.memberEpoch === 0 ? join(context, call) : requireKnownMember(context, call);
   updateSubscription(context, call, existing);
-  const after = advance(context, call.group, call.memberId, call.held ? PartitionSet.of(call.held.topics) : null);
-  context.memberWatch.heard(after);
+  const after = reconcileMember(context, call.group, call.memberId, call.held ? PartitionSet.of(call.held.topics) : null);
+  context.memberWatch.restartSessionTimeout(after);
   // A full heartbeat, with all fields set, gets the assignment even if it has not changed (KIP-848).
   const isFullHeartbeat = call.subscription !== undefined && call.held !== undefined && call.rebalanceTimeoutMs > 0;
   const hasChanged = call.memberEpoch !== after.generation || draft.records.length > recordCountBefore;
-  if (!hasChanged && call.waitMs > 0 && context.mayWait) throw new NotYet(assignmentKey(after));
+  if (!hasChanged && call.waitMs > 0 && context.mayWait) throw new RetryLaterError(assignmentKey(after));
   return {
     memberId: after.memberId,
     memberEpoch: after.generation,
@@ -43,7 +43,7 @@ export function assignmentKey({ group, memberId }: Pick<pb.GroupMemberRecord, "g
 }
 
 /** Moves the member one step towards its target assignment. Records the end of the rebalance in the group's history once all members have reached theirs. */
-export function advance({ draft }: Context, groupId: string, memberId: string, held: PartitionSet | null): pb.GroupMemberRecord {
+export function reconcileMember({ draft }: Context, groupId: string, memberId: string, held: PartitionSet | null): pb.GroupMemberRecord {
   const group = draft.state.groups.get(groupId);
   const before = group?.members.get(memberId);
   if (!group || !before) throw new Error(`member ${memberId} of group "${groupId}" cannot be reconciled: it does not exist`);
@@ -91,7 +91,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
       `Another process is static member "${call.instanceId}" of group "${call.group}"; give each process its own instance id`,
     );
   const existing = former ?? group.members.get(call.memberId);
-  if (!existing) requireRoom(group, config);
+  if (!existing) requireGroupNotFull(group, config);
   const member: pb.GroupMemberRecord = {
     group: call.group,
     memberId: call.memberId,
@@ -123,13 +123,13 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
     former !== undefined &&
     sameSubscription(former.consumer?.subscription, call.subscription) &&
     sameTasks(withoutCopies(former.consumer?.tasks), withoutCopies(call.tasks));
-  if (!isUnchangedRejoin) shareOut(draft, call.group, { kind: former ? REPLACED : JOINED, member });
+  if (!isUnchangedRejoin) assignTargets(draft, call.group, { kind: former ? REPLACED : JOINED, member });
   return draft.state.groups.get(call.group)?.members.get(call.memberId) ?? member;
 }
 
 /** The user whose ACLs limit which topics the subscription's pattern matches. Topics that are subscribed by name were already authorized by the broker. */
 function readerOf({ draft, requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
-  const isLimited = levelOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
+  const isLimited = metadataVersionOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
   return isLimited ? requester?.reader : undefined;
 }
 
@@ -143,7 +143,7 @@ function withoutCopies(tasks: pb.Tasks | undefined): pb.Tasks {
 }
 
 function tasksOf({ state }: Context["draft"], { tasks }: pb.ConsumerHeartbeatCall): pb.Tasks | undefined {
-  return levelOf(state) < LEVEL_OF_TASKS ? undefined : tasks;
+  return metadataVersionOf(state) < LEVEL_OF_TASKS ? undefined : tasks;
 }
 
 function sameTasks(one: pb.Tasks | undefined, other: pb.Tasks | undefined): boolean {
@@ -178,8 +178,8 @@ function updateSubscription(context: Context, call: pb.ConsumerHeartbeatCall, { 
     return;
   const changed = { ...member, rebalanceTimeoutMs, consumer: { ...member.consumer, subscription, rack, tasks, reader } };
   draft.write({ case: "groupMember", value: changed });
-  if (!isSameSubscription) shareOut(draft, group, { kind: SUBSCRIBED, member: changed });
-  else if (!isSameTasksAndReader) shareOutIfOutdated(draft, group, { kind: SUBSCRIBED, member: changed });
+  if (!isSameSubscription) assignTargets(draft, group, { kind: SUBSCRIBED, member: changed });
+  else if (!isSameTasksAndReader) assignTargetsIfOutdated(draft, group, { kind: SUBSCRIBED, member: changed });
 }
 
 function leave({ draft }: Context, call: pb.ConsumerHeartbeatCall): pb.ConsumerHeartbeatAnswer {
@@ -187,7 +187,7 @@ function leave({ draft }: Context, call: pb.ConsumerHeartbeatCall): pb.ConsumerH
   if (!existing?.consumer)
     throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${call.group}" has no member "${call.memberId}": it has left already`);
   // A static member that will come back stays in the group as `away`: its partitions wait for it until its session times out.
-  if (call.memberEpoch === LEAVES_FOR_A_WHILE)
+  if (call.memberEpoch === TEMPORARY_LEAVE_EPOCH)
     draft.write({ case: "groupMember", value: { ...existing, consumer: { ...existing.consumer, away: true, revoking: [] } } });
   else removeMember(draft, call.group, call.memberId, pb.GroupEvent_Kind.LEFT);
   return {

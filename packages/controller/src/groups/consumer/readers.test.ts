@@ -2,7 +2,7 @@ import { LEVEL_OF_ACCESS } from "@ottla/metadata";
 import { accessOperations, type pb, resourceTypes, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
-import { followTopics } from "./assign.ts";
+import { reassignAfterTopicChange } from "./assign.ts";
 import { consumerHeartbeat } from "./heartbeat.ts";
 
 const reader: pb.Reader = { principal: "User:alice", host: "10.0.0.7", seesWithoutRule: false };
@@ -52,7 +52,7 @@ class Consumer {
   allow(topic: string): void {
     const rule = { resourceType: resourceTypes.topic, resource: topic, prefixed: false, principal: "User:alice", host: "*", deny: false };
     this.decisions.entry((draft) => draft.write({ case: "acl", value: { acl: { ...rule, operation: accessOperations.read } } }));
-    this.decisions.entry((draft) => followTopics(draft, "g"));
+    this.decisions.entry((draft) => reassignAfterTopicChange(draft, "g"));
   }
 
   /** What it is to read. */

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { PartitionSet } from "../../partitions/partition-set.ts";
 import type { Assignee, MemberTasks } from "./assignors.ts";
-import { byTasks } from "./task-assignor.ts";
+import { assignByTasks } from "./task-assignor.ts";
 
 const [T, U, V] = [1, 2, 3].map((number) => `0000000000000000000000000000000${number}` as Uuid) as [Uuid, Uuid, Uuid];
 const all = new Set([T, U, V]);
@@ -11,7 +11,7 @@ const all = new Set([T, U, V]);
 type Shares = ReadonlyMap<string, PartitionSet>;
 
 function assign(members: readonly Assignee[], counts: Partial<Record<Uuid, number>>): Shares {
-  return byTasks(
+  return assignByTasks(
     members,
     [T, U, V].flatMap((id) => (counts[id] === undefined ? [] : [{ id, racks: Array<string>(counts[id]).fill("") }])),
   );

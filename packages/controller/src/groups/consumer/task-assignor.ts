@@ -46,14 +46,15 @@ class Allocation {
  * Gives all members the same number of tasks as far as possible, and some of each stage. Tasks stay with their owners while the counts are balanced. An
  * unowned task goes preferably to a member that is prepared for it, that is, has its state. A member with `keepsCopies` takes a task from another member only
  * once its copy of the state is ready, because the task would stall until then. */
-export const byTasks: Assignor = (members, topics) => {
+export const assignByTasks: Assignor = (members, topics) => {
   const allocations = members.map((member) => new Allocation(member));
   const candidates = new Map(tasksOf(members, topics).map((task) => [task, mostSubscribed(allocations, task)]));
   for (const [task, eligible] of keepCurrentOwners(candidates)) {
     const prepared = eligible.filter((allocation) => isPrepared(allocation, task));
     leastLoaded(prepared.length > 0 ? prepared : eligible, task)?.add(task);
   }
-  const mayGet = (allocation: Allocation, task: Task): boolean => allocation.member.tasks?.keepsCopies !== true || isPrepared(allocation, task);
+  const mayGet = (allocation: Allocation, task: Task): boolean =>
+    allocation.member.tasks?.keepsCopies !== true || isPrepared(allocation, task);
   const receivers = (task: Task): Allocation[] => candidates.get(task)?.filter((allocation) => mayGet(allocation, task)) ?? [];
   // Balances the counts: one task moves at a time, until none can go to a member that has at least two fewer.
   for (let moved = true; moved;) {

@@ -15,7 +15,7 @@ export function partitionsFor({ topics }: State, members: ShareMembers, group: s
     const topic = topics.byName(name);
     if (!topic) return [];
     const total = topic.partitions.length;
-    const { index, count } = members.placeOf(group, member, name);
+    const { index, count } = members.subscriberPosition(group, member, name);
     // The partitions are divided evenly among the subscribers. A member gets its own part and those of the next MIN_READERS - 1 members, wrapping around.
     const first = Math.floor((index * total) / count);
     const length = Math.min(total, Math.max(MIN_PARTITIONS, Math.floor(((index + MIN_READERS) * total) / count) - first));

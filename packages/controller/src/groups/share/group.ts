@@ -1,6 +1,6 @@
 import { groupConfigRecord, LEVEL_OF_SHARE_GROUPS } from "@ottla/metadata";
 import { checkGroupConfig, pb, ProtocolError } from "@ottla/protocol";
-import { levelOf } from "../../cluster/metadata-version.ts";
+import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import type { Draft } from "../../state/draft.ts";
 
@@ -10,8 +10,8 @@ const SHARE_PROTOCOL = "share";
 const MAX_INITIAL_CONFIGS = 20;
 
 /** @throws ProtocolError UNSUPPORTED_VERSION while the cluster may have nodes that do not know share groups */
-export function requireShareGroups({ draft }: Context): void {
-  if (levelOf(draft.state) < LEVEL_OF_SHARE_GROUPS)
+export function requireShareGroupSupport({ draft }: Context): void {
+  if (metadataVersionOf(draft.state) < LEVEL_OF_SHARE_GROUPS)
     throw new ProtocolError(
       "UNSUPPORTED_VERSION",
       `Share groups need metadata.version ${LEVEL_OF_SHARE_GROUPS}: once all nodes run this version, enable them with "ottla feature upgrade"`,

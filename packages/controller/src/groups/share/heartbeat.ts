@@ -3,7 +3,7 @@ import type { Context } from "../../commands/context.ts";
 import { checkGroupId } from "../group-id.ts";
 import { unknownMember } from "../members.ts";
 import { partitionsFor } from "./assign.ts";
-import { createShareGroup, requireShareGroups, shareGroupExists } from "./group.ts";
+import { createShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
 import type { ShareMember } from "./members.ts";
 
 /** The epoch with which a member leaves, as in Kafka. */
@@ -15,9 +15,10 @@ const LEAVE_EPOCH = -1;
 export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): pb.ShareHeartbeatAnswer {
   const { draft, config, shareMembers } = context;
   const { group, memberId, memberEpoch, topics } = call;
-  requireShareGroups(context);
+  requireShareGroupSupport(context);
   checkGroupId(group);
-  if (memberId === "") throw new ProtocolError("INVALID_REQUEST", "A member of a share group must send a member id: a UUID that it generates");
+  if (memberId === "")
+    throw new ProtocolError("INVALID_REQUEST", "A member of a share group must send a member id: a UUID that it generates");
   if (memberEpoch === LEAVE_EPOCH) {
     shareMembers.leave(group, memberId);
     return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
@@ -27,7 +28,7 @@ export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): p
   if (!existing && memberEpoch !== 0 && topics.length === 0) throw unknownMember(group, memberId);
   // Epoch 0 asks to join, even if the member is already known.
   const member = existing && memberEpoch !== 0 ? existing : join(context, call);
-  shareMembers.heard(group, member, topics);
+  shareMembers.recordHeartbeat(group, member, topics);
   const settings = groupConfig(config, draft.state.groupConfigs.of(group));
   const epoch = shareMembers.refreshEpoch(group, draft.state.topics.changes);
   const isOutdated = member.epoch !== epoch || memberEpoch !== epoch;

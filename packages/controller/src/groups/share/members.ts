@@ -69,7 +69,7 @@ export class ShareMembers {
   }
 
   /** Restarts the session timeout of a member, and updates its subscribed topics if they have changed. */
-  heard(group: string, member: ShareMember, topics: readonly string[]): void {
+  recordHeartbeat(group: string, member: ShareMember, topics: readonly string[]): void {
     member.lastHeartbeatMs = this.#clock.monotonicMs();
     if (topics.length === 0 || sameTopics(topics, member.topics)) return;
     member.topics = topics;
@@ -79,7 +79,7 @@ export class ShareMembers {
   }
 
   /** Removes members whose session has timed out. Call this regularly, not only on heartbeats: a group whose members have all died sends none. */
-  removeSilent(sessionTimeoutMsOf: (group: string) => number): void {
+  removeExpired(sessionTimeoutMsOf: (group: string) => number): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#sweptMs < SWEEP_EVERY_MS) return;
     this.#sweptMs = nowMs;
@@ -103,7 +103,7 @@ export class ShareMembers {
   }
 
   /** The index of a member among the subscribers of a topic, and their number. */
-  placeOf(group: string, { memberId }: ShareMember, topic: string): { readonly index: number; readonly count: number } {
+  subscriberPosition(group: string, { memberId }: ShareMember, topic: string): { readonly index: number; readonly count: number } {
     const shareGroup = this.#groupOf(group);
     if (!shareGroup.subscribers) {
       shareGroup.subscribers = new Map();

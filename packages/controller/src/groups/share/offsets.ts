@@ -5,7 +5,7 @@ import { outcomeOf } from "../../commands/outcome.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
 import { findPartition } from "../../topics/find.ts";
 import { checkGroupId } from "../group-id.ts";
-import { createShareGroup, requireShareGroup, requireShareGroups, shareGroupExists } from "./group.ts";
+import { createShareGroup, requireShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
 
 /** Returns the progress of a share group in each partition.
  * @throws ProtocolError GROUP_ID_NOT_FOUND */
@@ -40,7 +40,7 @@ function describe({ record, blocks }: PartitionProgress): pb.ShareOffset | null 
  * @throws ProtocolError GROUP_ID_NOT_FOUND for a group of another type, INVALID_GROUP_ID, NON_EMPTY_GROUP */
 export function alterShareOffsets(context: Context, { group, partitions }: pb.AlterShareOffsetsCall): pb.AlterShareOffsetsAnswer {
   const { draft, shareMembers } = context;
-  requireShareGroups(context);
+  requireShareGroupSupport(context);
   checkGroupId(group);
   if (!shareGroupExists(draft, group)) createShareGroup(draft, { group, initialConfigs: [] });
   const count = shareMembers.countOf(group);

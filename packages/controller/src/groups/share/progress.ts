@@ -2,7 +2,7 @@ import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import { findPartition } from "../../topics/find.ts";
-import { requireShareGroups } from "./group.ts";
+import { requireShareGroupSupport } from "./group.ts";
 
 /** Identifies a share group's progress in one partition, with the leader epoch of the requesting broker. */
 type ProgressKey = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition" | "leaderEpoch">;
@@ -20,7 +20,7 @@ export function readShareProgress(context: Context, command: pb.ReadShareProgres
 
 /** Stores the progress of share groups, as reported by the partition leaders. */
 export function writeShareProgress(context: Context, { changes }: pb.WriteShareProgressCommand): pb.WriteShareProgressReply {
-  requireShareGroups(context);
+  requireShareGroupSupport(context);
   return { outcomes: changes.map((change) => outcomeOf(() => write(context, change))) };
 }
 

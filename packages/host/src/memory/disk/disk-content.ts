@@ -43,7 +43,7 @@ export class DiskContent {
   readonly open = new Map<FileNode, number>();
   usedBytes = 0;
   /** The disk space that other programs use. */
-  foreignBytes = 0;
+  otherProgramsBytes = 0;
   /** The changes of directory entries that are not durable yet, oldest first. */
   #journal: NameChange[] = [];
 
@@ -54,7 +54,7 @@ export class DiskContent {
   }
 
   get freeBytes(): number {
-    return Math.max(0, this.capacityBytes - this.usedBytes - this.foreignBytes);
+    return Math.max(0, this.capacityBytes - this.usedBytes - this.otherProgramsBytes);
   }
 
   find(path: string): Node | null {
@@ -242,7 +242,7 @@ export class DiskContent {
     directory.store?.crash("all", this.random);
     for (const node of directory.cached.values()) {
       if (node.kind === "directory") this.#makeDurable(node);
-      else node.commit(node.changes);
+      else node.commit(node.changeCount);
     }
   }
 

@@ -20,7 +20,7 @@ export class FileNode {
   #committed = 0;
 
   /** The number of changes made so far, to pass to {@link commit}. */
-  get changes(): number {
+  get changeCount(): number {
     return this.#committed + this.#pending.length;
   }
 

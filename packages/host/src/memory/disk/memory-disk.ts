@@ -5,7 +5,7 @@ import { ManualClock } from "../manual-clock.ts";
 import { SeededRandom } from "../seeded-random.ts";
 import { FileNode, type KeepUnsynced } from "./file-node.ts";
 import { MemoryFile } from "./memory-file.ts";
-import { lockDirectory, renaming } from "./names.ts";
+import { lockDirectory, checkRename } from "./names.ts";
 import { OperationLog, type DiskOperation, type LoggedOperation } from "./operation-log.ts";
 import { DiskContent, type DirectoryNode, type DurableNames } from "./disk-content.ts";
 
@@ -78,12 +78,12 @@ export class MemoryDisk implements Disk {
 
   /** Simulates another program that uses up all free space. Files that are removed afterwards free their space. */
   fill(): void {
-    this.#content.foreignBytes += this.#content.freeBytes;
+    this.#content.otherProgramsBytes += this.#content.freeBytes;
   }
 
   /** Frees the space that {@link fill} has used up. */
   unfill(): void {
-    this.#content.foreignBytes = 0;
+    this.#content.otherProgramsBytes = 0;
   }
 
   /** Copies the present content of the disk, for {@link restoreSnapshot}. */
@@ -167,7 +167,7 @@ export class MemoryDisk implements Disk {
 
   rename(from: string, to: string): Promise<void> {
     return this.perform("rename", from, () => {
-      const { source, target, node } = renaming(this.#content, from, to);
+      const { source, target, node } = checkRename(this.#content, from, to);
       this.#content.move(source, target, node);
     });
   }

@@ -83,7 +83,7 @@ export class MemoryFile implements DiskFile {
         this.path,
         () => {
           this.#checkHandle("sync");
-          changes = this.#node.changes;
+          changes = this.#node.changeCount;
           lastNameChange = this.#content.lastChange(this.#node);
         },
         () => {

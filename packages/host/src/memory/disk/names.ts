@@ -3,7 +3,7 @@ import type { DiskContent } from "./disk-content.ts";
 
 /** Checks a rename on the simulated disk, and returns its source, its target and the renamed node.
  * @throws DiskError with the code of a real file system when the rename is impossible */
-export function renaming(content: DiskContent, from: string, to: string) {
+export function checkRename(content: DiskContent, from: string, to: string) {
   const source = content.entryLocation("rename", from);
   const target = content.entryLocation("rename", to);
   const node = source.parent.cached.get(source.name);
@@ -13,7 +13,8 @@ export function renaming(content: DiskContent, from: string, to: string) {
   if (replaced?.kind === "file" && node.kind === "directory") throw new DiskError("rename", from, "ENOTDIR");
   if (replaced?.kind === "directory" && replaced !== node && replaced.cached.size > 0) throw new DiskError("rename", from, "ENOTEMPTY");
   // The `files` mode simulates Windows, which neither replaces an open file nor renames a directory that contains one.
-  const involvesOpenFile = node.kind === "directory" ? content.isOpen(node) : replaced !== undefined && replaced !== node && content.isOpen(replaced);
+  const involvesOpenFile =
+    node.kind === "directory" ? content.isOpen(node) : replaced !== undefined && replaced !== node && content.isOpen(replaced);
   if (involvesOpenFile && content.durableNames === "files") throw new DiskError("rename", from, "EPERM");
   return { source, target, node };
 }

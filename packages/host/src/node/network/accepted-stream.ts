@@ -73,7 +73,7 @@ export function acceptStream(
       setImmediate(() => {
         if (cancelled) return;
         // A client of Ottla, which sends a close token, closes the whole session with a half-close. Other clients only say that they send no more.
-        if (closeToken === null && session !== null) return session.receivedLast();
+        if (closeToken === null && session !== null) return session.peerHalfClosed();
         session?.end({ kind: "finished", message: `${peer} closed the session` });
         stream.finish();
       });

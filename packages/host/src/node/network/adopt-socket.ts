@@ -8,10 +8,7 @@ export function adoptSocket(
   onread: { readonly buffer: () => Uint8Array; readonly callback: (bytes: number, into: Uint8Array) => boolean },
 ): net.Socket {
   const handle: unknown = Reflect.get(accepted, "_handle");
-  assert(
-    handle !== null && typeof handle === "object",
-    "This version of Node.js is not supported: its sockets have no `_handle` property",
-  );
+  assert(handle !== null && typeof handle === "object", "This version of Node.js is not supported: its sockets have no `_handle` property");
   Reflect.set(accepted, "_handle", null);
   // The server now counts the connection as closed. FramedListener enforces the limit of connections itself.
   accepted.destroy();

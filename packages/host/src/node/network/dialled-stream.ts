@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { Channel, Metadata, StatusObject } from "@grpc/grpc-js";
-import { aborted } from "../../aborted.ts";
+import { dialAbortedError } from "../../aborted.ts";
 import { NetworkError, type DialOptions, type PeerCertificate } from "../../network.ts";
 import { readAttributes, writeAttributes } from "./attributes.ts";
 import { MessageParts } from "./message-parts.ts";
@@ -34,7 +34,7 @@ export function dialStream(
 ): Promise<DialledSession> {
   return new Promise((resolve, reject) => {
     const { signal } = options;
-    if (signal.aborted) return reject(aborted(peer, signal));
+    if (signal.aborted) return reject(dialAbortedError(peer, signal));
     const token = randomBytes(CLOSE_TOKEN_BYTES);
     const call = channel.createCall(`/${service}`, Infinity, null, null, null);
     const stream = new DialledStream(call, token);
@@ -44,7 +44,7 @@ export function dialStream(
       resolveStreamClosed = done;
     });
     const onAbort = (): void => {
-      reject(aborted(peer, signal));
+      reject(dialAbortedError(peer, signal));
       call.cancelWithStatus(grpc.status.CANCELLED, "the dialling side gave up");
     };
     signal.addEventListener("abort", onAbort, { once: true });

@@ -1,6 +1,6 @@
 import net from "node:net";
 import { hostname } from "node:os";
-import { aborted } from "../../aborted.ts";
+import { dialAbortedError } from "../../aborted.ts";
 import { messageOf } from "../../message-of.ts";
 import {
   NetworkError,
@@ -61,14 +61,14 @@ export class GrpcNetwork implements Network {
 
   probe(peer: Address, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (signal.aborted) return reject(aborted(peerName(peer), signal));
+      if (signal.aborted) return reject(dialAbortedError(peerName(peer), signal));
       const socket = net.connect(peer.port, peer.host);
       const finish = (settle: () => void): void => {
         signal.removeEventListener("abort", onAbort);
         socket.destroy();
         settle();
       };
-      const onAbort = (): void => finish(() => reject(aborted(peerName(peer), signal)));
+      const onAbort = (): void => finish(() => reject(dialAbortedError(peerName(peer), signal)));
       signal.addEventListener("abort", onAbort, { once: true });
       socket.once("connect", () => finish(resolve));
       socket.on("error", (error: NodeJS.ErrnoException) => {

@@ -43,7 +43,7 @@ export class GrpcSession extends WindowedSession {
   }
 
   /** Called when the peer has half-closed the stream: it sends no more messages, but still reads. */
-  receivedLast(): void {
+  peerHalfClosed(): void {
     this.inbox.end();
   }
 
@@ -54,14 +54,14 @@ export class GrpcSession extends WindowedSession {
     const { length } = message;
     const sending = this.window.add(length, true);
     this.#stream.write(message, () => this.window.consumed(length));
-    return this.window.whenWithin(sending);
+    return this.window.waitUntilInWindow(sending);
   }
 
-  protected taken(): void {
+  protected onConsumed(): void {
     this.#requestNextMessage();
   }
 
-  protected tellPeer(reason: { code: string; message: string } | undefined): void {
+  protected sendClose(reason: { code: string; message: string } | undefined): void {
     if (reason === undefined) this.#stream.finish();
     else this.#stream.fail(reason);
     // Messages that still arrive are dropped, but they must be read to get to the end of the stream.

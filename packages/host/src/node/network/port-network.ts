@@ -1,5 +1,5 @@
 import type { MessagePort } from "node:worker_threads";
-import { aborted } from "../../aborted.ts";
+import { dialAbortedError } from "../../aborted.ts";
 import { messageOf } from "../../message-of.ts";
 import { type Address, type Attributes, type DialOptions, type Network, NetworkError, type Service, type Session } from "../../network.ts";
 import { onAbort } from "../../on-abort.ts";
@@ -27,7 +27,7 @@ export class PortNetwork implements Network {
   }
 
   async dial(_: Address, service: string, { attributes, signal }: DialOptions): Promise<Session> {
-    if (signal.aborted) throw aborted(PEER, signal);
+    if (signal.aborted) throw dialAbortedError(PEER, signal);
     const { port1, port2 } = new MessageChannel();
     const session = new PortSession(port1, service, PEER, {});
     this.#sessions.add(session);
@@ -38,7 +38,7 @@ export class PortNetwork implements Network {
       await session.accepted;
       return session;
     } catch (error) {
-      throw signal.aborted ? aborted(PEER, signal) : error;
+      throw signal.aborted ? dialAbortedError(PEER, signal) : error;
     } finally {
       removeAbortListener();
     }

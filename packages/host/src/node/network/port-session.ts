@@ -1,7 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
 import { type Attributes, NetworkError, type Frame, type PeerCertificate, type Reason } from "../../network.ts";
 import { WINDOW_BYTES } from "../../send-window.ts";
-import { joinCopied } from "../../session-pair.ts";
+import { concatParts } from "../../session-pair.ts";
 import { WindowedSession } from "../../windowed-session.ts";
 
 type PortMessage =
@@ -50,20 +50,20 @@ export class PortSession extends WindowedSession {
   }
 
   protected async transmit(frame: Frame): Promise<void> {
-    const copy = joinCopied(frame);
+    const copy = concatParts(frame);
     const sending = this.window.add(copy.byteLength, false);
     this.#post({ kind: "frame", frame: copy }, [copy.buffer]);
-    await this.window.whenWithin(sending);
+    await this.window.waitUntilInWindow(sending);
   }
 
-  protected taken(bytes: number): void {
+  protected onConsumed(bytes: number): void {
     this.#unreported += bytes;
     if (this.#unreported < WINDOW_BYTES / 4) return;
     this.#post({ kind: "taken", bytes: this.#unreported });
     this.#unreported = 0;
   }
 
-  protected tellPeer(reason: { code: string; message: string } | undefined): void {
+  protected sendClose(reason: { code: string; message: string } | undefined): void {
     const peerReason: Reason =
       reason === undefined ? { kind: "finished", message: "the other thread closed the session" } : { kind: "rejected", ...reason };
     this.#post({ kind: "end", reason: peerReason });

@@ -26,7 +26,12 @@ function checkCleanupPolicy(items: readonly string[]): void {
 
 /** The settings for new topics and for the logs of partitions. */
 export const logSettings = {
-  numPartitions: int({ default: 1, min: 1, max: 10_000, doc: "The number of partitions of a new topic, if the request does not specify it." }),
+  numPartitions: int({
+    default: 1,
+    min: 1,
+    max: 10_000,
+    doc: "The number of partitions of a new topic, if the request does not specify it.",
+  }),
   defaultReplicationFactor: int({
     default: -1,
     min: -1,
@@ -42,7 +47,10 @@ export const logSettings = {
     minMeans: "automatic: the majority of the replication factor",
     doc: "How many replicas must hold a record before it is acknowledged to a producer with acks=all. This value is read only when the cluster is created; later, change it for all nodes with `ottla config alter --node default`.",
   }),
-  autoCreateTopicsEnable: bool({ default: true, doc: "Whether a missing topic is created when a client requests it and allows auto-creation." }),
+  autoCreateTopicsEnable: bool({
+    default: true,
+    doc: "Whether a missing topic is created when a client requests it and allows auto-creation.",
+  }),
   messageMaxBytes: int({
     default: MiB + 12,
     min: 0,

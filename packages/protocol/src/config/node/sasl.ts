@@ -13,7 +13,8 @@ export const saslSettings = {
     doc: "The SASL mechanisms that Kafka's clients may use on listeners with SASL_PLAINTEXT or SASL_SSL. OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url.",
     check(items, warn) {
       for (const item of items)
-        if (!OFFERED_MECHANISMS.has(item)) warn(`${item} is not supported; the supported mechanisms are ${[...OFFERED_MECHANISMS].join(", ")}`);
+        if (!OFFERED_MECHANISMS.has(item))
+          warn(`${item} is not supported; the supported mechanisms are ${[...OFFERED_MECHANISMS].join(", ")}`);
     },
   }),
   saslInitialUsers: initialUsersSetting(

@@ -152,7 +152,8 @@ export class Reader {
   /** Advances by `length` bytes and returns the position of the first one. */
   #take(length: number, field: string): number {
     const from = this.#at;
-    if (length > this.#end - from) throw malformed(field, `${length} bytes expected at byte ${from}, but only ${this.#end - from} are left`);
+    if (length > this.#end - from)
+      throw malformed(field, `${length} bytes expected at byte ${from}, but only ${this.#end - from} are left`);
     this.#at = from + length;
     return from;
   }

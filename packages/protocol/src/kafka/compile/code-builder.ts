@@ -62,7 +62,7 @@ export const byTag = (a: VersionField, b: VersionField): number => (a.tag as num
 const methods = { string: "String", bytes: "Bytes", records: "Bytes", array: "Count" } as const;
 
 /** The name of the Reader and Writer method for a value with a length prefix, such as `compactNullableString`. */
-export function sized(type: Type<unknown> & { readonly kind: keyof typeof methods }, code: CodeBuilder): string {
+export function lengthPrefixedMethod(type: Type<unknown> & { readonly kind: keyof typeof methods }, code: CodeBuilder): string {
   const words = [code.flexible ? "compact" : "", code.version >= type.nullableFrom ? "Nullable" : "", methods[type.kind]].join("");
   return words.charAt(0).toLowerCase() + words.slice(1);
 }

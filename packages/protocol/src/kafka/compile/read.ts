@@ -1,7 +1,7 @@
 import type { Reader } from "../reader.ts";
 import type { Fields, Type } from "../schema.ts";
 import { defaultOf } from "./defaults.ts";
-import { byTag, sized, versionFields, CodeBuilder } from "./code-builder.ts";
+import { byTag, lengthPrefixedMethod, versionFields, CodeBuilder } from "./code-builder.ts";
 
 export type Read<T> = (reader: Reader) => T;
 
@@ -57,7 +57,7 @@ function expression(type: Type<unknown>, path: string, lines: string[], code: Co
     case "string":
     case "bytes":
     case "records":
-      return `r.${sized(type as ArrayType, code)}(${field})`;
+      return `r.${lengthPrefixedMethod(type as ArrayType, code)}(${field})`;
     default:
       return `r.${type.kind}(${field})`;
   }
@@ -71,7 +71,7 @@ function arrayExpression(type: ArrayType, path: string, lines: string[], code: C
   const body: string[] = [];
   const item = expression(element, path, body, code);
   lines.push(
-    `const ${count} = r.${sized(type, code)}(${minEncodedBytes(element, code)}, ${JSON.stringify(path)});`,
+    `const ${count} = r.${lengthPrefixedMethod(type, code)}(${minEncodedBytes(element, code)}, ${JSON.stringify(path)});`,
     `const ${list} = ${code.version >= type.nullableFrom ? `${count} < 0 ? null : []` : "[]"};`,
     `for (let ${index} = 0; ${index} < ${count}; ${index}++) { ${body.join(" ")} ${list}.push(${item}); }`,
   );

@@ -1,7 +1,7 @@
 import type { Fields, Type } from "../schema.ts";
 import type { Writer } from "../writer.ts";
 import { defaultOf, fieldOf } from "./defaults.ts";
-import { byTag, sized, versionFields, CodeBuilder, type VersionField } from "./code-builder.ts";
+import { byTag, lengthPrefixedMethod, versionFields, CodeBuilder, type VersionField } from "./code-builder.ts";
 
 export type Write<T> = (writer: Writer, value: T) => void;
 
@@ -71,14 +71,14 @@ function statement(type: Type<unknown>, value: string, path: string, code: CodeB
       const [list, count, index] = [code.name("a"), code.name("n"), code.name("i")];
       const item = statement(type.element as Type<unknown>, `${list}[${index}]`, path, code);
       return (
-        `const ${list} = ${value}, ${count} = w.${sized(type as Type<unknown> & { kind: "array" }, code)}(${list}, ${field});\n` +
+        `const ${list} = ${value}, ${count} = w.${lengthPrefixedMethod(type as Type<unknown> & { kind: "array" }, code)}(${list}, ${field});\n` +
         `for (let ${index} = 0; ${index} < ${count}; ${index}++) { ${item} }`
       );
     }
     case "string":
     case "bytes":
     case "records":
-      return `w.${sized(type as Type<unknown> & { kind: "string" }, code)}(${value}, ${field});`;
+      return `w.${lengthPrefixedMethod(type as Type<unknown> & { kind: "string" }, code)}(${value}, ${field});`;
     default:
       return `w.${type.kind}(${value}, ${field});`;
   }

@@ -25,7 +25,7 @@ export function wipe(world: World, voter: SimulatedVoter): void {
 /** Tells a node that its connection to a random peer broke, was lost or is open again. The network itself does not change. */
 export function breakConnection(world: World, voter: SimulatedVoter): void {
   const kind = world.random.pick(["broken", "lost", "reached"] as const);
-  world.step(voter, { kind, peer: world.other(voter).self.nodeId });
+  world.step(voter, { kind, peer: world.randomOtherNode(voter).self.nodeId });
 }
 
 /** Saves a checkpoint, and sometimes trims the log even if other nodes still need the entries. */

@@ -5,14 +5,14 @@ import type { Entry } from "../types.ts";
 
 /** The hash of a log that ends with this entry.
  * @param before the hash of the log without it */
-export function chain(before: number, entry: Entry): number {
+export function chainHash(before: number, entry: Entry): number {
   let hash = Math.imul(before ^ entry.index, 0x9e3779b1) ^ Math.imul(entry.term, 0x85ebca6b);
   for (const byte of entry.data) hash = Math.imul(hash ^ byte, 0x01000193);
-  for (const { nodeId, directoryId } of entry.voters ?? []) hash = fold(fold(hash, nodeId), textHash(directoryId));
+  for (const { nodeId, directoryId } of entry.voters ?? []) hash = mixHash(mixHash(hash, nodeId), textHash(directoryId));
   return hash >>> 0;
 }
 
-export function fold(hash: number, value: number): number {
+export function mixHash(hash: number, value: number): number {
   return (Math.imul(hash ^ value, 0x9e3779b1) ^ (hash >>> 15)) >>> 0;
 }
 

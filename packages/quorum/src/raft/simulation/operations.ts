@@ -8,7 +8,7 @@ import type { World } from "./world.ts";
 /** Adds or removes a random voter, unless the new set could never reach a majority. */
 export function changeVoters(world: World, leader: SimulatedVoter): void {
   const voters = leader.raft.voters?.voters ?? [];
-  const gone = voters.find((voter) => !world.exists(voter));
+  const gone = voters.find((voter) => !world.directoryExists(voter));
   const candidates = world.all.map(({ self }) => self).filter((self) => !voters.some(({ nodeId }) => nodeId === self.nodeId));
   const adds = voters.length < 2 || (candidates.length > 0 && world.random.oneIn(2));
   if (adds && candidates.length > 0) return proposeVoters(world, leader, withVoter(voters, world.random.pick(candidates)));
@@ -16,7 +16,7 @@ export function changeVoters(world: World, leader: SimulatedVoter): void {
 }
 
 export function proposeVoters(world: World, leader: SimulatedVoter, voters: Voters): void {
-  if (leader.raft.role !== "leader" || !world.survives(voters, null) || leader.raft.whyNotVoters(voters) !== null) return;
+  if (leader.raft.role !== "leader" || !world.keepsMajority(voters, null) || leader.raft.voterChangeProblem(voters) !== null) return;
   world.counts.changes++;
   world.noteProposedVoters(voters);
   world.step(leader, { kind: "propose", proposals: [{ data: new Uint8Array(0), voters }] });
@@ -32,7 +32,7 @@ export function without(voters: Voters, voter: Voter): Voters {
 
 /** Tells a node which other nodes are connected without being voters.
  * @param all false to leave out some of them at random */
-export function nameLearners(world: World, voter: SimulatedVoter, all: boolean): void {
+export function reportLearners(world: World, voter: SimulatedVoter, all: boolean): void {
   const voters = voter.raft.voters?.voters ?? [];
   const learners = world.all.map(({ self }) => self).filter((self) => !includes(voters, self) && (all || !world.random.oneIn(4)));
   world.step(voter, { kind: "learners", learners });
@@ -40,13 +40,13 @@ export function nameLearners(world: World, voter: SimulatedVoter, all: boolean):
 
 export function transfer(world: World, voter: SimulatedVoter): void {
   if (voter.raft.role === "leader") world.counts.transfers++;
-  world.step(voter, { kind: "transfer", to: world.random.oneIn(2) ? null : world.other(voter).self.nodeId });
+  world.step(voter, { kind: "transfer", to: world.random.oneIn(2) ? null : world.randomOtherNode(voter).self.nodeId });
 }
 
 /** Sends replies from the node id of a voter, but with another directory. They must not count. */
 export function replyAsReplacedVoter(world: World, voter: SimulatedVoter): void {
   const { raft } = voter;
-  const from = { nodeId: world.other(voter).self.nodeId, directoryId: "replaced" };
+  const from = { nodeId: world.randomOtherNode(voter).self.nodeId, directoryId: "replaced" };
   const { term, lastIndex } = raft;
   const round = Number.MAX_SAFE_INTEGER;
   world.step(voter, { kind: "message", from, message: { kind: "vote-reply", term, preVote: false, granted: true } });

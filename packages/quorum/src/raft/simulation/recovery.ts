@@ -1,4 +1,4 @@
-import { nameLearners, proposeVoters, withVoter, without } from "./operations.ts";
+import { reportLearners, proposeVoters, withVoter, without } from "./operations.ts";
 import { restartSuspended } from "./restored-copies.ts";
 import type { SimulatedVoter } from "./voter.ts";
 import type { World } from "./world.ts";
@@ -14,7 +14,7 @@ export function recover(world: World): void {
     restartSuspended(world);
     if (round % electionTicks === 0) {
       startFounding(world);
-      for (const voter of world.all) nameLearners(world, voter, true);
+      for (const voter of world.all) reportLearners(world, voter, true);
       settle(world);
     }
     const leader = world.leader();
@@ -33,9 +33,9 @@ export function recover(world: World): void {
 /** Removes a voter that has lost its directory, or adds it again with its new one. */
 function replaceLost(world: World, leader: SimulatedVoter): void {
   const voters = leader.raft.voters?.voters ?? [];
-  const gone = voters.find((voter) => !world.exists(voter));
+  const gone = voters.find((voter) => !world.directoryExists(voter));
   if (gone !== undefined) return proposeVoters(world, leader, without(voters, gone));
-  const missing = world.listed
+  const missing = world.initialVoterIds
     .map((nodeId) => world.node(nodeId).self)
     .find(({ nodeId }) => !voters.some((voter) => voter.nodeId === nodeId));
   if (missing !== undefined) proposeVoters(world, leader, withVoter(voters, missing));
@@ -45,7 +45,7 @@ function replaceLost(world: World, leader: SimulatedVoter): void {
 function hasConverged(world: World, leader: SimulatedVoter): boolean {
   const { lastIndex, voters } = leader.raft;
   return (
-    world.listed.every((nodeId) => voters?.voters.some((voter) => voter.nodeId === nodeId && world.exists(voter))) &&
+    world.initialVoterIds.every((nodeId) => voters?.voters.some((voter) => voter.nodeId === nodeId && world.directoryExists(voter))) &&
     world.all.every(({ raft, applied }) => raft.commitIndex === lastIndex && raft.durableIndex === lastIndex && applied.index === lastIndex)
   );
 }
@@ -64,7 +64,7 @@ function settle(world: World): void {
       if (voter.wantedSnapshots.length > 0) voter.checkpoint();
       world.sendSnapshot(voter);
     }
-    for (const sent of world.sentSnapshots.splice(0)) world.takeSnapshot(sent);
+    for (const sent of world.sentSnapshots.splice(0)) world.receiveSnapshot(sent);
     if (!busy) return;
   }
   throw new Error("Liveness: the nodes send messages without end");
@@ -72,7 +72,7 @@ function settle(world: World): void {
 
 /** Lets the first of the initial voters bootstrap the cluster, if all of them are empty. */
 export function startFounding(world: World): void {
-  const listed = world.listed.map((nodeId) => world.node(nodeId));
+  const listed = world.initialVoterIds.map((nodeId) => world.node(nodeId));
   if (!listed.every(({ raft }) => raft.lastIndex === 0 && raft.voters === null)) return;
   const founder = listed[0];
   if (founder === undefined) return;

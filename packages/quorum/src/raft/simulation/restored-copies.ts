@@ -28,7 +28,7 @@ function isHarmless(world: World, voter: SimulatedVoter, copy: SimulatedDisk): b
   if (voter.disk.lastIndex > world.checks.committedIndex || !world.canLose(voter)) return false;
   if (copy.restored().voterSets.at(-1)?.index !== voter.disk.restored().voterSets.at(-1)?.index) return false;
   // The other nodes that have all committed entries on disk.
-  const completeNodes = world.all.filter((other) => other !== voter && world.checks.holdsCommitted(other)).map(({ self }) => self);
+  const completeNodes = world.all.filter((other) => other !== voter && world.checks.hasAllCommitted(other)).map(({ self }) => self);
   const everyMajorityHasCompleteNode = (set: Voters): boolean => {
     const completeCount = set.filter((member) => includes(completeNodes, member)).length;
     return completeCount + Math.floor(set.length / 2) + 1 > set.length;

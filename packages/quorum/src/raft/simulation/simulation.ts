@@ -1,7 +1,7 @@
 import { startFounding, recover } from "./recovery.ts";
 import { breakConnection, checkpoint, partition, wipe } from "./faults.ts";
 import { restartSuspended, restoreCopy, saveCopy } from "./restored-copies.ts";
-import { changeVoters, nameLearners, replyAsReplacedVoter, transfer } from "./operations.ts";
+import { changeVoters, reportLearners, replyAsReplacedVoter, transfer } from "./operations.ts";
 import type { Sabotage } from "./sabotage.ts";
 import type { SimulatedVoter } from "./voter.ts";
 import { World } from "./world.ts";
@@ -33,7 +33,7 @@ const NORMAL_EVENTS: readonly (readonly [number, Event])[] = [
   [20, (world, voter) => world.load(voter)],
   [6, (world) => world.network.heal()],
   [6, startFounding],
-  [5, (world, voter) => nameLearners(world, voter, false)],
+  [5, (world, voter) => reportLearners(world, voter, false)],
   [6, (world, voter) => world.sendSnapshot(voter)],
   [6, deliverSnapshot],
   [3, restartSuspended],
@@ -93,5 +93,5 @@ function deliverSnapshot(world: World): void {
   if (sent === undefined) return;
   if (!random.oneIn(5)) sentSnapshots.splice(at, 1);
   if (random.oneIn(5)) world.snapshotEnded(sent.from, sent.to);
-  else world.takeSnapshot(sent);
+  else world.receiveSnapshot(sent);
 }

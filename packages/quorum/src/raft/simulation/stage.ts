@@ -2,7 +2,7 @@ import type { Input, Voters } from "../types.ts";
 import { SimulatedDisk } from "./disk.ts";
 import type { SentMessage } from "./network.ts";
 import { entryText, messageText, persistText } from "./story-text.ts";
-import { SimulatedVoter, type Result } from "./voter.ts";
+import { SimulatedVoter, type StepResult } from "./voter.ts";
 
 export const STORY_LIMITS = { heartbeatTicks: 10, electionTicks: 100, maxMessageBytes: 100, maxInFlightBytes: 1000, tailBytes: 10_000 };
 
@@ -14,26 +14,26 @@ export class Stage {
 
   /** Adds nodes with empty disks.
    * @param voters null if the nodes do not know any voters yet */
-  empty(ids: readonly number[], voters: Voters | null): void {
+  addEmptyNodes(ids: readonly number[], voters: Voters | null): void {
     for (const nodeId of ids) {
       const disk = new SimulatedDisk();
       if (voters !== null) disk.checkpoint = { ...disk.checkpoint, voters: { index: 0, voters } };
       this.voters.set(nodeId, new SimulatedVoter({ nodeId, directoryId: `d${nodeId}` }, disk, STORY_LIMITS, { below: () => 0 }, null));
     }
-    this.say(`${ids.length} empty ${voters === null ? "node" : "voter"}${ids.length === 1 ? "" : "s"}`);
+    this.print(`${ids.length} empty ${voters === null ? "node" : "voter"}${ids.length === 1 ? "" : "s"}`);
   }
 
   sendSnapshot(from: SimulatedVoter): void {
     const to = from.wantedSnapshots.shift();
     if (to === undefined) throw new Error(`no follower of node ${from.self.nodeId} needs a snapshot`);
     const { last } = from.disk.checkpoint;
-    this.say(`${from.self.nodeId} -> ${to.nodeId} snapshot up to ${last.index}/${last.term}`);
+    this.print(`${from.self.nodeId} -> ${to.nodeId} snapshot up to ${last.index}/${last.term}`);
     const receiver = this.voter(to.nodeId);
-    if (receiver.raft.needs(last)) {
+    if (receiver.raft.needsSnapshot(last)) {
       receiver.install(from.disk.checkpoint, { below: () => 0 });
-      this.say(`${to.nodeId} restarts from the snapshot: ${this.summary(receiver)}`);
+      this.print(`${to.nodeId} restarts from the snapshot: ${this.summary(receiver)}`);
     }
-    this.do(from, { kind: "snapshotEnded", peer: to.nodeId });
+    this.step(from, { kind: "snapshotEnded", peer: to.nodeId });
   }
 
   /** Runs something without output. */
@@ -44,20 +44,20 @@ export class Stage {
     this.lines = lines;
   }
 
-  do(voter: SimulatedVoter, input: Input): void {
-    this.show(voter, () => voter.step(input));
+  step(voter: SimulatedVoter, input: Input): void {
+    this.runAndPrint(voter, () => voter.step(input));
   }
 
   sync(voter: SimulatedVoter): void {
     while (voter.writing) {
-      this.say(`${voter.self.nodeId} has synced its writes`);
-      this.show(voter, () => voter.sync());
+      this.print(`${voter.self.nodeId} has synced its writes`);
+      this.runAndPrint(voter, () => voter.sync());
     }
   }
 
   deliver({ from, to, message }: SentMessage): void {
     if (this.voter(to.nodeId).self.directoryId !== to.directoryId) return;
-    this.do(this.voter(to.nodeId), { kind: "message", from, message });
+    this.step(this.voter(to.nodeId), { kind: "message", from, message });
   }
 
   /** Takes messages out of the network: all, or only those of the given routes, such as `1->2`. */
@@ -83,32 +83,34 @@ export class Stage {
   }
 
   /** Runs a step of a node and describes its effects. */
-  show(voter: SimulatedVoter, run: () => Result): void {
+  runAndPrint(voter: SimulatedVoter, run: () => StepResult): void {
     const node = voter.self.nodeId;
     const role = voter.raft.role;
     const { effects, messages } = run();
-    if (voter.raft.role !== role) this.say(`${node} is now ${voter.raft.role} in term ${voter.raft.term}`);
+    if (voter.raft.role !== role) this.print(`${node} is now ${voter.raft.role} in term ${voter.raft.term}`);
     const { persist, lost, committed, leading, reads, messagesAfterPersist } = effects;
     if (persist !== null) {
-      this.say(`${node} writes ${persistText(persist)}`);
+      this.print(`${node} writes ${persistText(persist)}`);
     }
-    for (const { to, message } of messagesAfterPersist) this.say(`${node} -> ${to.nodeId} after its sync: ${messageText(message)}`);
-    for (const { to, message } of messages) this.say(`${node} -> ${to.nodeId} ${messageText(message)}`);
-    if (lost !== null) this.say(`${node} reports that it no longer leads term ${lost}`);
-    if (committed !== null) this.say(`${node} delivers entries ${committed.from}..${committed.to}`);
-    if (leading !== null) this.say(`${node} reports that it leads term ${leading}`);
-    for (const { nodeId } of effects.snapshots) this.say(`${node} has to send ${nodeId} a snapshot`);
+    for (const { to, message } of messagesAfterPersist) this.print(`${node} -> ${to.nodeId} after its sync: ${messageText(message)}`);
+    for (const { to, message } of messages) this.print(`${node} -> ${to.nodeId} ${messageText(message)}`);
+    if (lost !== null) this.print(`${node} reports that it no longer leads term ${lost}`);
+    if (committed !== null) this.print(`${node} delivers entries ${committed.from}..${committed.to}`);
+    if (leading !== null) this.print(`${node} reports that it leads term ${leading}`);
+    for (const { nodeId } of effects.snapshots) this.print(`${node} has to send ${nodeId} a snapshot`);
     if (effects.suspended !== null) {
       const { voter: who, acknowledged, holds } = effects.suspended;
-      this.say(`${node} reports that ${who.nodeId} is suspended: it had acknowledged entry ${acknowledged}, and its log ends at ${holds}`);
+      this.print(
+        `${node} reports that ${who.nodeId} is suspended: it had acknowledged entry ${acknowledged}, and its log ends at ${holds}`,
+      );
     }
-    if (effects.transferUndone) this.say(`${node} reports that the transfer has failed`);
+    if (effects.transferUndone) this.print(`${node} reports that the transfer has failed`);
     for (const { id, index } of reads)
-      this.say(index === null ? `${node} cannot answer read ${id}` : `${node} answers read ${id} with index ${index}`);
+      this.print(index === null ? `${node} cannot answer read ${id}` : `${node} answers read ${id} with index ${index}`);
     for (const { to, message } of messages) this.#messages.push({ from: voter.self, to, message });
     for (const { from, peer } of effects.loads) {
-      this.say(`${node} reads entries from ${from} on from its disk, for ${peer}`);
-      this.show(voter, () => voter.answerLoad());
+      this.print(`${node} reads entries from ${from} on from its disk, for ${peer}`);
+      this.runAndPrint(voter, () => voter.answerLoad());
     }
   }
 
@@ -124,7 +126,7 @@ export class Stage {
     return voter;
   }
 
-  say(line: string): void {
+  print(line: string): void {
     this.lines.push(line);
   }
 }

@@ -73,7 +73,7 @@ export class Story {
       case "quietly":
         return this.#stage.quietly(() => this.#run(words.join(" ")));
       case "tick":
-        for (let i = 0; i < Number(words[1]); i++) this.#stage.do(node(), { kind: "tick" });
+        for (let i = 0; i < Number(words[1]); i++) this.#stage.step(node(), { kind: "tick" });
         return;
       case "sync":
         for (const word of words) this.#stage.sync(this.#stage.voter(Number(word)));
@@ -85,15 +85,15 @@ export class Story {
       case "settle":
         return this.#stage.settle(words.length === 0 ? [...this.#stage.voters.keys()] : words.map(Number));
       case "propose":
-        return this.#stage.do(node(), {
+        return this.#stage.step(node(), {
           kind: "propose",
           proposals: words.slice(1).map((word) => ({ data: new TextEncoder().encode(word), voters: null })),
         });
       case "nodes":
-        return this.#stage.empty(words.map(Number), null);
+        return this.#stage.addEmptyNodes(words.map(Number), null);
       case "found": {
         const voters = words.slice(2).map((word) => this.#stage.voter(Number(word)).self);
-        return this.#stage.do(node(), {
+        return this.#stage.step(node(), {
           kind: "found",
           voters,
           data: new TextEncoder().encode(words[1]),
@@ -102,42 +102,42 @@ export class Story {
       }
       case "change": {
         const voters = words.slice(1).map((word) => this.#stage.voter(Number(word)).self);
-        const refusal = node().raft.whyNotVoters(voters);
-        if (refusal !== null) return this.#stage.say(`${words[0]} refuses: ${refusal}`);
-        return this.#stage.do(node(), { kind: "propose", proposals: [{ data: new Uint8Array(0), voters }] });
+        const refusal = node().raft.voterChangeProblem(voters);
+        if (refusal !== null) return this.#stage.print(`${words[0]} refuses: ${refusal}`);
+        return this.#stage.step(node(), { kind: "propose", proposals: [{ data: new Uint8Array(0), voters }] });
       }
       case "learners":
-        return this.#stage.do(node(), { kind: "learners", learners: words.slice(1).map((word) => this.#stage.voter(Number(word)).self) });
+        return this.#stage.step(node(), { kind: "learners", learners: words.slice(1).map((word) => this.#stage.voter(Number(word)).self) });
       case "transfer":
-        return this.#stage.do(node(), { kind: "transfer", to: words[1] === undefined ? null : Number(words[1]) });
+        return this.#stage.step(node(), { kind: "transfer", to: words[1] === undefined ? null : Number(words[1]) });
       case "wipe":
         node().wipe(`${node().self.directoryId}'`);
-        return this.#stage.say(`${words[0]} restarts with an empty directory, as ${voterText(node().self)}`);
+        return this.#stage.print(`${words[0]} restarts with an empty directory, as ${voterText(node().self)}`);
       case "save":
         return void this.#copies.set(Number(words[0]), node().disk.copy());
       case "old": {
         const copy = this.#copies.get(Number(words[0]));
         if (copy === undefined) throw new Error(`no copy of the disk of ${words[0]}`);
         node().restoreCopy(copy);
-        return this.#stage.say(`${words[0]} restarts with the old copy of its disk: ${this.#stage.summary(node())}`);
+        return this.#stage.print(`${words[0]} restarts with the old copy of its disk: ${this.#stage.summary(node())}`);
       }
       case "trim":
         node().checkpoint();
         node().trim(node().disk.checkpoint.last.index);
-        return this.#stage.say(`${words[0]} has trimmed its log, which now begins at ${node().raft.firstIndex}`);
+        return this.#stage.print(`${words[0]} has trimmed its log, which now begins at ${node().raft.firstIndex}`);
       case "snapshot":
         return this.#stage.sendSnapshot(node());
       case "read":
-        return this.#stage.do(node(), { kind: "read", id: Number(words[1]) });
+        return this.#stage.step(node(), { kind: "read", id: Number(words[1]) });
       case "lost":
       case "broken":
       case "reached":
-        return this.#stage.do(node(), { kind: command, peer: Number(words[1]) });
+        return this.#stage.step(node(), { kind: command, peer: Number(words[1]) });
       case "crash":
         node().restart({ below: () => 0 });
-        return this.#stage.say(`${words[0]} restarts: ${this.#stage.summary(node())}`);
+        return this.#stage.print(`${words[0]} restarts: ${this.#stage.summary(node())}`);
       case "log":
-        for (const voter of this.#stage.voters.values()) this.#stage.say(`${voter.self.nodeId}: ${this.#stage.summary(voter)}`);
+        for (const voter of this.#stage.voters.values()) this.#stage.print(`${voter.self.nodeId}: ${this.#stage.summary(voter)}`);
         return;
       default:
         throw new Error(`There is no command "${line}"`);
@@ -145,7 +145,7 @@ export class Story {
   }
 
   #begin(ids: readonly number[]): void {
-    this.#stage.empty(
+    this.#stage.addEmptyNodes(
       ids,
       ids.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` })),
     );

@@ -2,14 +2,14 @@ import type { Randomness } from "../core.ts";
 import { Raft } from "../raft.ts";
 import type { Effects, Entry, Envelope, Input, Limits, Load, Voter } from "../types.ts";
 import { SimulatedDisk, type Checkpoint } from "./disk.ts";
-import { chain } from "./hash.ts";
+import { chainHash } from "./hash.ts";
 import type { Sabotage } from "./sabotage.ts";
 
 /** How many entries one read of the log returns. */
 const LOADED_ENTRIES = 4;
 
 /** The result of an input. */
-export interface Result {
+export interface StepResult {
   readonly effects: Effects;
   /** Messages that may be sent now, including those that were waiting for the disk. */
   readonly messages: readonly Envelope[];
@@ -52,7 +52,7 @@ export class SimulatedVoter {
     return this.#loads;
   }
 
-  step(input: Input): Result {
+  step(input: Input): StepResult {
     if (input.kind === "tick") this.ticks++;
     return this.#carryOut(this.raft.step(input));
   }
@@ -69,12 +69,12 @@ export class SimulatedVoter {
   }
 
   /** Finishes the oldest write and reports that to Raft. */
-  sync(): Result {
+  sync(): StepResult {
     return this.#persisted(this.#sabotage === "persisted-before-synced" ? ++this.#reportedWrites : this.disk.sync());
   }
 
   /** Reads the entries of the oldest pending {@link Load} from disk and passes them to Raft. */
-  answerLoad(): Result {
+  answerLoad(): StepResult {
     const load = this.#loads.shift();
     if (load === undefined) throw new Error("nothing is being loaded");
     const entries: readonly Entry[] = this.disk.read(load.from, load.until, LOADED_ENTRIES);
@@ -133,7 +133,7 @@ export class SimulatedVoter {
     this.applied = { index: this.disk.checkpoint.last.index, hash: this.disk.checkpoint.hash };
   }
 
-  #carryOut(effects: Effects): Result {
+  #carryOut(effects: Effects): StepResult {
     const { persist, messagesAfterPersist, messages, committed } = effects;
     for (const load of effects.loads) this.#loads.push(load);
     for (const peer of effects.snapshots) this.wantedSnapshots.push(peer);
@@ -154,12 +154,12 @@ export class SimulatedVoter {
     while (index < to) {
       const entry = this.disk.entryAt(++index);
       if (entry === undefined) throw new Error(`ApplyOrder: node ${this.self.nodeId} must apply entry ${index}, which it does not have`);
-      hash = chain(hash, entry);
+      hash = chainHash(hash, entry);
     }
     this.applied = { index, hash };
   }
 
-  #persisted(id: number): Result {
+  #persisted(id: number): StepResult {
     const released: Envelope[] = [];
     for (let head = this.#heldMessages[0]; head !== undefined && head.after <= id; head = this.#heldMessages[0]) {
       released.push(...head.envelopes);

@@ -2,11 +2,11 @@ import type { Input, Limits, Voter, Voters } from "../types.ts";
 import { includes } from "../voter-sets.ts";
 import { Checks } from "./checks/index.ts";
 import { SimulatedDisk, type Checkpoint } from "./disk.ts";
-import { fold } from "./hash.ts";
+import { mixHash } from "./hash.ts";
 import { SimulatedNetwork, type SentMessage } from "./network.ts";
 import { SeededRandom } from "./random.ts";
 import type { Sabotage } from "./sabotage.ts";
-import { SimulatedVoter, type Result } from "./voter.ts";
+import { SimulatedVoter, type StepResult } from "./voter.ts";
 
 /** A snapshot that is being sent. */
 interface SentSnapshot {
@@ -26,7 +26,7 @@ export class World {
   readonly network: SimulatedNetwork;
   readonly checks: Checks;
   /** The node ids of the first voters. */
-  readonly listed: readonly number[];
+  readonly initialVoterIds: readonly number[];
   /** Recently proposed sets of voters. Messages that are not delivered yet may still add them to a log. */
   #proposedSets: Voters[] = [];
   sentSnapshots: SentSnapshot[] = [];
@@ -49,7 +49,7 @@ export class World {
       maxInFlightBytes: 40 * (1 + random.below(8)),
       tailBytes: random.oneIn(2) ? 100 : 10_000,
     };
-    this.listed = Array.from({ length: voters }, (_, i) => i + 1);
+    this.initialVoterIds = Array.from({ length: voters }, (_, i) => i + 1);
     for (let nodeId = 1; nodeId <= voters + 1; nodeId++)
       this.nodes.set(nodeId, new SimulatedVoter({ nodeId, directoryId: `d${nodeId}` }, new SimulatedDisk(), this.limits, random, sabotage));
     this.all = [...this.nodes.values()];
@@ -69,12 +69,12 @@ export class World {
     return voter;
   }
 
-  other(voter: SimulatedVoter): SimulatedVoter {
+  randomOtherNode(voter: SimulatedVoter): SimulatedVoter {
     return this.random.pick(this.all.filter((other) => other !== voter));
   }
 
   /** Whether the node still has this directory, that is, it was not wiped since. */
-  exists(who: Voter): boolean {
+  directoryExists(who: Voter): boolean {
     return this.nodes.get(who.nodeId)?.self.directoryId === who.directoryId;
   }
 
@@ -90,7 +90,7 @@ export class World {
   }
 
   deliver({ from, to, message }: SentMessage): void {
-    if (this.exists(to)) this.step(this.node(to.nodeId), { kind: "message", from, message });
+    if (this.directoryExists(to)) this.step(this.node(to.nodeId), { kind: "message", from, message });
   }
 
   sync(voter: SimulatedVoter): void {
@@ -127,11 +127,11 @@ export class World {
   }
 
   /** Delivers a snapshot. The receiver restarts from it if it needs it. */
-  takeSnapshot({ from, to, snapshot }: SentSnapshot): void {
+  receiveSnapshot({ from, to, snapshot }: SentSnapshot): void {
     const receiver = this.node(to.nodeId);
-    if (this.exists(to) && receiver.raft.needs(snapshot.last)) {
+    if (this.directoryExists(to) && receiver.raft.needsSnapshot(snapshot.last)) {
       this.counts.installs++;
-      const committedBefore = this.checks.held(receiver);
+      const committedBefore = this.checks.committedIndexesOnDisk(receiver);
       receiver.install(snapshot, this.random);
       this.checks.started(receiver);
       this.checks.installed(receiver, committedBefore);
@@ -140,7 +140,7 @@ export class World {
   }
 
   snapshotEnded(from: Voter, to: Voter): void {
-    if (this.exists(from)) this.step(this.node(from.nodeId), { kind: "snapshotEnded", peer: to.nodeId });
+    if (this.directoryExists(from)) this.step(this.node(from.nodeId), { kind: "snapshotEnded", peer: to.nodeId });
   }
 
   restart(voter: SimulatedVoter): void {
@@ -167,9 +167,10 @@ export class World {
 
   /** Whether a majority of the voters would remain without `lost`. Nodes that were restored from an old copy of their disk do not count, because a leader
    * will suspend them. */
-  survives(voters: readonly Voter[], lost: SimulatedVoter | null): boolean {
+  keepsMajority(voters: readonly Voter[], lost: SimulatedVoter | null): boolean {
     const left = voters.filter(
-      (voter) => this.exists(voter) && !this.checks.lacks(this.node(voter.nodeId)) && voter.nodeId !== lost?.self.nodeId,
+      (voter) =>
+        this.directoryExists(voter) && !this.checks.lacksEntriesAfterRestore(this.node(voter.nodeId)) && voter.nodeId !== lost?.self.nodeId,
     );
     return left.length * 2 > voters.length;
   }
@@ -189,7 +190,7 @@ export class World {
   canLose(lost: SimulatedVoter): boolean {
     // The founding set, in entry 1, is exempt: it need not be committed.
     if (this.all.some(({ raft }) => (raft.voters?.index ?? 0) > Math.max(1, this.checks.committedIndex))) return false;
-    return this.voterSetsInUse.every((voters) => this.survives(voters, lost));
+    return this.voterSetsInUse.every((voters) => this.keepsMajority(voters, lost));
   }
 
   isMember({ raft, self }: SimulatedVoter): boolean {
@@ -197,7 +198,7 @@ export class World {
   }
 
   /** Runs a step of a node, checks it, and sends its messages. */
-  #runChecked(voter: SimulatedVoter, input: Input, run: () => Result): void {
+  #runChecked(voter: SimulatedVoter, input: Input, run: () => StepResult): void {
     const before = this.checks.before(voter);
     const result = run();
     this.checks.after(voter, before, input, result);
@@ -208,8 +209,8 @@ export class World {
     for (const { index } of effects.reads) if (index !== null) this.counts.reads++;
     for (const { to, message } of messages) this.network.post({ from: self, to, message });
     // The factors are arbitrary, and the length of a name stands for the name: the hash only has to tell different runs apart.
-    this.#trace = fold(this.#trace, self.nodeId * 31 + input.kind.length);
-    this.#trace = fold(this.#trace, raft.term * 1009 + raft.commitIndex);
-    this.#trace = fold(this.#trace, raft.lastIndex * 31 + raft.role.length + messages.length * 7);
+    this.#trace = mixHash(this.#trace, self.nodeId * 31 + input.kind.length);
+    this.#trace = mixHash(this.#trace, raft.term * 1009 + raft.commitIndex);
+    this.#trace = mixHash(this.#trace, raft.lastIndex * 31 + raft.role.length + messages.length * 7);
   }
 }

@@ -7,7 +7,7 @@ export class ErrorTexts {
   #left = TEXTS_MAX;
 
   /** @returns the text, or null when earlier texts have used up the limit; the error code is sent in any case */
-  fit(text: string): string | null {
+  withinLimit(text: string): string | null {
     if (text.length > this.#left) return null;
     this.#left -= text.length;
     return text;

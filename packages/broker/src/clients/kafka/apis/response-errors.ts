@@ -29,7 +29,7 @@ export class ResponseErrors {
 
   fromError(error: ProtocolError): ErrorFields {
     this.#metrics.failed(this.#api.name, error.code);
-    return { errorCode: wireError(this.#api, this.#version, error), errorMessage: this.#texts.fit(error.message) };
+    return { errorCode: wireError(this.#api, this.#version, error), errorMessage: this.#texts.withinLimit(error.message) };
   }
 
   /** @throws the error itself when it is not a ProtocolError, because then it is a bug */

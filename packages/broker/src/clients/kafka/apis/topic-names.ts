@@ -32,7 +32,7 @@ export function errorByTopicName(
   };
 }
 
-export function namedTwice(topic: string, partition: number): ProtocolError {
+export function duplicatePartitionError(topic: string, partition: number): ProtocolError {
   return new ProtocolError("INVALID_REQUEST", `The request names partition ${partition} of ${topic} twice`);
 }
 

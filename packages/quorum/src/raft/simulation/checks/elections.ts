@@ -56,7 +56,8 @@ export class ElectionChecks {
     rule(
       upToDate,
       "R10 UpToDateVote",
-      () => `node ${node}, whose log ends at ${own.index}/${own.term}, votes for ${votedFor.nodeId}, whose log ends at ${last.index}/${last.term} (index/term)`,
+      () =>
+        `node ${node}, whose log ends at ${own.index}/${own.term}, votes for ${votedFor.nodeId}, whose log ends at ${last.index}/${last.term} (index/term)`,
     );
   }
 
@@ -95,7 +96,11 @@ export class ElectionChecks {
           "R4 LeaderCompleteness",
           () => `node ${node} leads term ${term} without committed entry ${i + 1}`,
         );
-    rule(commitIndex <= lastIndex, "R11 ApplyOrder", () => `node ${node} has commit index ${commitIndex}, but its log ends at ${lastIndex}`);
+    rule(
+      commitIndex <= lastIndex,
+      "R11 ApplyOrder",
+      () => `node ${node} has commit index ${commitIndex}, but its log ends at ${lastIndex}`,
+    );
     const set = voter.raft.voters?.voters ?? [];
     const granted = set.filter((member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSame(voter.self, member));
     rule(

@@ -1,5 +1,5 @@
 import type { Entry, Voter, Voters, VoterSet } from "../../types.ts";
-import { chain } from "../hash.ts";
+import { chainHash } from "../hash.ts";
 import type { SimulatedVoter } from "../voter.ts";
 import { rule } from "./step.ts";
 
@@ -39,7 +39,7 @@ export class History {
   }
 
   /** The hash of the log up to this entry on the node that wrote it. */
-  prefix(entry: Entry): number | undefined {
+  prefixHash(entry: Entry): number | undefined {
     return this.#prefixes.get(keyOf(entry))?.hash;
   }
 
@@ -56,7 +56,7 @@ export class History {
     const hashes = this.hashes(nodeId);
     for (const entry of entries) {
       rule(entry.index === hashes.length, "R3 LogMatching", () => `node ${nodeId} writes entry ${entry.index} after ${hashes.length - 1}`);
-      const hash = chain(hashes[entry.index - 1] ?? Number.NaN, entry);
+      const hash = chainHash(hashes[entry.index - 1] ?? Number.NaN, entry);
       const key = keyOf(entry);
       const known = this.#prefixes.get(key);
       rule(
@@ -83,7 +83,7 @@ export class History {
     for (let index = 1; index <= lastIndex; index++) {
       const entry = voter.disk.syncedEntryAt(index);
       // A trimmed entry was committed, so the history has its hash.
-      const hash = entry === undefined ? this.committed[index - 1]?.hash : chain(hashes[index - 1] ?? Number.NaN, entry);
+      const hash = entry === undefined ? this.committed[index - 1]?.hash : chainHash(hashes[index - 1] ?? Number.NaN, entry);
       rule(hash !== undefined, "R12 NoHoleNoGhost", () => `node ${nodeId} restarts without entry ${index}, which was not committed`);
       hashes.push(hash);
     }

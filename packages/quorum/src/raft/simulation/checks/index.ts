@@ -1,11 +1,11 @@
 import type { Input } from "../../types.ts";
 import type { Checkpoint, SimulatedDisk } from "../disk.ts";
-import type { Result, SimulatedVoter } from "../voter.ts";
+import type { StepResult, SimulatedVoter } from "../voter.ts";
 import { ElectionChecks } from "./elections.ts";
 import { History } from "./history.ts";
 import { LogChecks } from "./log.ts";
 import { MembershipChecks } from "./membership.ts";
-import { type Before, rule, stateOf, type Step } from "./step.ts";
+import { type StateBeforeStep, rule, stateOf, type Step } from "./step.ts";
 import { SentChecks } from "./sent.ts";
 import { TransferChecks } from "./transfers.ts";
 
@@ -44,16 +44,16 @@ export class Checks {
   }
 
   /** Whether the node still lacks entries that it had before an old copy was restored. */
-  lacks({ self: { directoryId }, disk }: SimulatedVoter): boolean {
+  lacksEntriesAfterRestore({ self: { directoryId }, disk }: SimulatedVoter): boolean {
     return disk.lastIndex < (this.#lastBeforeRestore.get(directoryId) ?? 0);
   }
 
   /** Whether the voter's disk has everything that is committed. */
-  holdsCommitted({ disk }: SimulatedVoter): boolean {
+  hasAllCommitted({ disk }: SimulatedVoter): boolean {
     const index = this.committedIndex;
     const entry = disk.syncedEntryAt(index);
     if (entry === undefined) return disk.checkpoint.last.index >= index;
-    return this.#history.prefix(entry) === this.#history.hashOf(index);
+    return this.#history.prefixHash(entry) === this.#history.hashOf(index);
   }
 
   /** Checks that a snapshot is equal to the state that the log leads to (R13 of docs/invariants.md). */
@@ -67,16 +67,17 @@ export class Checks {
     rule(
       voters?.index === expectedVoters?.index,
       "R13 Snapshot",
-      () => `node ${self.nodeId} sends a snapshot up to ${last.index} with the voters of entry ${voters?.index} instead of entry ${expectedVoters?.index}`,
+      () =>
+        `node ${self.nodeId} sends a snapshot up to ${last.index} with the voters of entry ${voters?.index} instead of entry ${expectedVoters?.index}`,
     );
   }
 
   /** The indexes of the committed entries that the node has on disk. */
-  held({ disk }: SimulatedVoter): readonly number[] {
+  committedIndexesOnDisk({ disk }: SimulatedVoter): readonly number[] {
     const { committed } = this.#history;
     return committed.flatMap((_, i) => {
       const entry = disk.syncedEntryAt(i + 1);
-      return entry !== undefined && this.#history.prefix(entry) === committed[i]?.hash ? [i + 1] : [];
+      return entry !== undefined && this.#history.prefixHash(entry) === committed[i]?.hash ? [i + 1] : [];
     });
   }
 
@@ -95,11 +96,11 @@ export class Checks {
     this.#reads.set(id, this.committedIndex);
   }
 
-  before(voter: SimulatedVoter): Before {
+  before(voter: SimulatedVoter): StateBeforeStep {
     return stateOf(voter);
   }
 
-  after(voter: SimulatedVoter, before: Before, input: Input, { effects, messages }: Result): void {
+  after(voter: SimulatedVoter, before: StateBeforeStep, input: Input, { effects, messages }: StepResult): void {
     const step: Step = { voter, before, input, effects, messages };
     for (const part of this.#checkers) part.after(step);
     const { suspended } = effects;

@@ -18,7 +18,11 @@ export class LogChecks {
     const { nodeId } = voter.self;
     const { commitIndex, lastIndex } = voter.raft;
     const { index, hash } = voter.applied;
-    rule(commitIndex <= lastIndex, "R11 ApplyOrder", () => `node ${nodeId} restarts with a log that ends at ${lastIndex}, but has applied up to ${commitIndex}`);
+    rule(
+      commitIndex <= lastIndex,
+      "R11 ApplyOrder",
+      () => `node ${nodeId} restarts with a log that ends at ${lastIndex}, but has applied up to ${commitIndex}`,
+    );
     rule(
       index === commitIndex && hash === this.#history.hashOf(index),
       "R11 ApplyOrder",
@@ -85,7 +89,11 @@ export class LogChecks {
     );
     rule(index <= commitIndex, "R11 ApplyOrder", () => `node ${node} applies entry ${index}, but has committed only up to ${commitIndex}`);
     const from = effects.committed?.from ?? before.appliedIndex + 1;
-    rule(from === before.appliedIndex + 1, "R11 ApplyOrder", () => `node ${node} delivers entries from ${from} on, but had applied up to ${before.appliedIndex}`);
+    rule(
+      from === before.appliedIndex + 1,
+      "R11 ApplyOrder",
+      () => `node ${node} delivers entries from ${from} on, but had applied up to ${before.appliedIndex}`,
+    );
   }
 
   #checkLeaderCommit({ self, raft }: SimulatedVoter, term: number): void {
@@ -98,7 +106,7 @@ export class LogChecks {
     for (const { directoryId } of set) {
       const disk = this.#disks.get(directoryId);
       const entry = disk?.syncedEntryAt(commitIndex);
-      const holds = entry === undefined ? (disk?.checkpoint.last.index ?? 0) >= commitIndex : this.#history.prefix(entry) === hash;
+      const holds = entry === undefined ? (disk?.checkpoint.last.index ?? 0) >= commitIndex : this.#history.prefixHash(entry) === hash;
       if (holds) holders++;
     }
     rule(

@@ -20,7 +20,8 @@ export class MembershipChecks {
     rule(
       voters?.index === expectedVoters?.index,
       "R13 Snapshot",
-      () => `node ${self.nodeId} restarts at ${last.index} with the voters of entry ${voters?.index} instead of entry ${expectedVoters?.index}`,
+      () =>
+        `node ${self.nodeId} restarts at ${last.index} with the voters of entry ${voters?.index} instead of entry ${expectedVoters?.index}`,
     );
     const sets = voters === null ? [] : [voters];
     for (let index = last.index + 1; index <= disk.lastIndex; index++) {
@@ -60,7 +61,11 @@ export class MembershipChecks {
   #checkVoterChange({ voter, before }: Step, previous: VoterSet | null, voters: Voters): void {
     const node = voter.self.nodeId;
     if (previous === null) {
-      rule(voter.raft.lastIndex === 1, "R15 ConfigChange", () => `node ${node} founds a cluster with a log that ends at ${voter.raft.lastIndex}`);
+      rule(
+        voter.raft.lastIndex === 1,
+        "R15 ConfigChange",
+        () => `node ${node} founds a cluster with a log that ends at ${voter.raft.lastIndex}`,
+      );
       return;
     }
     rule(
@@ -77,7 +82,8 @@ export class MembershipChecks {
     rule(
       intersect(previous.voters, voters),
       "R15 ConfigChange",
-      () => `node ${node} changes from ${previous.voters.length} to ${voters.length} voters so that an old and a new majority need not overlap`,
+      () =>
+        `node ${node} changes from ${previous.voters.length} to ${voters.length} voters so that an old and a new majority need not overlap`,
     );
   }
 

@@ -38,11 +38,19 @@ export class SentChecks {
       "R9 PersistBeforeReply",
       () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its log on disk ends at ${disk.lastIndex}`,
     );
-    rule(disk.term >= term, "R9 PersistBeforeReply", () => `node ${self.nodeId} acknowledges in term ${term}, but its disk has term ${disk.term}`);
+    rule(
+      disk.term >= term,
+      "R9 PersistBeforeReply",
+      () => `node ${self.nodeId} acknowledges in term ${term}, but its disk has term ${disk.term}`,
+    );
     const entry = disk.syncedEntryAt(matchIndex);
     // An acknowledgement of an earlier term may be sent while its entry is already being replaced. That has the same effect as a delayed message.
     if (entry === undefined || term < raft.term) return;
-    const same = this.#history.prefix(entry) === this.#history.hashes(self.nodeId)[matchIndex];
-    rule(same, "R9 PersistBeforeReply", () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its disk has a different entry at that index`);
+    const same = this.#history.prefixHash(entry) === this.#history.hashes(self.nodeId)[matchIndex];
+    rule(
+      same,
+      "R9 PersistBeforeReply",
+      () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its disk has a different entry at that index`,
+    );
   }
 }

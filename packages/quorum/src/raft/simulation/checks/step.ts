@@ -2,7 +2,7 @@ import type { Effects, Envelope, Input, LogPosition, Voter, VoterSet } from "../
 import type { SimulatedVoter } from "../voter.ts";
 
 /** The state of a node before a step. */
-export interface Before {
+export interface StateBeforeStep {
   readonly role: string;
   readonly term: number;
   readonly commitIndex: number;
@@ -16,13 +16,13 @@ export interface Before {
 /** One step of a simulated Raft node, as the invariant checks see it: the state before, the input and the results. */
 export interface Step {
   readonly voter: SimulatedVoter;
-  readonly before: Before;
+  readonly before: StateBeforeStep;
   readonly input: Input;
   readonly effects: Effects;
   readonly messages: readonly Envelope[];
 }
 
-export function stateOf(voter: SimulatedVoter): Before {
+export function stateOf(voter: SimulatedVoter): StateBeforeStep {
   const { role, term, commitIndex, votedFor, voters, transferring, lastIndex } = voter.raft;
   const last = { index: lastIndex, term: voter.raft.termAt(lastIndex) ?? Number.NaN };
   return { role, term, commitIndex, last, votedFor, voters, transferring, appliedIndex: voter.applied.index };

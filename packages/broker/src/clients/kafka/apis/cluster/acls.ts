@@ -123,7 +123,10 @@ function validationErrorOf({
       `An ACL must have the pattern type ${patternTypes.literal} (literal) or ${patternTypes.prefixed} (prefixed), not ${pattern}`,
     );
   if (permissionType !== ALLOW && permissionType !== DENY)
-    return new ProtocolError("INVALID_REQUEST", `An ACL must have the permission type ${DENY} (deny) or ${ALLOW} (allow), not ${permissionType}`);
+    return new ProtocolError(
+      "INVALID_REQUEST",
+      `An ACL must have the permission type ${DENY} (deny) or ${ALLOW} (allow), not ${permissionType}`,
+    );
   if (resourceType > ANY && operation > ANY) return null;
   return new ProtocolError(
     "INVALID_REQUEST",

@@ -27,7 +27,10 @@ async function handle(
         "The controllers have no listener for Kafka's clients: ask a broker (--bootstrap-server)",
       );
     if (endpointType !== BROKER_ENDPOINTS)
-      throw new ProtocolError("UNSUPPORTED_ENDPOINT_TYPE", `There are no endpoints of type ${endpointType}: use type ${BROKER_ENDPOINTS} for brokers`);
+      throw new ProtocolError(
+        "UNSUPPORTED_ENDPOINT_TYPE",
+        `There are no endpoints of type ${endpointType}: use type ${BROKER_ENDPOINTS} for brokers`,
+      );
     const { clusterId, nodes } = broker.operations.call("describeCluster", withTimeout(broker.parts, context), {});
     const reachable = nodes.filter(({ broker, host, fenced }) => broker && host !== "" && (includeFencedBrokers || !fenced));
     const brokers = reachable.map(({ nodeId, host, port, rack, fenced }) => ({

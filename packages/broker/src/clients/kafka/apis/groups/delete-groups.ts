@@ -2,7 +2,7 @@ import { type ErrorName, kafka } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
-import { groupContext, groupError, partError } from "./group-errors.ts";
+import { groupContext, groupError, itemError } from "./group-errors.ts";
 
 export const deleteGroups = defineApi<kafka.DeleteGroupsRequest, kafka.DeleteGroupsResponse>({
   api: kafka.apis.deleteGroups,
@@ -20,7 +20,7 @@ async function handle(
   };
   try {
     const { groups } = await operations.call("deleteGroups", groupContext(parts, context), { groups: [...groupsNames] });
-    return { results: groups.map(({ group, errorCode }) => result(group, partError(errorCode))) };
+    return { results: groups.map(({ group, errorCode }) => result(group, itemError(errorCode))) };
   } catch (error) {
     const reason = groupError(error);
     return { results: groupsNames.map((group) => result(group, reason)) };

@@ -24,7 +24,7 @@ async function handle(
   const texts = new ErrorTexts();
   const describe = (groupId: string, groupState: string, error: ErrorName = "NONE", text: string | null = null) => {
     const errorCode = countedCode(metrics, "DescribeGroups", version, error);
-    const errorMessage = text === null ? null : texts.fit(text);
+    const errorMessage = text === null ? null : texts.withinLimit(text);
     const authorized =
       body.includeAuthorizedOperations && error === "NONE"
         ? { authorizedOperations: parts.access.authorizedOperations(context, "group", groupId) }

@@ -2,7 +2,7 @@ import { errors, kafka, type pb, testConfig } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
 import { kafkaRig } from "../kafka-client.test.kit.ts";
-import { coordinators } from "./find-coordinator.ts";
+import { coordinatorFinder } from "./find-coordinator.ts";
 
 const { findCoordinator } = kafka.apis;
 
@@ -38,7 +38,7 @@ test("when a broker goes only its groups get another coordinator, and the others
     const endpoints = [{ listener: "PLAINTEXT", host: "ottla", port: 9092 }];
     const brokers = new Map(nodeIds.map((nodeId) => [nodeId, { nodeId, endpoints } as unknown as pb.BrokerRecord]));
     const parts = { nodeId: 1, config: testConfig({}), image: { brokers } } as unknown as BrokerParts;
-    const find = coordinators(parts, { listener: "PLAINTEXT", dialled: null } as RequestContext);
+    const find = coordinatorFinder(parts, { listener: "PLAINTEXT", dialled: null } as RequestContext);
     return groups.map((group) => find(group)?.nodeId);
   };
   const [before, after] = [chosenFrom(1, 2, 3), chosenFrom(3, 1)];

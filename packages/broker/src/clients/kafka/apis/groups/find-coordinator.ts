@@ -26,7 +26,7 @@ export const findCoordinator = defineApi({
   versions: [0, 5],
   handle({ parts, metrics }, { version, context, body: { key, keyType, coordinatorKeys } }) {
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
-    const findBroker = coordinators(parts, context);
+    const findBroker = coordinatorFinder(parts, context);
     const find = (each: string): Coordinator => {
       const found = refusalFor(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
       if (!(found instanceof ProtocolError)) return found;
@@ -44,7 +44,7 @@ export const findCoordinator = defineApi({
  * all brokers name the same one, so that clients can ask it about many groups at once and each group is listed by one broker. It is chosen by
  * rendezvous hashing: when a broker stops, only its own groups get another coordinator.
  * @returns a function of the group id; its result is undefined while no live broker is reachable through the client's listener */
-export function coordinators(parts: BrokerParts, context: RequestContext): (group: string) => pb.BrokerEndpoint | undefined {
+export function coordinatorFinder(parts: BrokerParts, context: RequestContext): (group: string) => pb.BrokerEndpoint | undefined {
   const live = [...endpointsOf(parts, context, parts.image.brokers.keys())];
   const weight = (group: string, { nodeId }: pb.BrokerEndpoint): number => murmur2(Buffer.from(`${nodeId} ${group}`)) >>> 0;
   return (group) => {
@@ -59,8 +59,8 @@ export function coordinators(parts: BrokerParts, context: RequestContext): (grou
 }
 
 /** Returns a test of whether this broker is the coordinator of a group or transactional id, and so includes it in list responses. */
-export function coordinates(parts: BrokerParts, context: RequestContext): (key: string) => boolean {
-  const find = coordinators(parts, context);
+export function isCoordinatorFor(parts: BrokerParts, context: RequestContext): (key: string) => boolean {
+  const find = coordinatorFinder(parts, context);
   return (key) => (find(key)?.nodeId ?? parts.nodeId) === parts.nodeId;
 }
 
@@ -80,6 +80,7 @@ function coordinatorOf(
       `Cannot find a coordinator for key type ${keyType}: only groups (${GROUP}) and transactional ids (${TRANSACTION}) have one`,
     );
   const chosen = findBroker(key);
-  if (chosen === undefined) return new ProtocolError("COORDINATOR_NOT_AVAILABLE", "No live broker is reachable through this listener: try again");
+  if (chosen === undefined)
+    return new ProtocolError("COORDINATOR_NOT_AVAILABLE", "No live broker is reachable through this listener: try again");
   return { nodeId: chosen.nodeId, host: chosen.host, port: chosen.port, errorCode: 0, errorMessage: null };
 }

@@ -30,6 +30,6 @@ export function topicRefusal(
 }
 
 /** The error for a topic or a partition that does not exist. */
-export function unknownTopic(version: number, topic: Topic | undefined): ErrorName {
+export function unknownTopicError(version: number, topic: Topic | undefined): ErrorName {
   return version >= FIRST_WITH_IDS && topic === undefined ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION";
 }

@@ -23,7 +23,7 @@ export function memberOf(request: {
 
 /** Refuses the empty group id. A group with this id may commit offsets but cannot have members.
  * @throws ProtocolError INVALID_GROUP_ID */
-export function requireGroupWithMembers(groupId: string): void {
+export function requireNonEmptyGroupId(groupId: string): void {
   if (groupId === "") throw new ProtocolError("INVALID_GROUP_ID", "A group with members needs an id: set group.id");
 }
 
@@ -39,7 +39,7 @@ export function groupError(error: unknown): ErrorName {
 }
 
 /** The error for one item of a request (a group, a member or a partition), from the code that the controllers gave it. */
-export function partError(code: number): ErrorName {
+export function itemError(code: number): ErrorName {
   return kafkaError(errorName(code));
 }
 

@@ -1,14 +1,14 @@
 import { errors, kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
-import { groupContext, groupError, memberOf, requireGroupWithMembers } from "./group-errors.ts";
+import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
 
 export const heartbeat = defineApi({
   api: kafka.apis.heartbeat,
   versions: [0, 4],
   async handle({ operations, parts, metrics }, { version, context, body }) {
     try {
-      requireGroupWithMembers(body.groupId);
+      requireNonEmptyGroupId(body.groupId);
       await operations.call("heartbeatGroup", groupContext(parts, context), { group: body.groupId, member: memberOf(body) });
       return { errorCode: 0 };
     } catch (error) {

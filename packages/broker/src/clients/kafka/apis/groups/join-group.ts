@@ -2,7 +2,7 @@ import { type ErrorName, kafka } from "@ottla/protocol";
 import { hostOf } from "../../../../operations/context.ts";
 import { defineApi } from "../../api.ts";
 import { countedCode } from "../response-errors.ts";
-import { groupContext, groupError, requireGroupWithMembers } from "./group-errors.ts";
+import { groupContext, groupError, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** From this version on a new member gets an id first, and has to join again with it (KIP-394). */
 const FIRST_WITH_REQUIRED_ID = 4;
@@ -32,7 +32,7 @@ export const joinGroup = defineApi({
     if (sessionTimeoutMs < 0) return failed("INVALID_SESSION_TIMEOUT");
     const joinContext = groupContext(parts, context, Math.max(sessionTimeoutMs, rebalanceTimeoutMs) + GRACE_MS);
     try {
-      requireGroupWithMembers(groupId);
+      requireNonEmptyGroupId(groupId);
       const joined = await operations.call("joinGroup", joinContext, {
         group: groupId,
         memberId,

@@ -3,7 +3,7 @@ import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
-import { groupContext, groupError, partError, requireGroupWithMembers } from "./group-errors.ts";
+import { groupContext, groupError, itemError, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** First version in which several members can leave with one request (KIP-345). */
 const FIRST_WITH_MEMBERS = 3;
@@ -15,13 +15,13 @@ export const leaveGroup = defineApi({
     checkItemCount("LeaveGroup", body.members);
     const leaving = version >= FIRST_WITH_MEMBERS ? body.members : [{ memberId: body.memberId, groupInstanceId: null, reason: null }];
     try {
-      requireGroupWithMembers(body.groupId);
+      requireNonEmptyGroupId(body.groupId);
       const { errorCodes } = await operations.call("leaveGroup", groupContext(parts, context), {
         group: body.groupId,
         members: leaving.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId ?? undefined, generation: 0 })),
         reason: leaving.find(({ reason }) => reason !== null)?.reason ?? "",
       });
-      const codes = errorCodes.map((code) => wireCode("LeaveGroup", version, partError(code)));
+      const codes = errorCodes.map((code) => wireCode("LeaveGroup", version, itemError(code)));
       if (version < FIRST_WITH_MEMBERS) return { errorCode: codes[0] ?? 0, members: [] };
       return {
         errorCode: 0,

@@ -2,7 +2,7 @@ import { kafka, type pb } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { countedCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
-import { coordinates } from "./find-coordinator.ts";
+import { isCoordinatorFor } from "./find-coordinator.ts";
 
 /** Kafka's names, by `pb.GroupType`. */
 const types = ["classic", "consumer", "share"];
@@ -24,7 +24,7 @@ async function handle(
   { operations, parts, metrics }: KafkaParts,
   { version, context, body: { statesFilter, typesFilter } }: KafkaRequest<kafka.ListGroupsRequest>,
 ): Promise<kafka.ListGroupsResponse> {
-  const isCoordinatedHere = coordinates(parts, context);
+  const isCoordinatedHere = isCoordinatorFor(parts, context);
   try {
     const { groups } = await operations.call("listGroups", groupContext(parts, context), {});
     const listed = groups.map(({ group: groupId, type, state, protocolType }) => ({

@@ -6,8 +6,8 @@ import { commitRefusal } from "../../../../operations/groups/group-offsets.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
-import { groupContext, groupError, memberOf, partError } from "./group-errors.ts";
-import { findTopic, topicRefusal, unknownTopic } from "./find-topic.ts";
+import { groupContext, groupError, memberOf, itemError } from "./group-errors.ts";
+import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
 
 /** Size limit of one command to the controllers. They change at most 4 MiB of their state at once, replies included. */
 const COMMAND_BYTES = 1 << 20;
@@ -78,7 +78,7 @@ export async function commitTopics<T extends TopicToCommit>(
     const refusal = requestRefusal ?? topicRefusal(parts, context, needs.commitOffsets, topic, named);
     const partitions = named.partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
       const partitionExists = topic?.partitions[partitionIndex] !== undefined;
-      const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopic(version, topic));
+      const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopicError(version, topic));
       const answer = { partitionIndex, errorCode: code(error) };
       if (topic !== undefined && error === "NONE") {
         const metadata = committedMetadata ?? "";
@@ -98,7 +98,7 @@ export async function commitTopics<T extends TopicToCommit>(
       await check?.();
       const { offsets } = await operations.call("commitOffsets", context, { ...commit, offsets: chunk.map(({ offset }) => offset) });
       // Each `answer` is the same object as in `topics`, so this fills in the response. -1 is UNKNOWN_SERVER_ERROR.
-      chunk.forEach(({ answer }, at) => (answer.errorCode = code(partError(offsets[at]?.errorCode ?? -1))));
+      chunk.forEach(({ answer }, at) => (answer.errorCode = code(itemError(offsets[at]?.errorCode ?? -1))));
     } catch (error) {
       const errorCode = code(groupError(error));
       for (const { answer } of chunk) answer.errorCode = errorCode;

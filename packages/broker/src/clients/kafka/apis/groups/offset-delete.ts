@@ -4,7 +4,7 @@ import { refusalOf } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
-import { groupContext, groupError, partError } from "./group-errors.ts";
+import { groupContext, groupError, itemError } from "./group-errors.ts";
 
 export const offsetDelete = defineApi<kafka.OffsetDeleteRequest, kafka.OffsetDeleteResponse>({
   api: kafka.apis.offsetDelete,
@@ -40,7 +40,7 @@ async function handle(
     const { offsets } =
       isDenied && toDelete.length === 0 ? { offsets: [] } : await operations.call("deleteOffsets", groupContext(parts, context), call);
     // -1 is UNKNOWN_SERVER_ERROR.
-    const codeAt = (at: number): number => code(partError(offsets[at]?.errorCode ?? -1));
+    const codeAt = (at: number): number => code(itemError(offsets[at]?.errorCode ?? -1));
     return {
       errorCode: 0,
       topics: topics.map(({ name, answers }) => ({

@@ -8,7 +8,7 @@ import { checkItemCount } from "../limits.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { groupContext, groupError, memberOf } from "./group-errors.ts";
 import { EARLIEST } from "./offset-commit.ts";
-import { findTopic, topicRefusal, unknownTopic } from "./find-topic.ts";
+import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
 const FIRST_WITH_SEVERAL_GROUPS = 8;
@@ -47,7 +47,9 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.OffsetFetc
     found.push({ groupId: group.groupId, ...answer });
   }
   const [only] = found;
-  return version >= FIRST_WITH_SEVERAL_GROUPS || only === undefined ? { groups: found } : { topics: only.topics, errorCode: only.errorCode };
+  return version >= FIRST_WITH_SEVERAL_GROUPS || only === undefined
+    ? { groups: found }
+    : { topics: only.topics, errorCode: only.errorCode };
 }
 
 /** A group without a list of topics counts as this one topic against the limit on items. */
@@ -124,7 +126,7 @@ class OffsetFetchAnswers {
       const topic = findTopic(parts, this.#version, named);
       const refusal = topicRefusal(parts, this.#context, needs.fetchOffsets, topic, named);
       // Only an unknown topic id is an error. An unknown name or partition is answered as "nothing committed".
-      const unknown = topic === undefined && unknownTopic(this.#version, topic) === "UNKNOWN_TOPIC_ID";
+      const unknown = topic === undefined && unknownTopicError(this.#version, topic) === "UNKNOWN_TOPIC_ID";
       const partitions = named.partitionIndexes.map((partition): Partition | number => {
         if (refusal !== null) return noOffset(partition, this.#code(refusal.error));
         if (unknown) return noOffset(partition, this.#code("UNKNOWN_TOPIC_ID"));

@@ -1,7 +1,7 @@
 import { kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { countedCode } from "../response-errors.ts";
-import { groupContext, groupError, memberOf, requireGroupWithMembers } from "./group-errors.ts";
+import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** The longest wait for the assignments of the group's leader. It is only a backstop: the controllers end the rebalance earlier. */
 const TIMEOUT_MS = 10 * 60_000;
@@ -11,7 +11,7 @@ export const syncGroup = defineApi({
   versions: [0, 5],
   async handle({ operations, parts, metrics }, { version, context, body }) {
     try {
-      requireGroupWithMembers(body.groupId);
+      requireNonEmptyGroupId(body.groupId);
       const { protocolType, protocol, assignment } = await operations.call("syncGroup", groupContext(parts, context, TIMEOUT_MS), {
         group: body.groupId,
         member: memberOf(body),

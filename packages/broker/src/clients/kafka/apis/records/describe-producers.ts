@@ -6,7 +6,7 @@ import { wireCode } from "../../wire-error.ts";
 import { ErrorTexts } from "../error-texts.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
-import { namedTwice, errorByTopicName, topicIdOf } from "../topic-names.ts";
+import { duplicatePartitionError, errorByTopicName, topicIdOf } from "../topic-names.ts";
 
 type PartitionResult = kafka.DescribeProducersResponse["topics"][number]["partitions"][number];
 
@@ -32,12 +32,12 @@ function handle(
         // gigabytes.
         const described = seen.add(name, partitionIndex)
           ? operations.call("describeProducers", context, { topicId, partition: partitionIndex })
-          : namedTwice(name, partitionIndex);
+          : duplicatePartitionError(name, partitionIndex);
         if (described instanceof ProtocolError) {
           const error = errorByTopicName(parts, context, needs.describeProducers, described, name);
           metrics.failed("DescribeProducers", described.code);
           const errorCode = wireCode(kafka.apis.describeProducers.name, version, error.error);
-          return { partitionIndex, errorCode, errorMessage: texts.fit(error.message), activeProducers: [] };
+          return { partitionIndex, errorCode, errorMessage: texts.withinLimit(error.message), activeProducers: [] };
         }
         const activeProducers = described.map(({ producerId, epoch, lastSequence, lastActiveMs, lastEnded, openSince }) => ({
           producerId,

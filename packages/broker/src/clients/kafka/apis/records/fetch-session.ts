@@ -4,11 +4,11 @@ import type { FetchedPartition, FetchPartition } from "../../../../operations/re
 /** The largest session epoch. The next one is 1, because 0 means a new session. */
 const LARGEST_EPOCH = 2_147_483_647;
 
-export type AskedTopic = kafka.FetchRequest["topics"][number];
-type RequestedPartition = AskedTopic["partitions"][number];
+export type RequestedTopic = kafka.FetchRequest["topics"][number];
+type RequestedPartition = RequestedTopic["partitions"][number];
 
 /** A partition that a client fetches, with the high watermark and log start that the client was sent last. */
-export class WantedPartition implements FetchPartition {
+export class SessionPartition implements FetchPartition {
   /** Name of the topic, or its id for a client that names topics by id. */
   readonly topic: string;
   readonly partition: number;
@@ -51,18 +51,18 @@ export class WantedPartition implements FetchPartition {
 export class FetchSession {
   readonly id: number;
   /** Whether the client names topics by id rather than by name. */
-  readonly byIds: boolean;
+  readonly usesTopicIds: boolean;
   readonly createdMs: number;
   lastUsedMs: number;
   /** The epoch that the next request of the session must carry. */
   epoch = 1;
   /** The partitions of the session, in the order in which they are read. A partition that has returned records moves to the end, so that the others are
    * read first the next time. */
-  readonly #wanted = new Map<string, WantedPartition>();
+  readonly #wanted = new Map<string, SessionPartition>();
 
-  constructor(id: number, byIds: boolean, nowMs: number, wanted: Iterable<WantedPartition>) {
+  constructor(id: number, byIds: boolean, nowMs: number, wanted: Iterable<SessionPartition>) {
     this.id = id;
-    this.byIds = byIds;
+    this.usesTopicIds = byIds;
     this.createdMs = this.lastUsedMs = nowMs;
     for (const each of wanted) this.#wanted.set(keyOf(each.topic, each.partition), each);
   }
@@ -71,7 +71,7 @@ export class FetchSession {
     return this.#wanted.size;
   }
 
-  wanted(): WantedPartition[] {
+  wanted(): SessionPartition[] {
     return [...this.#wanted.values()];
   }
 
@@ -79,22 +79,26 @@ export class FetchSession {
     this.epoch = epochAfter(this.epoch);
   }
 
-  update(topics: readonly AskedTopic[], forgotten: kafka.FetchRequest["forgottenTopicsData"], idOf: (topic: AskedTopic) => Uuid): void {
+  update(
+    topics: readonly RequestedTopic[],
+    forgotten: kafka.FetchRequest["forgottenTopicsData"],
+    idOf: (topic: RequestedTopic) => Uuid,
+  ): void {
     for (const requested of topics) {
-      const topic = this.byIds ? requested.topicId : requested.topic;
+      const topic = this.usesTopicIds ? requested.topicId : requested.topic;
       for (const each of requested.partitions) {
         const key = keyOf(topic, each.partition);
         const existing = this.#wanted.get(key);
-        if (existing === undefined) this.#wanted.set(key, new WantedPartition(topic, idOf(requested), each));
+        if (existing === undefined) this.#wanted.set(key, new SessionPartition(topic, idOf(requested), each));
         else existing.update(each);
       }
     }
     for (const { topic, topicId, partitions } of forgotten)
-      for (const partition of partitions) this.#wanted.delete(keyOf(this.byIds ? topicId : topic, partition));
+      for (const partition of partitions) this.#wanted.delete(keyOf(this.usesTopicIds ? topicId : topic, partition));
   }
 
   /** Moves a partition that has returned records to the end of the order. */
-  putLast(wanted: WantedPartition): void {
+  putLast(wanted: SessionPartition): void {
     const key = keyOf(wanted.topic, wanted.partition);
     if (this.#wanted.delete(key)) this.#wanted.set(key, wanted);
   }

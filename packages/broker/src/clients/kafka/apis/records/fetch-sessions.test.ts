@@ -3,7 +3,7 @@ import { batches, errors, kafka, type Uuid } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { batchOf } from "../../../../partition/partition.test.kit.ts";
-import { WantedPartition } from "./fetch-session.ts";
+import { SessionPartition } from "./fetch-session.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
 import { KafkaClient, type KafkaRig, kafkaRig, produceOf } from "../kafka-client.test.kit.ts";
 
@@ -277,10 +277,10 @@ test("whatever a client does, a session tells it what full fetches would", async
 
 describe("the room for fetch sessions", () => {
   const topicId = "0000000000000000000000000000000a" as Uuid;
-  const wanted = (count: number): WantedPartition[] =>
+  const wanted = (count: number): SessionPartition[] =>
     Array.from({ length: count }, (_, partition) => {
       const asked = { partition, fetchOffset: 0, partitionMaxBytes: 1, currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 };
-      return new WantedPartition("orders", topicId, { ...asked, replicaDirectoryId: topicId, highWatermark: 0 });
+      return new SessionPartition("orders", topicId, { ...asked, replicaDirectoryId: topicId, highWatermark: 0 });
     });
   const make = (slots: number, partitionsMax = 1000) => {
     const { clock, random } = memoryHost();

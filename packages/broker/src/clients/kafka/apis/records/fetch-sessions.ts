@@ -1,5 +1,5 @@
 import type { Clock, Random } from "@ottla/host";
-import { FetchSession, type WantedPartition } from "./fetch-session.ts";
+import { FetchSession, type SessionPartition } from "./fetch-session.ts";
 
 /** A new session may evict a session that was unused for this long, or one that has fewer partitions and is at least this old (KIP-227). */
 const EVICTABLE_AFTER_MS = 120_000;
@@ -31,7 +31,7 @@ export class FetchSessions {
 
   /** Begins a session.
    * @returns its id, or 0 when there is no room for it */
-  create(byIds: boolean, wanted: readonly WantedPartition[]): number {
+  create(byIds: boolean, wanted: readonly SessionPartition[]): number {
     const nowMs = this.#clock.monotonicMs();
     if (wanted.length === 0 || !this.#makeRoom(wanted.length, nowMs)) return 0;
     let id: number;

@@ -6,7 +6,7 @@ import { isolationOf } from "../../../../partition/reading/readable.ts";
 import { type Api, defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
-import { epochAfter, type FetchSession, WantedPartition } from "./fetch-session.ts";
+import { epochAfter, type FetchSession, SessionPartition } from "./fetch-session.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
 import { CurrentLeaders, errorByTopicName, topicIdOf } from "../topic-names.ts";
 
@@ -36,7 +36,7 @@ interface RequestFields extends Pick<Request, "version" | "context"> {
 
 /** The partitions that one request reads, and its session. */
 interface FetchPlan {
-  readonly wanted: readonly WantedPartition[];
+  readonly wanted: readonly SessionPartition[];
   /** Null for a full fetch request. */
   readonly session: FetchSession | null;
   /** Whether a new session may be created when the response is built. */
@@ -102,14 +102,14 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
     sessions.remove(sessionId);
     const wanted = topics.flatMap((requested) => {
       const topicId = idOf(requested);
-      return requested.partitions.map((each) => new WantedPartition(byIds ? topicId : requested.topic, topicId, each));
+      return requested.partitions.map((each) => new SessionPartition(byIds ? topicId : requested.topic, topicId, each));
     });
     return { wanted, session: null, mayCreateSession: sessionEpoch === INITIAL_EPOCH && namesFitSession };
   }
   const session = sessions.get(sessionId);
   if (session === undefined) return noSession(sessionId);
   if (session.epoch !== sessionEpoch) return wrongEpoch(sessionId, sessionEpoch, session.epoch);
-  if (session.byIds !== byIds) {
+  if (session.usesTopicIds !== byIds) {
     const text = `Fetch session ${sessionId} names topics by ${byIds ? "name" : "id"} and the request by ${byIds ? "id" : "name"}`;
     return new ProtocolError("FETCH_SESSION_TOPIC_ID_ERROR", text);
   }
@@ -167,7 +167,7 @@ function respond(
 }
 
 /** Replaces the records of a partition by an error when the client could not decompress them. */
-function refuseZstd(version: number, { topic, partition }: WantedPartition, fetched: FetchedPartition): FetchedPartition {
+function refuseZstd(version: number, { topic, partition }: SessionPartition, fetched: FetchedPartition): FetchedPartition {
   const hasZstd = fetched.records.some((part) => [...batches(part)].some(({ header }) => header.codec === "zstd"));
   if (!hasZstd) return fetched;
   const error = new ProtocolError(
@@ -181,7 +181,7 @@ function partitionResponseOf(
   parts: BrokerParts,
   version: number,
   context: RequestContext,
-  want: WantedPartition,
+  want: SessionPartition,
   result: FetchedPartition,
   leaders: CurrentLeaders,
 ): PartitionResponse {

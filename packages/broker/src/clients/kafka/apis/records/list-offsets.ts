@@ -4,7 +4,7 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
-import { namedTwice, errorByTopicName, topicIdOf } from "../topic-names.ts";
+import { duplicatePartitionError, errorByTopicName, topicIdOf } from "../topic-names.ts";
 
 /** The first version that knows each of the special timestamps: latest, earliest, highest timestamp, earliest local, latest tiered. */
 const firstVersionByTimestamp: ReadonlyMap<number, number> = new Map([
@@ -46,7 +46,9 @@ async function handle(
     partitions: partitions.map(({ partitionIndex, timestamp }): PartitionResult => {
       const result = found[at++];
       assert(result !== undefined, `${found.length} offsets for ${requested.length} partitions`);
-      const refusal = repeated.has(name, partitionIndex) ? namedTwice(name, partitionIndex) : unsupportedTimestampError(version, timestamp);
+      const refusal = repeated.has(name, partitionIndex)
+        ? duplicatePartitionError(name, partitionIndex)
+        : unsupportedTimestampError(version, timestamp);
       const { offset, timestamp: foundMs, leaderEpoch, errorCode, errorMessage } = result;
       if (refusal === null && errorCode === 0) return { partitionIndex, errorCode, offset, timestamp: foundMs, leaderEpoch };
       metrics.failed("ListOffsets", refusal?.code ?? errorCode);

@@ -93,7 +93,7 @@ async function buildResponse(
           index,
           errorCode: wireCode(kafka.apis.produce.name, version, clientError.error),
           baseOffset: -1,
-          errorMessage: texts.fit(clientError.message),
+          errorMessage: texts.withinLimit(clientError.message),
           // With these, Java's producer can distinguish the invalid records from those that were only in the same batch (KIP-467).
           recordErrors: error.records.map((batchIndex) => ({ batchIndex, batchIndexErrorMessage: null })),
           ...(currentLeader && { currentLeader }),

@@ -1,7 +1,7 @@
 import { errorName, type kafka, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { withTimeout } from "../../../../operations/context.ts";
 import type { KafkaParts, KafkaRequest } from "../../api.ts";
-import { placeOf } from "./place-of.ts";
+import { topicPartitionKey } from "./topic-partition-key.ts";
 
 /** Acknowledgements are answered within this time, so that clients do not time out (request.timeout.ms, 30 seconds). */
 const TIMEOUT_MS = 20_000;
@@ -43,14 +43,14 @@ export async function acknowledge(
     valid.length === 0 ? { partitions: [] } : await operations.call("shareAcknowledge", withTimeout(parts, context, TIMEOUT_MS), call);
   const errors = new Map(
     failed.map(({ topicId, partition, errorCode, errorMessage }) => [
-      placeOf(uuidFromBytes(topicId), partition),
+      topicPartitionKey(uuidFromBytes(topicId), partition),
       new ProtocolError(errorName(errorCode), errorMessage),
     ]),
   );
   return requested.map(({ topicId, partition, outcomes }) => ({
     topicId,
     partition,
-    error: outcomes instanceof ProtocolError ? outcomes : (errors.get(placeOf(topicId, partition)) ?? null),
+    error: outcomes instanceof ProtocolError ? outcomes : (errors.get(topicPartitionKey(topicId, partition)) ?? null),
   }));
 }
 
@@ -62,7 +62,9 @@ function outcomesOf(batches: readonly Batch[], mayRenew: boolean): pb.ShareOutco
     // A batch has either one type for all of its offsets, or one type for each offset.
     const hasSingleType = types.length === 1;
     if (firstOffset < next || lastOffset < firstOffset || (!hasSingleType && types.length !== lastOffset - firstOffset + 1))
-      return invalid(`${types.length} acknowledgements for the offsets ${firstOffset} to ${lastOffset}: batches must ascend without overlap (this one may start at ${next}), and have one type or one for each offset`);
+      return invalid(
+        `${types.length} acknowledgements for the offsets ${firstOffset} to ${lastOffset}: batches must ascend without overlap (this one may start at ${next}), and have one type or one for each offset`,
+      );
     next = lastOffset + 1;
     for (const [at, type] of types.entries()) {
       const kind = kindsByType[type];

@@ -10,7 +10,7 @@ export class FetchRows {
   readonly #topics = new Map<Uuid, Map<number, MutableRow>>();
 
   /** The row of a partition, for the caller to fill in. It is created empty on first use. */
-  at(topicId: Uuid, partitionIndex: number): MutableRow {
+  getOrCreate(topicId: Uuid, partitionIndex: number): MutableRow {
     let ofTopic = this.#topics.get(topicId);
     if (!ofTopic) this.#topics.set(topicId, (ofTopic = new Map()));
     let row = ofTopic.get(partitionIndex);

@@ -2,7 +2,7 @@ import { delay } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import type { KafkaParts } from "../../api.ts";
-import { placeOf } from "./place-of.ts";
+import { topicPartitionKey } from "./topic-partition-key.ts";
 
 /** The longest delay of a response that has only errors. */
 const PAUSE_MAX_MS = 500;
@@ -18,7 +18,7 @@ export async function pacedFetch(
   const { partitions: found } = await operations.call("shareFetch", context, call);
   if (found.length === 0 || found.some(({ errorCode, leader }) => errorCode === 0 || leader !== undefined)) return found;
   const maxWaitMs = Math.min(call.maxWaitMs, PAUSE_MAX_MS);
-  const keyOf = ({ topicId, partition }: pb.TopicPartition): string => placeOf(uuidFromBytes(topicId), partition);
+  const keyOf = ({ topicId, partition }: pb.TopicPartition): string => topicPartitionKey(uuidFromBytes(topicId), partition);
   const failed = new Set(found.map(keyOf));
   const others = call.partitions.filter((partition) => !failed.has(keyOf(partition)));
   if (others.length > 0) {

@@ -1,17 +1,18 @@
 import { pb, services, uuidFromBytes } from "@ottla/protocol";
 import type { BrokerParts } from "../../../../operations/context.ts";
 import { LATEST } from "../../../../partition/reading/list-offsets.ts";
-import { placeOf } from "./place-of.ts";
+import { topicPartitionKey } from "./topic-partition-key.ts";
 
 /** Finds the end offsets of partitions, also of those that other brokers lead. Partitions whose leader does not answer are left out.
  * @returns the offsets, keyed by {@link topicPartitionKey} */
-export async function endsOf(parts: BrokerParts, partitions: readonly pb.TopicPartition[]): Promise<ReadonlyMap<string, number>> {
+export async function endOffsetsOf(parts: BrokerParts, partitions: readonly pb.TopicPartition[]): Promise<ReadonlyMap<string, number>> {
   const ends = new Map<string, number>();
   const byLeader = new Map<number, pb.TopicPartition[]>();
   for (const { topicId, partition } of partitions) {
     const leader = parts.image.topic(uuidFromBytes(topicId))?.partitions[partition]?.leader ?? -1;
     const localPartition = parts.partitions.get(uuidFromBytes(topicId), partition);
-    if (leader === parts.nodeId && localPartition) ends.set(placeOf(uuidFromBytes(topicId), partition), localPartition.highWatermark);
+    if (leader === parts.nodeId && localPartition)
+      ends.set(topicPartitionKey(uuidFromBytes(topicId), partition), localPartition.highWatermark);
     else if (leader >= 0) byLeader.set(leader, [...(byLeader.get(leader) ?? []), { topicId, partition }]);
   }
   const lookups = Array.from(byLeader, async ([leader, ofLeader]) => {
@@ -21,7 +22,7 @@ export async function endsOf(parts: BrokerParts, partitions: readonly pb.TopicPa
     const response = pb.CallResponse.decode(answer).answer;
     if (response.case !== "listOffsets") return;
     for (const { topicId, partition, errorCode, offset } of response.value.partitions)
-      if (errorCode === 0) ends.set(placeOf(uuidFromBytes(topicId), partition), offset);
+      if (errorCode === 0) ends.set(topicPartitionKey(uuidFromBytes(topicId), partition), offset);
   });
   // A leader that fails must not fail the whole request: only the lag of its partitions stays unknown.
   await Promise.allSettled(lookups);

@@ -5,11 +5,11 @@ import { noError, ResponseErrors } from "../response-errors.ts";
 import { CurrentLeaders } from "../topic-names.ts";
 import { acknowledge, type Acknowledged } from "./acknowledgements.ts";
 import { shareError } from "./share-errors.ts";
-import { checkMember, endSession, lockMs } from "./share-members.ts";
-import { FIRST_EPOCH, LAST_EPOCH, type ShareSessions } from "./share-sessions.ts";
+import { checkMember, endSession, lockDurationMs } from "./share-members.ts";
+import { INITIAL_EPOCH, FINAL_EPOCH, type ShareSessions } from "./share-sessions.ts";
 
 /** Handles ShareAcknowledge: applies acknowledgements that a share consumer sends without a fetch. */
-export async function answerAcknowledge(
+export async function handleShareAcknowledge(
   sessions: ShareSessions,
   broker: KafkaParts,
   request: KafkaRequest<kafka.ShareAcknowledgeRequest>,
@@ -22,13 +22,13 @@ export async function answerAcknowledge(
   const member = body.memberId ?? "";
   try {
     checkMember(parts, context, group, member);
-    if (body.shareSessionEpoch === FIRST_EPOCH)
+    if (body.shareSessionEpoch === INITIAL_EPOCH)
       throw new ProtocolError("INVALID_SHARE_SESSION_EPOCH", "ShareAcknowledge cannot open a share session: send a ShareFetch first");
     // Both calls throw if the member has no session. `next` also checks and advances the epoch.
-    if (body.shareSessionEpoch === LAST_EPOCH) sessions.get(group, member);
+    if (body.shareSessionEpoch === FINAL_EPOCH) sessions.get(group, member);
     else sessions.next({ group, member, epoch: body.shareSessionEpoch }, context.signal);
     const acknowledged = await acknowledge(broker, request);
-    if (body.shareSessionEpoch === LAST_EPOCH) endSession(sessions, parts, group, member);
+    if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, parts, group, member);
     const leaders = new CurrentLeaders(parts);
     const responses = byTopic(acknowledged).map(([topicId, ofTopic]) => ({
       topicId,
@@ -38,7 +38,7 @@ export async function answerAcknowledge(
         currentLeader: (error && leaders.currentLeader(error, topicId, partitionIndex)) ?? {},
       })),
     }));
-    return { ...noError, acquisitionLockTimeoutMs: lockMs(parts, group), responses, nodeEndpoints: leaders.endpoints(context) };
+    return { ...noError, acquisitionLockTimeoutMs: lockDurationMs(parts, group), responses, nodeEndpoints: leaders.endpoints(context) };
   } catch (error) {
     return { ...errors.fromCaught(error), responses: [], nodeEndpoints: [] };
   }

@@ -9,14 +9,14 @@ import { acknowledge, type Acknowledged } from "./acknowledgements.ts";
 import { FetchRows } from "./fetch-rows.ts";
 import { pacedFetch } from "./paced-fetch.ts";
 import { shareError } from "./share-errors.ts";
-import { checkMember, endSession, lockMs } from "./share-members.ts";
-import { FIRST_EPOCH, LAST_EPOCH, type SharedPartition, type ShareSession, type ShareSessions } from "./share-sessions.ts";
+import { checkMember, endSession, lockDurationMs } from "./share-members.ts";
+import { INITIAL_EPOCH, FINAL_EPOCH, type SharedPartition, type ShareSession, type ShareSessions } from "./share-sessions.ts";
 
 /** The longest delay of a response with SHARE_SESSION_LIMIT_REACHED. Such a response is delayed because clients retry at once. */
 const REFUSED_WAIT_MAX_MS = 5_000;
 
 /** Handles ShareFetch: applies the acknowledgements in the request, then acquires further records for the member. */
-export async function answerFetch(
+export async function handleShareFetch(
   sessions: ShareSessions,
   broker: KafkaParts,
   request: KafkaRequest<kafka.ShareFetchRequest>,
@@ -33,8 +33,8 @@ export async function answerFetch(
     const session = sessionOf(sessions, context, body);
     const acknowledged = await acknowledge(broker, request);
     pending.releaseMessage();
-    if (body.shareSessionEpoch === LAST_EPOCH) endSession(sessions, parts, group, member);
-    const wantsRecords = body.shareSessionEpoch !== LAST_EPOCH && !body.isRenewAck && body.maxRecords > 0;
+    if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, parts, group, member);
+    const wantsRecords = body.shareSessionEpoch !== FINAL_EPOCH && !body.isRenewAck && body.maxRecords > 0;
     const partitions = wantsRecords
       ? await pacedFetch(broker, context, {
           group,
@@ -47,7 +47,7 @@ export async function answerFetch(
       : [];
     const leaders = new CurrentLeaders(parts);
     const responses = responsesOf(acknowledged, partitions, errors, leaders);
-    const acquisitionLockTimeoutMs = lockMs(parts, group);
+    const acquisitionLockTimeoutMs = lockDurationMs(parts, group);
     return { ...noError, acquisitionLockTimeoutMs, responses, nodeEndpoints: leaders.endpoints(context) };
   } catch (error) {
     const answer = { ...errors.fromCaught(error), acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
@@ -66,7 +66,7 @@ function responsesOf(
 ): kafka.ShareFetchResponse["responses"] {
   const rows = new FetchRows();
   for (const { topicId, partition, error } of acknowledged) {
-    const row = rows.at(topicId, partition);
+    const row = rows.getOrCreate(topicId, partition);
     if (error === null) continue;
     const { errorCode, errorMessage } = errors.fromError(shareError(error));
     row.acknowledgeErrorCode = errorCode;
@@ -75,7 +75,7 @@ function responsesOf(
   }
   for (const { topicId, partition, errorCode, errorMessage, records, taken } of partitions) {
     const id = uuidFromBytes(topicId);
-    const row = rows.at(id, partition);
+    const row = rows.getOrCreate(id, partition);
     row.records = records;
     row.acquiredRecords = taken.map(({ firstOffset, lastOffset, deliveries }) => ({
       firstOffset,
@@ -95,9 +95,9 @@ function responsesOf(
 function sessionOf(sessions: ShareSessions, { signal }: RequestContext, body: kafka.ShareFetchRequest): ShareSession {
   const { shareSessionEpoch: epoch, topics, forgottenTopicsData } = body;
   const [group, member] = [body.groupId ?? "", body.memberId ?? ""];
-  if (epoch === LAST_EPOCH) return sessions.get(group, member);
+  if (epoch === FINAL_EPOCH) return sessions.get(group, member);
   const added = topics.flatMap(({ topicId, partitions }) => partitions.map(({ partitionIndex: partition }) => ({ topicId, partition })));
-  if (epoch === FIRST_EPOCH) {
+  if (epoch === INITIAL_EPOCH) {
     if (topics.some(({ partitions }) => partitions.some(({ acknowledgementBatches }) => acknowledgementBatches.length > 0)))
       throw new ProtocolError("INVALID_REQUEST", "The first fetch of a share session cannot acknowledge records: the member has none yet");
     return sessions.open(group, member, signal, added);

@@ -26,7 +26,7 @@ async function handle(
   const texts = new ErrorTexts();
   const failed = (groupId: string, error: ErrorName, text: string | null = null): DescribedGroup => {
     const errorCode = countedCode(metrics, "ShareGroupDescribe", version, error);
-    const errorMessage = text === null ? null : texts.fit(text);
+    const errorMessage = text === null ? null : texts.withinLimit(text);
     return { errorCode, errorMessage, groupId, groupState: "", groupEpoch: 0, assignmentEpoch: 0, assignorName: "", members: [] };
   };
   if (groupIds.length === 0) return { groups: [] };

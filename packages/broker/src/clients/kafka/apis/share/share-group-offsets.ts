@@ -6,8 +6,8 @@ import { groupContext, groupError } from "../groups/group-errors.ts";
 import { checkItemCount } from "../limits.ts";
 import { type ErrorFields, noError, ResponseErrors } from "../response-errors.ts";
 import { NO_TOPIC_ID, topicIdOf } from "../topic-names.ts";
-import { endsOf } from "./partition-ends.ts";
-import { placeOf } from "./place-of.ts";
+import { endOffsetsOf } from "./partition-ends.ts";
+import { topicPartitionKey } from "./topic-partition-key.ts";
 
 type DescribedGroup = kafka.DescribeShareGroupOffsetsResponse["groups"][number];
 type DescribedTopic = DescribedGroup["topics"][number];
@@ -55,8 +55,10 @@ async function describeGroup(
     const wantsAllTopics = requested === null;
     const call = { group: groupId, partitions: wanted };
     const found =
-      wantsAllTopics || wanted.length > 0 ? (await operations.call("describeShareOffsets", groupContext(parts, context), call)).partitions : [];
-    const ends = await endsOf(parts, found);
+      wantsAllTopics || wanted.length > 0
+        ? (await operations.call("describeShareOffsets", groupContext(parts, context), call)).partitions
+        : [];
+    const ends = await endOffsetsOf(parts, found);
     for (const offset of found) {
       const topic = parts.image.topic(uuidFromBytes(offset.topicId));
       if (!topic || (wantsAllTopics && offset.startOffset < 0)) continue;
@@ -64,7 +66,7 @@ async function describeGroup(
         partitionIndex: offset.partition,
         startOffset: offset.startOffset,
         leaderEpoch: topic.partitions[offset.partition]?.leaderEpoch ?? 0,
-        lag: lagOf(offset, ends.get(placeOf(topic.id, offset.partition))),
+        lag: lagOf(offset, ends.get(topicPartitionKey(topic.id, offset.partition))),
         ...noError,
       });
     }
@@ -110,7 +112,9 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
       // If no partition of the request has passed the checks above, the controllers are not asked.
       const isEveryPartitionRefused = wanted.length === 0 && topics.length > 0;
       const call = { group: groupId, partitions: wanted };
-      const answer = isEveryPartitionRefused ? { partitions: [] } : await operations.call("alterShareOffsets", groupContext(parts, context), call);
+      const answer = isEveryPartitionRefused
+        ? { partitions: [] }
+        : await operations.call("alterShareOffsets", groupContext(parts, context), call);
       const outcomes = answer.partitions.values();
       return {
         ...noError,

@@ -28,6 +28,6 @@ export function endSession(sessions: ShareSessions, { shareGroups }: BrokerParts
 }
 
 /** How long the lock on a record lasts in a group. */
-export function lockMs({ config, image }: BrokerParts, group: string): number {
+export function lockDurationMs({ config, image }: BrokerParts, group: string): number {
   return groupConfig(config, image.groupConfigs(group)).shareRecordLockDurationMs;
 }

@@ -1,8 +1,8 @@
 import { kafka } from "@ottla/protocol";
 import type { BrokerParts } from "../../../../operations/context.ts";
 import { type Api, defineApi } from "../../api.ts";
-import { answerAcknowledge } from "./share-acknowledge.ts";
-import { answerFetch } from "./share-fetch.ts";
+import { handleShareAcknowledge } from "./share-acknowledge.ts";
+import { handleShareFetch } from "./share-fetch.ts";
 import { ShareSessions } from "./share-sessions.ts";
 
 /** The handlers of ShareFetch and ShareAcknowledge. Both use one set of share sessions for all connections of the broker. */
@@ -13,11 +13,11 @@ export function shareRecordsApis(parts: BrokerParts): Api[] {
     onLost: (group, member) => parts.shareGroups.leave(group, member, true),
   });
   return [
-    defineApi({ api: kafka.apis.shareFetch, versions: [1, 2], handle: (broker, request) => answerFetch(sessions, broker, request) }),
+    defineApi({ api: kafka.apis.shareFetch, versions: [1, 2], handle: (broker, request) => handleShareFetch(sessions, broker, request) }),
     defineApi({
       api: kafka.apis.shareAcknowledge,
       versions: [1, 2],
-      handle: (broker, request) => answerAcknowledge(sessions, broker, request),
+      handle: (broker, request) => handleShareAcknowledge(sessions, broker, request),
     }),
   ];
 }

@@ -1,11 +1,11 @@
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { epochAfter } from "../records/fetch-session.ts";
-import { placeOf } from "./place-of.ts";
+import { topicPartitionKey } from "./topic-partition-key.ts";
 
 /** The session epoch of a request that begins a session. */
-export const FIRST_EPOCH = 0;
+export const INITIAL_EPOCH = 0;
 /** The session epoch of a request that closes the session, which releases the records that the member has acquired. */
-export const LAST_EPOCH = -1;
+export const FINAL_EPOCH = -1;
 /** Limit on the partitions of all sessions together: about 30 MB of memory. */
 const PARTITIONS_MAX = 200_000;
 
@@ -40,12 +40,12 @@ export class ShareSession {
   }
 
   has({ topicId, partition }: SharedPartition): boolean {
-    return this.#partitions.has(placeOf(topicId, partition));
+    return this.#partitions.has(topicPartitionKey(topicId, partition));
   }
 
   change(added: readonly SharedPartition[], forgotten: readonly SharedPartition[]): void {
-    for (const each of added) this.#partitions.set(placeOf(each.topicId, each.partition), each);
-    for (const each of forgotten) this.#partitions.delete(placeOf(each.topicId, each.partition));
+    for (const each of added) this.#partitions.set(topicPartitionKey(each.topicId, each.partition), each);
+    for (const each of forgotten) this.#partitions.delete(topicPartitionKey(each.topicId, each.partition));
   }
 }
 
@@ -105,7 +105,10 @@ export class ShareSessions {
   get(group: string, member: string): ShareSession {
     const session = this.#sessions.get(sessionKey(group, member));
     if (session) return session;
-    throw new ProtocolError("SHARE_SESSION_NOT_FOUND", `Member "${member}" of share group "${group}" has no session on this broker: start a new session`);
+    throw new ProtocolError(
+      "SHARE_SESSION_NOT_FOUND",
+      `Member "${member}" of share group "${group}" has no session on this broker: start a new session`,
+    );
   }
 
   close(group: string, member: string): void {

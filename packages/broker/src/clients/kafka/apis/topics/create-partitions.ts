@@ -23,7 +23,10 @@ async function handle(
     const refusal = repeated.has(name)
       ? new ProtocolError("INVALID_REQUEST", `Cannot add partitions to topic "${name}": the request names it more than once`)
       : count < 1
-        ? new ProtocolError("INVALID_PARTITIONS", `Cannot grow topic "${name}" to ${count} partitions: the new count must be higher than the current one`)
+        ? new ProtocolError(
+            "INVALID_PARTITIONS",
+            `Cannot grow topic "${name}" to ${count} partitions: the new count must be higher than the current one`,
+          )
         : null;
     if (refusal !== null) answers.set(name, { name, ...responseErrors.fromError(refusal) });
     else wanted.push({ name, total: count, assignments: (assignments ?? []).map(({ brokerIds }) => ({ nodes: [...brokerIds] })) });

@@ -30,7 +30,8 @@ async function handle(
   // How many more partitions fit on this page.
   let room = Math.max(1, Math.min(body.responsePartitionLimit, PARTITIONS_MAX));
   const maySee = (name: string): boolean => mayList(broker.parts, context, needs.metadata, "topic", name);
-  const requested = body.topics.length > 0 ? body.topics.map(({ name }) => name) : [...image.topics()].map(({ name }) => name).filter(maySee);
+  const requested =
+    body.topics.length > 0 ? body.topics.map(({ name }) => name) : [...image.topics()].map(({ name }) => name).filter(maySee);
   const names = [...new Set(requested)].filter((name) => from === null || name >= from.topicName).sort(byName);
   const partitionCountOf = (name: string): number => (maySee(name) ? (image.topicByName(name)?.partitions.length ?? 0) : 0);
   const namesOnPage = names.slice(0, countTopicsOnPage(names, room, partitionCountOf, from));
@@ -60,7 +61,12 @@ async function handle(
 }
 
 /** The number of topics that have partitions on this page. Only these are described. */
-function countTopicsOnPage(names: readonly string[], room: number, partitionCountOf: (name: string) => number, from: Cursor | null): number {
+function countTopicsOnPage(
+  names: readonly string[],
+  room: number,
+  partitionCountOf: (name: string) => number,
+  from: Cursor | null,
+): number {
   let left = room;
   const end = names.findIndex((name) => {
     if (left <= 0) return true;

@@ -1,6 +1,6 @@
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { KafkaParts } from "../../api.ts";
-import { namedTwice } from "../topic-names.ts";
+import { duplicatePartitionError } from "../topic-names.ts";
 import { PartitionSet } from "../partition-set.ts";
 import type { ErrorFields, ResponseErrors } from "../response-errors.ts";
 
@@ -33,7 +33,7 @@ export class PartitionResults {
       return null;
     }
     if (this.#seen.add(topic, partition)) return found.idBytes;
-    this.refuse(topic, partition, namedTwice(topic, partition));
+    this.refuse(topic, partition, duplicatePartitionError(topic, partition));
     return null;
   }
 

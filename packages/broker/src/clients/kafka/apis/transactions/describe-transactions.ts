@@ -4,7 +4,7 @@ import { RE2JS } from "re2js";
 import { refusalOf } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
-import { coordinates } from "../groups/find-coordinator.ts";
+import { isCoordinatorFor } from "../groups/find-coordinator.ts";
 import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
@@ -21,11 +21,12 @@ export const listTransactions = defineApi({
   versions: [0, 2],
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = body;
-    const isCoordinatedHere = coordinates(parts, context);
+    const isCoordinatedHere = isCoordinatorFor(parts, context);
     try {
       const pattern = transactionalIdPattern === null || transactionalIdPattern === "" ? null : compile(transactionalIdPattern);
       // `durationFilter` selects the transactions that have been open for at least so many milliseconds. A negative value selects all.
-      const onlyUnfinished = durationFilter >= 0 || (stateFilters.length > 0 && stateFilters.every((state) => unfinishedStates.includes(state)));
+      const onlyUnfinished =
+        durationFilter >= 0 || (stateFilters.length > 0 && stateFilters.every((state) => unfinishedStates.includes(state)));
       const { transactions } = await operations.call("describeTransactions", transactionContext(parts, context), {
         transactionalIds: [],
         onlyUnfinished,

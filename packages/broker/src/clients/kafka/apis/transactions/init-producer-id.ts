@@ -25,7 +25,9 @@ async function handle(broker: KafkaParts, request: Request): Promise<kafka.InitP
       );
     return {
       errorCode: 0,
-      ...(await (body.transactionalId === null ? initIdempotent(broker, context) : initTransactional(broker, request, body.transactionalId))),
+      ...(await (body.transactionalId === null
+        ? initIdempotent(broker, context)
+        : initTransactional(broker, request, body.transactionalId))),
     };
   } catch (error) {
     // An idempotent producer's error is sent unchanged, because `initIdempotent` has already chosen its code. Others are mapped by `transactionError`.

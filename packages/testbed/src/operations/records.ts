@@ -1,6 +1,6 @@
 import type { ConsumerRecord, OutgoingRecord, RecordMetadata } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
-import { explained, seconds } from "./waiting.ts";
+import { timeoutMessage, seconds } from "./waiting.ts";
 
 /** A record as plain data, so that it can be posted from the brokers' thread to the test. */
 export interface PlainRecord {
@@ -34,7 +34,7 @@ export async function send(
  * @throws Error on timeout, listing the records that did arrive */
 export async function received(cluster: BrokerCluster, topic: string, count: number, timeoutMs: number): Promise<PlainRecord[]> {
   const hasAll = count === 0 || (await arriveInTime(cluster, topic, count, timeoutMs));
-  if (!hasAll) throw new Error(await explained((signal) => explainMissing(cluster, topic, count, timeoutMs, signal)));
+  if (!hasAll) throw new Error(await timeoutMessage((signal) => explainMissing(cluster, topic, count, timeoutMs, signal)));
   const records = await readAll(cluster, topic, AbortSignal.timeout(READ_TIMEOUT_MS));
   return records.sort((a, b) => a.timestamp - b.timestamp || a.partition - b.partition || a.offset - b.offset);
 }
@@ -71,7 +71,8 @@ async function explainMissing(
   signal: AbortSignal,
 ): Promise<string> {
   const topics = (await cluster.ottla.admin().listTopics({ signal })).filter((name) => !name.startsWith("__"));
-  if (!topics.includes(topic)) return `There is no topic ${topic} after ${seconds(timeoutMs)}; existing topics: ${topics.join(", ") || "none"}`;
+  if (!topics.includes(topic))
+    return `There is no topic ${topic} after ${seconds(timeoutMs)}; existing topics: ${topics.join(", ") || "none"}`;
   const found = await readAll(cluster, topic, signal);
   const elsewhere = await Promise.all(
     topics.filter((name) => name !== topic).map(async (name) => ({ name, count: (await readAll(cluster, name, signal)).length })),

@@ -12,17 +12,17 @@ const MAX_CHECKS = 50;
 const RECHECK_MS = 20;
 
 /** Facts about the program's other processes, derived from the group description and the topic list. */
-export interface Others {
+export interface OtherProcesses {
   /** Whether any process runs an earlier version, which publishes no notes and whose stream time is simply the latest timestamp. All processes then use that
    * rule, because the earlier version could not continue from a state with deferred records. */
-  readonly areOlder: boolean;
+  readonly hasOlderVersion: boolean;
   /** The tasks that cannot run, because a topic that they read was deleted. */
   readonly stopped: ReadonlySet<string>;
 }
 
 /** Looks up the other processes of the program. If the brokers cannot list them, they are assumed to run an earlier version.
  * @throws ProtocolError */
-export async function findOthers(o: {
+export async function findOtherProcesses(o: {
   readonly ottla: Ottla;
   readonly clock: Clock;
   readonly id: string;
@@ -30,15 +30,15 @@ export async function findOthers(o: {
   readonly writers: Writers;
   readonly log: NoteLog;
   readonly signal: AbortSignal;
-}): Promise<Others> {
+}): Promise<OtherProcesses> {
   const { ottla, clock, id, layout, writers, log, signal } = o;
   const [members, topics] = await Promise.all([membersOf(ottla, id, signal), ottla.admin().listTopics({ signal })]);
-  if (members === null) return { areOlder: true, stopped: new Set() };
+  if (members === null) return { hasOlderVersion: true, stopped: new Set() };
   const haveAllAnnounced = (): boolean => members.every(({ memberId }) => log.members.has(memberId));
   // Each process announces itself before it joins the group, so reading up to the current end is enough.
   for (let left = MAX_CHECKS; left > 0 && !haveAllAnnounced() && !(await log.isUpToDate(signal)); left--)
     await delay(clock, RECHECK_MS, signal);
   const existing = new Set(topics);
   const stopped = ownedTasks(members, layout.inputs).filter(({ stage }) => writers.topicsOf(stage).some((topic) => !existing.has(topic)));
-  return { areOlder: !haveAllAnnounced(), stopped: new Set(stopped.map((task) => writers.nameOf(task))) };
+  return { hasOlderVersion: !haveAllAnnounced(), stopped: new Set(stopped.map((task) => writers.nameOf(task))) };
 }

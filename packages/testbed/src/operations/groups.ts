@@ -1,6 +1,6 @@
 import { type Admin, type GroupDescription, type PartitionLag, ProtocolError } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
-import { getsNewRecords, jobsLeft } from "./share-groups.ts";
+import { getsNewRecords, unfinishedRecords } from "./share-groups.ts";
 import { seconds, until } from "./waiting.ts";
 
 /** Waits until the members of a group are assigned their partitions and fetch them.
@@ -27,7 +27,7 @@ export async function caughtUp(cluster: BrokerCluster, group: string, timeoutMs:
     timeoutMs,
     async (signal) => {
       const description = await describe(cluster, group, signal);
-      behind = await (description?.type === "share" ? jobsLeft(admin, description, signal) : uncommitted(admin, group, signal));
+      behind = await (description?.type === "share" ? unfinishedRecords(admin, description, signal) : uncommitted(admin, group, signal));
       return behind?.length === 0 ? true : undefined;
     },
     async () =>

@@ -1,6 +1,6 @@
 import type { Uuid } from "@ottla/protocol";
 
 /** The key of a partition in maps and sets. */
-export function placeOf(topicId: Uuid, partition: number): string {
+export function topicPartitionKey(topicId: Uuid, partition: number): string {
   return `${topicId}:${partition}`;
 }

@@ -20,11 +20,11 @@ export async function until<T>(
     if (found !== undefined) return found;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
-  throw new Error(await explained(explain));
+  throw new Error(await timeoutMessage(explain));
 }
 
 /** Returns the message for a wait that has timed out, or a general one if the brokers do not answer in time. */
-export async function explained(explain: (signal: AbortSignal) => Promise<string>): Promise<string> {
+export async function timeoutMessage(explain: (signal: AbortSignal) => Promise<string>): Promise<string> {
   const signal = AbortSignal.timeout(EXPLAIN_MS);
   return explain(signal).catch((error: unknown) => {
     if (signal.aborted) return "The brokers do not answer";

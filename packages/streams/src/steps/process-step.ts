@@ -1,12 +1,12 @@
 import { type Codec, json } from "@ottla/client";
 import { stateCodec, startBytes, windowedKey } from "../program/codecs.ts";
-import { withAllNumbers } from "../program/numbers.ts";
+import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import { Step, type StepContext } from "../program/step.ts";
 import { synchronous } from "../program/synchronous.ts";
 import { copyOf } from "../state/copy.ts";
 import { bytesOf, textOf } from "../state/latin1.ts";
-import { type StepTime, timesOf } from "../state/step-time.ts";
+import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 
 /** The argument of the functions of `process`: a key with its state, and the methods to emit records and set alarms. */
@@ -63,12 +63,12 @@ type Due = 1 | DeferredRecord;
 
 /** Creates the step of `Stream.process`: runs the user's functions with state and alarms (stream-time timers) for each key.
  * @param values the codec of the input values */
-export function ownStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Codec<V>, options: OwnStepOptions<V, S, W, K>): Step {
+export function processStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Codec<V>, options: OwnStepOptions<V, S, W, K>): Step {
   const { name } = options;
-  const state = withAllNumbers(options.state ?? stateCodec<S>());
+  const state = withNonFiniteNumbers(options.state ?? stateCodec<S>());
   const entries: StoreDefinition<Entry<S>, K> = { name, meaning: "state of a step", key: keys, value: entryCodec(state) };
   const alarms: StoreDefinition<Due, Windowed<K>> = { name: `${name}-alarms`, meaning: "alarms", key: windowedKey(keys), value: json() };
-  const times = timesOf(name);
+  const times = streamTimeStore(name);
   return new Step({
     kind: "process",
     inputs: [input],

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { planOf } from "../program/plan.ts";
 import type { NoteLog } from "./note-log.ts";
-import { findOthers } from "./others.ts";
+import { findOtherProcesses } from "./other-processes.ts";
 import { Writers } from "./writers.ts";
 
 test("a process that was restarted with an earlier version is recognized by its member id, although its name is the same", async () => {
@@ -13,7 +13,7 @@ test("a process that was restarted with an earlier version is recognized by its 
     const admin = { describeGroups: () => Promise.resolve([{ members }]), listTopics: () => Promise.resolve([]) };
     const log = { members: new Set(["first", "second"]), isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
     const layout = { inputs: new Map(), ownTopics: new Map(), readTopics: new Map(), changelogs: new Map(), fullName: () => "" };
-    const found = await findOthers({
+    const found = await findOtherProcesses({
       ottla: { admin: () => admin } as unknown as Ottla,
       clock: nodeHost().clock,
       id: "p",
@@ -22,7 +22,7 @@ test("a process that was restarted with an earlier version is recognized by its 
       writers: new Writers(planOf(stream("orders", { name: "", encode: () => Buffer.alloc(0), decode: () => 0 }).to("out")), layout),
       signal: new AbortController().signal,
     });
-    return found.areOlder;
+    return found.hasOlderVersion;
   };
   expect(await areOlder("first", "second")).toBe(false);
   expect(await areOlder("first", "third")).toBe(true);

@@ -10,7 +10,7 @@ export async function getsNewRecords(admin: Admin, description: GroupDescription
 }
 
 /** Describes each partition in which a share group has unfinished records; null if the group has no partitions. */
-export async function jobsLeft(admin: Admin, description: GroupDescription, signal: AbortSignal): Promise<string[] | null> {
+export async function unfinishedRecords(admin: Admin, description: GroupDescription, signal: AbortSignal): Promise<string[] | null> {
   const progress = await admin.shareProgress(description.group, { signal });
   const unstarted = unstartedPartitions(description, progress);
   const partitions = [...progress, ...unstarted];
@@ -44,5 +44,7 @@ function nameOf({ topic, partition }: TopicPartition): string {
 
 function describeProgress({ left, taken, waiting }: ShareProgress): string {
   if (left === null) return "no leader that responds";
-  return taken === null ? `unfinished records (${left}), and no worker` : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)`;
+  return taken === null
+    ? `unfinished records (${left}), and no worker`
+    : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)`;
 }

@@ -3,7 +3,7 @@ import type { Cluster } from "@ottla/simulator";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
 /** The targets of the faults, and the clock and random numbers that schedule them. */
-export interface Subjects {
+export interface FaultTargets {
   readonly cluster: Cluster;
   readonly processes: readonly SimulatedProcess[];
   readonly clock: Clock;
@@ -11,13 +11,13 @@ export interface Subjects {
 }
 
 /** Injects one fault, and ends it after `forMs`. `note` adds an event to the report of the run. */
-type Fault = (subjects: Subjects, forMs: number, note: (text: string) => void) => Promise<void>;
+type Fault = (subjects: FaultTargets, forMs: number, note: (text: string) => void) => Promise<void>;
 
 /** The longest time between the starts of two faults. */
 const MAX_GAP_MS = 1500;
 
 /** Injects random faults, which may overlap, until `untilMs` in virtual time. Then it repairs everything. */
-export async function disturb(subjects: Subjects, untilMs: number, note: (text: string) => void): Promise<void> {
+export async function injectFaults(subjects: FaultTargets, untilMs: number, note: (text: string) => void): Promise<void> {
   const { cluster, processes, clock, random } = subjects;
   const activeFaults: Promise<void>[] = [];
   for (;;) {

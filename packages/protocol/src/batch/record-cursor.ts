@@ -5,7 +5,7 @@ import type { Header } from "./record.ts";
 
 /** A cursor over the records of a batch: `next` moves it, and its fields say where the key and value of the current record are in `bytes`, so that nothing is copied. (Compaction
  * uses {@link RecordScanner}, which knows where each record begins and ends, and skips headers.) */
-export class RecordPlaces {
+export class RecordCursor {
   /** The batch, or its decompressed records. */
   readonly bytes: Uint8Array;
   offset = -1;

@@ -28,7 +28,7 @@ const CERTIFICATE_DAYS = 1;
 const PASSWORD_BYTES = 12;
 
 /** The certificates, passwords and ACLs that are generated for one test cluster. */
-export class Secured {
+export class ClusterSecurity {
   readonly logins: Logins;
   readonly #authority: Authority;
   readonly #users: Users;
@@ -41,8 +41,8 @@ export class Secured {
     this.logins = { ca: authority.certificate, passwords };
   }
 
-  static async create(users: Users): Promise<Secured> {
-    return new Secured((await Authority.create()).authority, users);
+  static async create(users: Users): Promise<ClusterSecurity> {
+    return new ClusterSecurity((await Authority.create()).authority, users);
   }
 
   /** The security options for the test cluster's own client. */
@@ -74,7 +74,7 @@ export class Secured {
   }
 
   /** The ACLs that give the users their permissions. */
-  get rules(): Acl[] {
+  get acls(): Acl[] {
     return Object.entries(this.#users).flatMap(([name, { read = [], write = [], groups = [] }]) => {
       const principal = `User:${name}`;
       const onTopics = (operation: "read" | "write", topics: readonly string[]): Acl[] =>

@@ -1,29 +1,29 @@
 import { type Result, withCopies } from "../program/aggregation.ts";
-import { withAllNumbers } from "../program/numbers.ts";
+import { withNonFiniteNumbers } from "../program/numbers.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type StepContext, type StepOptions, type Stores } from "../program/step.ts";
 import type { TableParts } from "../program/table.ts";
-import { timesOf } from "../state/step-time.ts";
+import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { sweeper } from "./sweeper.ts";
 
 /** The table of an aggregation without windows, such as `count`: it stores one result for each key. */
 export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: Result<A, V, K>): TableParts<A, K> {
   const { values } = result;
-  const store = { name, meaning: kind, key: keys, value: withAllNumbers(values) };
-  return { ...keptTable({ kind, inputs: [input], store, nextIn: (context) => withCopies(context, result) }), values };
+  const store = { name, meaning: kind, key: keys, value: withNonFiniteNumbers(values) };
+  return { ...storedTable({ kind, inputs: [input], store, createUpdater: (context) => withCopies(context, result) }), values };
 }
 
 /** The same table with its values in a store, so that each change contains the correct former value. */
 export function materialized<V, K>(table: TableParts<V, K>, name: string): TableParts<V, K> {
   const { step, keys, values, groupKeys, lookup } = table;
-  const store = { name, meaning: "table", key: keys, value: withAllNumbers(values) };
-  const stored = keptTable({
+  const store = { name, meaning: "table", key: keys, value: withNonFiniteNumbers(values) };
+  const stored = storedTable({
     kind: "remember",
     inputs: [step],
     store,
     ...(groupKeys !== undefined && { windowedSource: lookup }),
-    nextIn:
+    createUpdater:
       () =>
       (_, { value }: StreamRecord<Change<V>, K>) =>
         value.after,
@@ -35,17 +35,17 @@ export function materialized<V, K>(table: TableParts<V, K>, name: string): Table
  * @param options.nextIn returns, for one task, the function that computes a key's new value from its current value and a record
  * @param options.windowedSource looks up values in the windowed source table. That table deletes expired windows without emitting a change, so this table
  * deletes its copies when the lookup finds nothing */
-export function keptTable<V, K, R>({
+export function storedTable<V, K, R>({
   store,
-  nextIn,
+  createUpdater: nextIn,
   windowedSource,
   ...options
 }: Omit<StepOptions, "open" | "stores"> & {
   readonly store: StoreDefinition<V, K>;
   readonly windowedSource?: TableParts<V, K>["lookup"];
-  nextIn(context: StepContext): (before: V | null, record: StreamRecord<R, K>) => V | null;
+  createUpdater(context: StepContext): (before: V | null, record: StreamRecord<R, K>) => V | null;
 }): TableParts<V, K> {
-  const times = timesOf(store.name);
+  const times = streamTimeStore(store.name);
   const step = new Step({
     ...options,
     stores: windowedSource === undefined ? [store] : [store, times],
