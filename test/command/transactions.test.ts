@@ -63,7 +63,7 @@ test("an operator finds the transaction that readers wait for, and aborts it", a
   });
   expect(await command("transaction", "describe", "nobody")).toMatchObject({
     code: 1,
-    notes: expect.stringContaining('"nobody": there is none'),
+    notes: expect.stringContaining('"nobody": there is no such id'),
   });
 });
 

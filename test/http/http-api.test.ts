@@ -341,7 +341,7 @@ test("what people get wrong with curl is refused with the right way", async () =
   const proxied = '{"records":[{"value":{"id":1}}]}';
   expect(await posted("topics/orders/records", proxied, "application/vnd.kafka.json.v2+json")).toEqual([
     400,
-    expect.stringContaining("send the list alone"),
+    expect.stringContaining("send only the list"),
   ]);
   expect((await posted("admin/groupLag", '["nobody"]'))[0]).toBe(404);
 });

@@ -102,7 +102,7 @@ test("a second process with the id of a live broker is refused, and taken once t
   const final = await second.run({ case: "register", value: registration(1, 2) });
   expect([errorName(final.errorCode), final.errorMessage]).toEqual([
     "INVALID_REGISTRATION",
-    "Cannot register broker 1: another process with node.id=1 runs and sends messages to the controller; give this node another node.id, or stop the other",
+    "Cannot register broker 1: another process with node.id=1 runs and sends messages to the controller; give this node another node.id, or stop the other process",
   ]);
   broker.close();
   await host.clock.advance(10);

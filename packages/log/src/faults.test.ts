@@ -78,7 +78,7 @@ test("a failed sync is never repeated: the log refuses appends, and onFatal is c
   rig.disk.failNext("sync", "EIO");
   await expect(rig.run(log.whenDurable(1))).rejects.toThrow(LogFailedError);
   expect(rig.fatal.length).toBe(1);
-  await expect(rig.run(log.reopen())).rejects.toThrow("cannot be repeated");
+  await expect(rig.run(log.reopen())).rejects.toThrow("cannot be retried");
   expect(log.durableOffset).toBe(0);
 });
 

@@ -26,7 +26,7 @@ const table = {
   consumer: "flag",
   idempotent: "flag",
   force: "flag",
-  "authorizer-properties": { instead: "write --bootstrap-server HOST:PORT, with the address of a broker" },
+  "authorizer-properties": { instead: "use --bootstrap-server HOST:PORT, with the address of a broker" },
 } as const;
 
 /** The filter for each --resource-pattern-type. --add accepts only the first two. */

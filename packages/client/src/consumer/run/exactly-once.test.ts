@@ -75,7 +75,7 @@ test("options with which records could be processed twice are refused", async ()
   expect((await failure(cluster, dirty.runExactlyOnce(nothing))).message).toContain('isolation: "read_uncommitted"');
   const consumer = consumerOf(client);
   const parallel = { ...nothing, concurrency: 4 };
-  expect((await failure(cluster, consumer.runExactlyOnce(parallel))).message).toContain("one transaction at a time");
+  expect((await failure(cluster, consumer.runExactlyOnce(parallel))).message).toContain("transactions run one at a time");
   expect((await failure(cluster, consumer.runExactlyOnce({}))).message).toContain("give eachRecord, or eachBatch");
   const committing = consumer.runExactlyOnce({ eachRecord: () => consumer.commit() });
   expect((await failure(cluster, committing)).message).toContain("it commits their offsets with its transaction");
