@@ -12,16 +12,19 @@ export interface OutboundOptions {
   readonly host: Host;
   readonly nodeId: number;
   readonly logger: Logger;
-  /** controller.quorum.voters. */
+  /** The controllers in the setting controller.quorum.voters. */
   readonly listed: readonly Peer[];
   readonly bootstrap: readonly Address[];
   /** The addresses of the voters according to the replicated state. */
   addresses(): readonly Peer[];
+  /** What this node says about itself when it opens a stream. */
   handshake(): Attributes;
   dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   /** @throws NetworkError that says why the two controllers do not belong together */
   onHandshake(theirs: Handshake): void;
+  /** The connection to this controller broke, so the last messages may be lost. */
   onBroken(nodeId: number): void;
+  /** The connection to this controller broke, and the first attempt to reconnect failed. */
   onLost(nodeId: number): void;
 }
 
@@ -29,6 +32,7 @@ export interface OutboundOptions {
  * controller in controller.quorum.voters. While this node knows no voters, or reaches none, there is one to each bootstrap address too. */
 export class Outbound {
   readonly #options: OutboundOptions;
+  /** The links by node id. A link keeps one outgoing stream open, and reconnects when it breaks. */
   readonly #links = new Map<number, Link>();
   /** The links to bootstrap addresses. */
   readonly #bootstrap = new Map<Address, Link>();
@@ -55,7 +59,8 @@ export class Outbound {
       : (all.find(({ duplicateIdError }) => duplicateIdError !== null)?.duplicateIdError ?? null);
   }
 
-  /** Opens links to the controllers that this node should be connected to, and closes all others. */
+  /** Opens links to the controllers that this node should be connected to, and closes all others.
+   * @param incoming the handshakes of the controllers that have a stream to this node */
   update(voters: Voters, incoming: Iterable<Handshake>): void {
     if (this.#closed) return;
     const wanted = new Set<number>(voters.map(({ nodeId }) => nodeId));
@@ -73,8 +78,8 @@ export class Outbound {
           this.#createLink(nodeId, () => this.#addressesOf(nodeId)),
         );
     }
-    // Bootstrap addresses are needed while no voters are known, because all links may lead to other empty controllers, and while all links fail, because all
-    // voters may have new addresses.
+    // Bootstrap addresses are needed while no voters are known: all links may lead to controllers that have not joined a cluster either.
+    // They are also needed while all links fail: all voters may have new addresses.
     this.#dialBootstrap(voters.length === 0 || [...this.#links.values()].every(({ failure }) => failure !== null));
   }
 

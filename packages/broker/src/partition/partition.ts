@@ -29,6 +29,7 @@ const PRODUCERS_MAX = 5000;
 export class Partition {
   readonly #replica: Replica;
   readonly #roles: Roles;
+  /** Tells the broker that the log has failed, and needs {@link reopen}. */
   readonly #onFailed: () => void;
   /** Why this replica serves no more requests; null while it does. */
   #unavailable: ProtocolError | null = null;
@@ -44,7 +45,7 @@ export class Partition {
   static async open(options: PartitionOptions, environment: PartitionEnvironment): Promise<Partition> {
     let partition: Partition | null = null;
     const log = await environment.directory.openLog(logName(options.topicId, options.index), logSettings(options.settings), () => {
-      if (partition !== null) partition.#progressed();
+      if (partition !== null) partition.#onLogChanged();
     });
     const snapshots = new ProducerSnapshotFiles(environment.disk, environment.directory, environment.logger, PRODUCERS_MAX);
     const producers = await ProducerStateManager.open(log, snapshots, environment.logger, environment.clock.wallMs());
@@ -128,6 +129,7 @@ export class Partition {
 
   /** Whether the log has failed. It accepts no writes until {@link reopen} has succeeded. */
   get failed(): boolean {
+    // The producers' state does not match the log after a failure, but also while a follower is `busy` truncating or resetting the log.
     return !this.#replica.producers.matchesLog && this.#roles.busy === null;
   }
 
@@ -135,10 +137,11 @@ export class Partition {
     Object.assign(this.#replica, { topicName, settings, traffic });
     this.log.configure(logSettings(settings));
     if (!isCompacted(settings)) this.log.stopCompaction();
-    this.#progressed();
+    this.#onLogChanged();
   }
 
-  /** Makes this replica the leader: see {@link Roles.lead}. */
+  /** Makes this replica the leader: see {@link Roles.lead}.
+   * @param record the partition's metadata from the controllers: replicas, ISR, leader and epochs */
   lead(record: pb.PartitionRecord): void {
     this.#roles.lead(record);
   }
@@ -296,14 +299,15 @@ export class Partition {
     const { producers, environment, name, log } = this.#replica;
     await producers.reopen(environment.clock.wallMs());
     environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
-    this.#progressed();
+    this.#onLogChanged();
     this.#replica.wakeReaders();
-    // Retry the followers' requests to start replication that wait for this recovery: a follower that must reset its log needs the producers' state.
+    // A follower that must reset its log needs the producers' state, so its request to start replication may be waiting for this recovery.
+    // `changed` retries such requests. The empty list says that no broker has changed.
     environment.peers.changed([]);
   }
 
-  /** Called when more of the log is written or durable, when its start has moved, or when it has failed. */
-  #progressed(): void {
+  /** Called when more of the log is written or durable, when its start has moved, when its settings have changed, or when it has failed or recovered. */
+  #onLogChanged(): void {
     const role = this.#roles.current;
     if (role instanceof Leader) role.progressed();
     else role?.logChanged();

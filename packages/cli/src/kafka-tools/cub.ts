@@ -17,8 +17,9 @@ export async function cub(args: readonly string[], context: CommandContext): Pro
   const { signal } = context;
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(Number(seconds) * 1000)]);
   try {
-    const found = await clusterAt(servers.split(","), {}, { ...context, signal: deadline });
-    await withClient(found, async (ottla) => {
+    // Waits until one of these Kafka listeners responds, and returns the options for Ottla's own client. `{}`: no TLS or SASL settings.
+    const clientOptions = await clusterAt(servers.split(","), {}, { ...context, signal: deadline });
+    await withClient(clientOptions, async (ottla) => {
       for (;;) {
         const { nodes } = await ottla.admin().describeCluster({ signal: deadline });
         if (nodes.filter(({ broker, fenced }) => broker && !fenced).length >= Number(wanted)) return;

@@ -55,6 +55,7 @@ export async function withLogs(
             retentionBytes: -1,
             flush: { kind: "commit" },
           },
+          // Nobody needs to be told when the log changes.
           () => {},
         ),
       );

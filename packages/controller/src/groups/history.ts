@@ -8,8 +8,8 @@ import { unknownGroup } from "./delete-groups.ts";
 const { ADMINISTERED, REBALANCED, REPLACED, TIMED_OUT } = pb.GroupEvent_Kind;
 /** Events that move no partitions. If the process that replaces a static member causes a rebalance, a JOINED event says so. */
 const kindsWithoutMoves: ReadonlySet<pb.GroupEvent_Kind> = new Set([ADMINISTERED, REPLACED]);
-/** An event takes some 650 bytes of each controller's memory. Once all groups together have more than this many, each group that gets another one keeps only its
- * latest {@link MIN_KEPT_EVENTS}. */
+/** An event takes some 650 bytes of each controller's memory. Once all groups together have more than this many events, a group that gets a new
+ * event keeps only its latest {@link MIN_KEPT_EVENTS}. */
 const MANY_EVENTS = 50_000;
 const MIN_KEPT_EVENTS = 10;
 /** The reason of an event, which may come from a client, is truncated to this length. */
@@ -18,13 +18,15 @@ const MAX_REASON_LENGTH = 255;
 /** The optional fields of a group event. */
 type Details = Partial<Pick<pb.GroupEvent, "reason" | "members" | "moved" | "idleMs">>;
 
-/** Adds an event to the group's history: which member joined or left, and why partitions moved. */
+/** Adds an event to the group's history: which member joined or left, and why partitions moved. Does nothing while the cluster's metadata version is
+ * too low for group histories.
+ * @param draft the entry of the controller log that is being built; records written to it take effect in `draft.state` at once */
 export function writeGroupEvent(
   draft: Draft,
   groupId: string,
   kind: pb.GroupEvent_Kind,
   member: pb.GroupMemberRecord | null,
-  o: Details = {},
+  details: Details = {},
 ): void {
   const group = draft.state.groups.get(groupId);
   if (!group || metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS) return;
@@ -42,11 +44,12 @@ export function writeGroupEvent(
     moved: 0,
     // The partitions of a member that timed out went unread for its whole session timeout.
     idleMs: kind === TIMED_OUT ? (member?.sessionTimeoutMs ?? 0) : 0,
-    ...o,
-    reason: (o.reason ?? "").slice(0, MAX_REASON_LENGTH),
+    ...details,
+    reason: (details.reason ?? "").slice(0, MAX_REASON_LENGTH),
   };
   draft.write({ case: "groupEvent", value: { group: groupId, event } });
   if (draft.state.groups.eventCount <= MANY_EVENTS) return;
+  // Events are numbered from 1, so `after(0)` yields all of them, oldest first.
   for (const { number } of [...group.history.after(0)].slice(0, -MIN_KEPT_EVENTS))
     draft.write({ case: "removeGroupEvent", value: { group: groupId, number } });
 }

@@ -15,7 +15,9 @@ const MAX_PREFERRED_ELECTIONS = 500;
 const RECOVERY_WAIT_MS = 10_000;
 
 /** The periodic work of the leading controller: it elects preferred leaders, continues broker drains, and runs unclean elections for partitions that
- * have no live replica with all acknowledged records. */
+ * have no live replica with all acknowledged records.
+ *
+ * `proposer.decide` queues a decision: a function that writes records to `draft`, the entry of the controller log that is being built. */
 export class Housekeeping {
   readonly #state: State;
   readonly #proposer: Proposer;
@@ -49,7 +51,7 @@ export class Housekeeping {
       const sinceMs = this.#liveSinceMs(nodeId);
       return sinceMs !== null && sinceMs + SETTLED_AFTER_MS <= nowMs;
     };
-    // `imbalanced`: the partitions that are not led by their preferred leader. One decision handles them all, so the loop ends at the first that can move.
+    // `imbalanced`: the partitions that are not led by their preferred leader. The loop only looks for one that can move; the decision finds the others.
     for (const { isr, replicas } of this.#state.partitions.imbalanced) {
       const [preferred] = replicas;
       if (preferred === undefined || !isr.includes(preferred) || !isSettled(preferred)) continue;

@@ -6,7 +6,8 @@ import type { Draft } from "../state/draft.ts";
 import { findTopic, findTopicById } from "./find.ts";
 import { forgetMarkersOf } from "../transactions/confirm-markers.ts";
 
-/** Deletes topics by name or by id. A `deletedTopic` record lists their replicas until the brokers confirm that the logs are deleted. */
+/** Deletes topics by name or by id. A `deletedTopic` record lists their replicas until the brokers confirm that the logs are deleted.
+ * Records are written to `context.draft`, the entry of the controller log that is being built. */
 export function deleteTopics(context: Context, call: pb.DeleteTopicsCall): pb.DeleteTopicsAnswer {
   const { state } = context.draft;
   const byName = call.names.map((name) => deleteTopic(context, { name, topicId: new Uint8Array(0) }, () => findTopic(state, name)));
@@ -46,6 +47,7 @@ function deleteTopic(context: Context, requested: { name: string; topicId: Uint8
     });
     const { idBytes: topicId, name } = topic;
     draft.write({ case: "removeTopic", value: { topicId } });
+    // Transactions no longer wait for this topic's partitions to confirm their end markers.
     forgetMarkersOf(context, topic.id);
     if (homes.length > 0) draft.write({ case: "deletedTopic", value: { topicId, homes } });
     return { name, topicId, ...success };

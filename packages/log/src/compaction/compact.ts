@@ -22,8 +22,10 @@ export interface CompactionOptions extends CompactableLimits {
   readonly mapBytes: number;
   /** 8 random bytes that seed the hash of record keys. */
   readonly secret: Uint8Array;
+  /** The state of producers and transactions, which the broker provides. */
   readonly producers: Producers;
   readonly codecs: Codecs;
+  /** Throttles the compaction. */
   readonly pace: Pace;
   /** Whether a tombstone or transaction marker at this offset may be removed, if it is old enough. */
   mayRemoveTombstone(offset: number): boolean;
@@ -81,6 +83,7 @@ export class Compaction {
     // From here on every truncation of the log lowers this value, which `#isValid` checks.
     core.lowestTruncation = Infinity;
     const firstDirtyOffset = Math.max(from, core.startOffset);
+    // The first pass fills both: `map` with the last offset of each key, and `superseded` with the offsets whose key occurs again later.
     const superseded = new SupersededOffsets(firstDirtyOffset, until, mapBytes * SUPERSEDED_PART);
     using map = new OffsetMap(mapBytes - superseded.sizeBytes, until - firstDirtyOffset, secret);
     const latest = { map, superseded };

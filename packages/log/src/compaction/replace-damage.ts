@@ -35,6 +35,7 @@ export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: 
     const { baseOffset, lastOffset, leaderEpoch, recordCount, producerId } = header;
     if (lastOffset < range.from || baseOffset >= range.until) continue;
     const expected = { offset: next < 0 ? baseOffset : next, epochs, epochsKnownUntil: range.until, lastEpoch: -1 };
+    // `verifyBatch` returns a string, the reason, for an invalid batch.
     if (typeof verifyBatch(batch, expected) === "string") return null;
     isSparse ||= recordCount <= lastOffset - baseOffset;
     const begin = Math.max(baseOffset, range.from);
@@ -56,6 +57,7 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   const output = await disk.open(`${core.path}/${compactedName(segment.base)}`, "create");
   const rewritten = new Segment(segment.base);
   const damage = core.damage.filter((other) => other !== range);
+  // Offsets of the range that the replacement does not cover stay damaged.
   const addPlaceholder = (from: number, until: number): void => {
     if (until <= from) return;
     damage.push({ ...range, from, until, startPosition: size, endPosition: size + STILL_MISSING.length });
@@ -99,10 +101,11 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       ? { ...other, startPosition: other.startPosition + shiftBytes, endPosition: other.endPosition + shiftBytes }
       : other;
   });
-  // The durable mark is the position up to which the log is synced.
+  // The durable mark is the position up to which the log is synced. `core.durable` holds it in memory, and `marks` stores it on disk.
   const containsMark = core.durable.segmentBase === segment.base;
   // Recovery must not look for the durable mark at its former position.
   if (containsMark) await marks.lower(core.name, markAtSegmentStart(segment.base));
+  // If the mark is still in this segment, it moves to the end of the copy. Null leaves it as it is.
   const durable =
     containsMark && core.durable.segmentBase === segment.base ? { ...core.durable, position: rewritten.sizeBytes, headerCrc: null } : null;
   const sparseTo = Math.max(core.compaction.sparseTo, range.until);

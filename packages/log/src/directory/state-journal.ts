@@ -16,16 +16,19 @@ export interface StateJournalOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly name: string;
+  /** Runs jobs after the current turn of the event loop. A job that is added several times runs once. */
   readonly turn: TurnScheduler;
   readonly logger: Logger;
   /** The file that records how far each log is synced (its mark). It also stores the synced length of this journal, under the journal's file name, which
    * no log can have. */
   readonly marks: MarkFile;
+  /** Keeps some disk space in reserve. `withReserve` releases it for a write that fails because the disk is full. */
   readonly space: FreeSpace;
 }
 
-/** Stores the states of all logs of a directory in one file. Each change appends a record, and the last record of a log is the valid one. All changes of a turn of
- * the event loop share one write and one sync, so that creating a thousand logs does not need a thousand syncs. */
+/** Stores the states of all logs of a directory in one file. A log's state is everything except its batches. Each change appends a record, and the last
+ * record of a log is the valid one. All changes of a turn of the event loop share one write and one sync, so that creating a thousand logs does not need a
+ * thousand syncs. */
 export class StateJournal {
   readonly #options: StateJournalOptions;
   readonly #path: string;
@@ -40,7 +43,7 @@ export class StateJournal {
   #writing: Promise<void> | null = null;
   /** Set when the content of the file has become unknown, such as after a failed sync. Nothing is written afterwards. */
   #failure: Error | null = null;
-  readonly #run = (): void => {
+  readonly #startWriting = (): void => {
     this.#writing ??= this.#writeAll().finally(() => (this.#writing = null));
   };
 
@@ -91,14 +94,14 @@ export class StateJournal {
   }
 
   async close(): Promise<void> {
-    if (this.#queue.length > 0) this.#run();
+    if (this.#queue.length > 0) this.#startWriting();
     await this.#writing;
     await this.#file?.close();
   }
 
   #append(record: Uint8Array): Promise<void> {
     this.#queue.push(record);
-    this.#options.turn.add(this.#run);
+    this.#options.turn.add(this.#startWriting);
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 

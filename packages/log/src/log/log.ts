@@ -17,8 +17,11 @@ const BYTES_PER_READ = 1 << 20;
 /** An append-only log of record batches. Offsets are contiguous; batches are immutable once appended.
  *
  * An appended batch is first in memory (below `endOffset`), then written to the operating system (below `writtenOffset`), then synced to the disk (below
- * `durableOffset`). After a failed write or sync the log drops the batches that were not written and refuses appends: see `failure`. */
+ * `durableOffset`). After a failed write or sync the log drops the batches that were not written and refuses appends: see `failure`.
+ *
+ * The flush policy says when the log is synced: `commit` at once, `interval` periodically, and `os` whenever the operating system writes it back. */
 export class Log extends LogStatus {
+  /** The state of this log. Its `shared` holds what all logs of the directory use together, such as the cache and the open files. */
   readonly #core: LogCore;
   readonly #appender: Appender;
   readonly #writer: Writer;
@@ -226,6 +229,7 @@ export class Log extends LogStatus {
   configure(settings: LogSettings): void {
     const core = this.#core;
     core.settings = settings;
+    // `relaxedDurability` is a saved flag that says that unsynced batches may have been acknowledged. It is cleared once the log is synced up to here.
     if (settings.flush.kind === "commit") core.relaxedDurability.endAt(this.endOffset);
     // Batches appended under the flush policy `commit` count as replicated only once they are synced, and the new policy may not sync them soon.
     if (settings.flush.kind === "commit" || !core.relaxedDurability.isRecorded) this.#writer.syncer.requestSync(this.endOffset);
@@ -249,6 +253,7 @@ export class Log extends LogStatus {
     core.closed = true;
     core.compacting?.stop();
     await this.#compacting;
+    // Waits for the running jobs on this log, such as a truncation.
     await core.settled();
     await this.#writer.idle();
     if (core.failure === null) await this.flush().catch(() => undefined);
@@ -262,6 +267,7 @@ export class Log extends LogStatus {
       );
     });
     await core.settled();
+    // Drops this log's batches and indexes from the shared caches, and has its files closed.
     core.shared.cache.cut(core.cached, 0);
     for (const segment of core.segments) {
       core.shared.indexes.release(segment);

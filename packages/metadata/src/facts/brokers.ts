@@ -27,12 +27,14 @@ export function isActive(broker: pb.BrokerRecord): boolean {
   return !broker.fenced && !broker.shuttingDown;
 }
 
+/** The key under which a broker is stored in the metadata. Its leading digit makes it sort before the entries that refer to brokers. */
 const brokerKey = (nodeId: number): FactKey => `2/broker/${nodeId}`;
 
 /** How broker records are keyed and applied to the metadata tables. `removeBroker` yields the keys to delete: the broker's settings, then the broker. */
 export const brokerFacts: FactRows<ClusterTables, "broker" | "removeBroker"> = {
   broker: {
     key: ({ nodeId }) => brokerKey(nodeId),
+    // `after` is the new record, or null if the broker was removed; `put` then deletes its entry.
     updateTables: ({ value: { nodeId }, after }, { brokers }) => put(brokers, nodeId, after),
   },
   *removeBroker({ nodeId }, { brokerConfigs }) {

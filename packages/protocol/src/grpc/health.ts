@@ -17,6 +17,7 @@ export const HealthCheckRequest: MessageType<HealthCheckRequest> = messageType<H
     }
   },
   write: (w, m) => {
+    // The writer fills its buffer from the end, so the tag is written after its value.
     if (m.service !== "") w.string(m.service).tag(10);
   },
 });

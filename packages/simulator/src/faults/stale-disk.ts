@@ -19,10 +19,12 @@ export async function staleDisk(fault: Fault, context: FaultContext): Promise<vo
   if (random.below(2) === 0) await machine.stop();
   else machine.kill();
   const snapshot = machine.host.disk.takeSnapshot();
+  // `machine.logs` is the simulator's own record of the batches on this disk. It must be restored together with the disk.
   const logs = machine.logs.copy();
   await cluster.start(node);
   await waitFor(context, () => machine.serving);
   await delay(clock, random.below(8_000));
+  // Go on only if the node is one of three unchanged voters, and the other nodes have all of its data.
   if (voters === null || votersOf(cluster, node) !== voters || !mayLoseData(node)) return;
   const term = machine.controller?.inspect()?.term ?? 0;
   const committed = Math.max(...cluster.machines.map(({ controller }) => controller?.inspect()?.commitIndex ?? 0));
@@ -37,6 +39,7 @@ export async function staleDisk(fault: Fault, context: FaultContext): Promise<vo
     }),
   );
   await delay(clock, forMs);
+  // The callback prepares the disk before the node starts.
   await cluster.start(node, async ({ disk }) => {
     if (!isHarmless) return;
     disk.restoreSnapshot(snapshot);

@@ -50,6 +50,7 @@ export class IdleTime {
   #idleSince(task: RunningTask): Idle {
     const { recordCount, isBehind, nextMs } = task;
     const previous = this.#idle.get(task);
+    // `isBehind`: an input still has records to fetch, or expects some. `nextMs`: the time of the next record that is ready, or Infinity.
     if (previous?.recordCount === recordCount && !isBehind && nextMs === Infinity) return previous;
     const idle = { recordCount, atMs: this.#clock.monotonicMs() };
     this.#idle.set(task, idle);

@@ -13,6 +13,7 @@ interface WaitingRecord extends StoredRecord {
   readonly isMatched: boolean;
 }
 
+/** The stored records of one side. The records of one key and one time interval are stored together in lists, called pages. */
 type Pages = RecordPages<WaitingRecord, unknown>;
 
 export interface JoinSide<V> {
@@ -23,12 +24,14 @@ export interface JoinSide<V> {
 }
 
 export interface StreamJoinOptions<V, W, R, K> {
+  /** The name of the operation, as shown in error messages. */
   readonly kind: string;
   readonly name: string;
   readonly keys: Codec<K>;
   readonly sides: readonly [JoinSide<V>, JoinSide<W>];
   readonly withinMs: number;
   readonly graceMs: number;
+  /** The user's function that combines a left and a right value. It must not be async. */
   pair(value: V | null, other: W | null): R;
 }
 
@@ -48,13 +51,15 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
     inputs: sides.map(({ step }) => step),
     stores: [left, right, times],
     open(context) {
-      const time = context.openTime(times, () => work.expire(), {
-        pendingMs: () => work.pendingMs,
+      // The stream time of this step. Whenever it advances, old records expire.
+      const time = context.openTime(times, () => worker.expire(), {
+        pendingMs: () => worker.pendingMs,
+        // The stream time at which all results of the records up to `latestMs` have been emitted. In an outer join, those records must expire first.
         settledMs: (latestMs) =>
           sides.some(({ emitsUnmatched }) => emitsUnmatched) ? latestMs + retentionMs(withinMs, options.graceMs) + 1 : latestMs,
       });
-      const work: JoinWorker<V, W, R, K> = new JoinWorker(options, context, [context.store(left), context.store(right)], time);
-      return work;
+      const worker: JoinWorker<V, W, R, K> = new JoinWorker(options, context, [context.store(left), context.store(right)], time);
+      return worker;
     },
   });
 }
@@ -123,10 +128,12 @@ class JoinWorker<V, W, R, K> {
     const { sides } = this.#options;
     const expiredBeforeMs = this.#expiredBeforeMs;
     if (expiredBeforeMs <= 0) return;
+    // The keys of pages begin with the start of their interval, so the scan finds the pages that start before `expiredBeforeMs`.
     for (const [side, { store }] of this.#pagesBySide.entries())
       for await (const [at, page] of store.scan(null, startBytes(expiredBeforeMs))) {
         store.set(at, null);
         if (sides[side]?.emitsUnmatched !== true) continue;
+        // If a step fails, `attempt` undoes the state changes and the output of this one emission.
         for (const kept of page) if (!kept.isMatched) this.#context.attempt(() => this.#emitUnmatched(side, at.key as K, kept));
       }
   }

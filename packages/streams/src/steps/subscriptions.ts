@@ -30,16 +30,20 @@ interface SubscriptionKey {
   readonly key: string | null;
 }
 
+/** `W` is the value type of the other (right) table. `N` is its key type, which is the type of the foreign key. */
 export interface AnswerSubscriptionsOptions<W, N> {
   readonly name: string;
   readonly other: TableParts<W, N>;
+  /** The topic that carries the subscriptions. */
   readonly subscriptions: TopicUse;
+  /** The topic that carries the answers back to the left table. */
   readonly answers: TopicUse;
   /** The step that writes the subscriptions. */
   readonly after: Step;
 }
 
-/** Creates the steps that store the subscriptions to the keys of the other (right) table, and answer each with the current value of its key.
+/** Creates the steps that store the subscriptions to the keys of the other (right) table, and answer each with the current value of its key. A step is a node
+ * of the topology: `open` creates its worker for one task, and the worker's `take` processes one record.
  * @returns the step that writes the answers */
 export function answerSubscriptions<W, N>({ name, other, subscriptions, answers, after }: AnswerSubscriptionsOptions<W, N>): Step {
   const subscribed = new Step({ kind: "from", reads: subscriptions, after, open: ({ forward }) => ({ take: forward }) });
@@ -111,6 +115,7 @@ class AnswerWorker<W, N> implements Worker {
   /** Recounts the subscribers of a foreign key. Deletes the count if there are none. */
   #recount(countKey: SubscriptionKey): void {
     const { foreign } = countKey;
+    // `later` runs the callback once the scan has finished. The next commit waits for that.
     void this.#context.later(this.#subscribersOf(foreign), (keys) => {
       if ((this.#subscribers.get(countKey) ?? 0) > 0) return; // others have subscribed meanwhile
       this.#subscribers.set(countKey, keys.filter((key) => this.#subscribers.get({ foreign, key }) !== null).length || null);

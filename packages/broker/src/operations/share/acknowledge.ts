@@ -13,7 +13,9 @@ export async function shareAcknowledge(
   { group, memberId, partitions, leaves, keepsAll }: pb.ShareAcknowledgeCall,
 ): Promise<pb.ShareAcknowledgeAnswer> {
   requireShareGroups(parts);
+  // `needs` lists the ACL permissions that each call requires. Those on the group are checked here, those on topics for each partition below.
   requireRight(parts, context, needs.shareAcknowledge, "group", group);
+  // Returns the authorization error for a topic, if any. The function itself is null without an authorizer.
   const refusalFor = topicRefusals(parts, context, needs.shareAcknowledge);
   const answers = await Promise.all(
     partitions.map(async ({ topicId, partition: index, outcomes }): Promise<pb.SharePartitionOutcome | null> => {

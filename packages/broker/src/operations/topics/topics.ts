@@ -9,8 +9,10 @@ import { relay } from "../relay.ts";
 const NO_ID = new Uint8Array(0);
 
 // Topics are changed by the controllers. The broker checks the client's ACLs and quota, and relays the allowed topics of each request.
+// `needs` lists the ACL permissions and the kind of quota for each call. `refusalOf` and `refusalById` return a topic's authorization error, or null.
+// `runForAuthorized` passes the allowed topics to its last argument, and builds the results of the others with `refused`.
 
-/** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full; and the errors of {@link requireCodec} */
+/** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full; INVALID_CONFIG if this node lacks the codec of a topic's compression.type */
 export async function createTopics(
   parts: BrokerParts,
   context: RequestContext,

@@ -44,12 +44,17 @@ export class Leader {
   readonly epoch: number;
   /** The log end offset when the epoch began. Until the high watermark has reached it, clients are not told the latest offset (KIP-207). */
   readonly startOffset: number;
+  /** Tracks the followers and the ISR. `inSync.committed` is the ISR that the controllers have committed. */
   readonly inSync: InSync;
+  /** The DeleteRecords requests that wait for the followers. */
   readonly deletions: RecordDeletions;
+  /** The transactions that were open in the log when this leadership began. The controllers are asked which of them have ended. */
   readonly inheritedTransactions: InheritedTransactions;
   readonly replica: Replica;
+  /** The appended batches that wait for their acknowledgement. */
   readonly #acknowledgements: Acknowledgements;
   readonly #streams = new Set<FollowerStream>();
+  /** The partition's metadata from the controllers: replicas, ISR, leader and epochs. */
   #record: pb.PartitionRecord;
   /** The log end offset and the log start offset of which the followers' streams were last notified. */
   #announcedEnd: number;
@@ -67,6 +72,7 @@ export class Leader {
     this.inSync = new InSync(replica, record, this.startOffset);
     this.deletions = new RecordDeletions(replica, this.inSync, () => this.#announceWatermarks());
     this.inheritedTransactions = new InheritedTransactions(replica.environment.timeouts);
+    // `traffic` holds the topic's metrics.
     replica.traffic.elected();
     this.#acknowledgements = new Acknowledgements(
       replica.environment.timeouts,
@@ -110,6 +116,7 @@ export class Leader {
    * has changed. */
   review(): void {
     if (this.uncertain) {
+      // The batches stay queued, so that a producer that resends one may still get an acknowledgement.
       this.#acknowledgements.failWaitersOnly(leadershipUncertain(this.replica.name, this.replica.environment.nodeId));
       this.replica.wakeReaders();
     }
@@ -136,9 +143,12 @@ export class Leader {
         name,
         recordsWhere(batch, ({ keyLength }) => keyLength < 0),
       );
+    // The producers' state does not match the log during a truncation, and after a failure of the log.
     if (!producers.matchesLog) throw logNotWritable(`append to ${name}`, log.failure);
+    // Checks the producer epoch and the sequence numbers. For a duplicate it returns the batch that was appended before.
     const original = producers.check(header, refusedBefore);
     if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
+    // `transaction` is the number of the producer's open transaction according to the controllers; null if they were not asked.
     producers.requireTransaction(header, transaction);
     const appendTimeMs = settings.messageTimestampType === "LogAppendTime" ? nowMs : -1;
     if (appendTimeMs === -1) {
@@ -175,6 +185,7 @@ export class Leader {
   /** Call this when this replica's log or its settings have changed. */
   progressed(): void {
     const { log, heldOffset } = this.replica;
+    // Below `heldOffset` this replica has stored its log as durably as the flush policy requires, which acknowledges the acks=1 batches there.
     this.#acknowledgements.held(heldOffset);
     if (log.writtenOffset !== this.#announcedEnd) {
       this.#announcedEnd = log.writtenOffset;
@@ -220,6 +231,7 @@ export class Leader {
    * @param error for the producers and deletions that wait */
   end(error: ProtocolError): void {
     this.inSync.end();
+    // Resumes the requests that wait for the controllers' answer, which no longer matters.
     this.inheritedTransactions.answered();
     this.failWaiting(error);
     for (const stream of this.#streams) stream.leadershipEnded();
