@@ -57,14 +57,17 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
       `Cannot recover the controller in ${directory} without loss: ${[unreadableText, otherVotersText].filter((why) => why !== null).join("; ")}. Pass --accept-loss to continue with the state up to entry ${last.index}`,
     );
   const aside = await moveDirectoryAside(host, directory);
+  // The directory is new, so this gives it a new id.
   const directoryId = await directoryIdOf(host, directory);
   const voter: pb.Voter = { nodeId, directoryId: uuidToBytes(directoryId), host: address.host, port: address.port };
+  // Makes this node the only voter. `replay` applies a record to the state; its second argument collects the changes, which are not needed here.
   state.replay({ record: { case: "voters", value: { voters: [voter], replacing: [] } } }, []);
   // The new term starts a separate history: no other controller has an entry of this term at this index.
   const term = Math.max(last.term, salvaged.votedTerm) + 1;
   const votes = await VoteFile.create(host.disk, directory, join(directory, "vote"));
   await votes.save({ term, votedFor: null });
   await votes.close();
+  // A controller has two checkpoints, "checkpoint-a" and "checkpoint-b". The first gets the whole state: its facts, which are the latest record of each key.
   const checkpoint = new CheckpointDirectory(host, join(directory, "checkpoint-a"));
   // The change of voters above counts as one more entry. `installed` makes the empty log restart after it, as after a snapshot from a leader.
   await checkpoint.rewrite({
@@ -89,8 +92,10 @@ interface Salvaged {
 
 /** Restores the newest usable checkpoint and replays the readable log entries after it. */
 async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Salvaged> {
-  const checkpoints = new Checkpoints(host, directory, Number.MAX_SAFE_INTEGER, logger);
-  const restored = await checkpoints.restore(null);
+  const changesPerCheckpoint = Number.MAX_SAFE_INTEGER; // no checkpoint is written here
+  const checkpoints = new Checkpoints(host, directory, changesPerCheckpoint, logger);
+  const checkpointToSkip = null;
+  const restored = await checkpoints.restore(checkpointToSkip);
   await checkpoints.close();
   const state = restored?.state ?? new State();
   let last: LogPosition = { index: restored?.appliedIndex ?? 0, term: restored?.appliedTerm ?? 0 };
@@ -108,6 +113,7 @@ async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Sa
     }
     last = { index, term };
   }
+  // Throws if this node does not support the state's metadata.version.
   checkState(state, metadataVersions);
   return { state, last, lastIndex: Math.max(lastIndex, last.index), votedTerm: await votedTerm(host, directory) };
 }

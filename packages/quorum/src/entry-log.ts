@@ -16,7 +16,7 @@ const SETTINGS: LogSettings = {
   indexIntervalBytes: 4096,
   retentionMs: -1,
   retentionBytes: -1,
-  flush: { kind: "commit" },
+  flush: { kind: "commit" }, // every append is synced as soon as possible
 };
 
 export interface EntryLogOptions {
@@ -37,7 +37,7 @@ export class EntryLog {
   terms: readonly LogPosition[] = [];
   /** The sets of voters in the log when it was opened. */
   voterSets: readonly VoterSet[] = [];
-  /** The data of the last entry that changed the voters, as of when the log was opened; null without one. */
+  /** The data of the last entry that changed the voters, as of when the log was opened; null without one. It has the voters' addresses. */
   votersData: Uint8Array | null = null;
 
   private constructor(directory: LogDirectory, log: Log, clock: Clock) {
@@ -51,7 +51,7 @@ export class EntryLog {
     try {
       const log = await logs.openLog("entries", SETTINGS, () => options.onProgress());
       const entries = new EntryLog(logs, log, options.host.clock);
-      await entries.#verify();
+      await entries.#verifyAndLoad();
       return entries;
     } catch (error) {
       await logs.close();
@@ -129,7 +129,8 @@ export class EntryLog {
     return this.#directory.close();
   }
 
-  async #verify(): Promise<void> {
+  /** Verifies the log, and sets `terms`, `voterSets` and `votersData`. */
+  async #verifyAndLoad(): Promise<void> {
     const { terms, voterEntries } = await verify(this.#log);
     const sets: VoterSet[] = [];
     for (const index of voterEntries) {
@@ -191,9 +192,10 @@ function openDirectory({ host, directory, logger, onFatal }: EntryLogOptions): P
     directory,
     cacheBytes: CACHE_BYTES,
     maxOpenFiles: MAX_OPEN_FILES,
-    minFreeBytes: -1,
+    minFreeBytes: -1, // the default, which depends on the size of the file system
     logger,
     onFatal,
+    // On a full disk this log may use the space that is kept in reserve, because even deleting a topic requires an append to it.
     appendsMayUseReserve: true,
   });
 }

@@ -6,7 +6,7 @@ import type { Timeouts } from "../timeouts.ts";
 const UNANSWERED_MAX = 500;
 /** The controllers may postpone a command that they cannot execute yet, such as one that waits for a transaction to finish; the broker then resends it.
  * By default they may do so for this long, or for half of the command's timeout if that is less. Afterwards they must give a final reply. */
-const WAIT_MAX_MS = 2000;
+const POSTPONE_MAX_MS = 2000;
 /** Limit on commands that wait to be sent; more are refused. */
 const QUEUED_MAX = 10_000;
 
@@ -22,11 +22,12 @@ interface PendingCommand {
   readonly deadlineMs: number;
   /** The sequence number; 0 until the command is sent. */
   sequence: number;
+  /** Fails the command at its deadline. */
   timer: Timer | null;
   /** Until this time the controllers may postpone the command. */
-  readonly waitUntilMs: number;
+  readonly postponableUntilMs: number;
   /** Resends a postponed command, unless the controllers ask for it earlier. */
-  waitTimer: Timer | null;
+  resendTimer: Timer | null;
   /** Whether the caller has timed out or disconnected. The reply then only frees the sequence number. */
   abandoned: boolean;
   settle(outcome: pb.CommandReply | Error): void;
@@ -83,7 +84,7 @@ export class Commands {
    * @throws ProtocolError from the reply; REQUEST_TIMED_OUT when no reply came in time, so that the outcome is unknown; the signal's abort reason */
   ask(command: pb.Command["command"], timeoutMs: number, options: CommandOptions = {}): Promise<pb.CommandReply> {
     const { first = false, signal, allowEmptyGroup = false, member, requester } = options;
-    const { waitMs = Math.min(WAIT_MAX_MS, timeoutMs / 2) } = options;
+    const { waitMs = Math.min(POSTPONE_MAX_MS, timeoutMs / 2) } = options;
     if (signal?.aborted) return Promise.reject(reasonOf(signal));
     if (!first && this.#queue.length >= QUEUED_MAX) {
       return Promise.reject(
@@ -102,12 +103,12 @@ export class Commands {
         deadlineMs: this.#clock.monotonicMs() + timeoutMs,
         sequence: 0,
         timer: null,
-        waitUntilMs: this.#clock.monotonicMs() + Math.min(waitMs, timeoutMs),
-        waitTimer: null,
+        postponableUntilMs: this.#clock.monotonicMs() + Math.min(waitMs, timeoutMs),
+        resendTimer: null,
         abandoned: false,
         settle(outcome) {
           this.timer?.cancel();
-          this.waitTimer?.cancel();
+          this.resendTimer?.cancel();
           signal?.removeEventListener("abort", abort);
           if (outcome instanceof Error) reject(outcome);
           else if (outcome.errorCode !== 0) reject(new ProtocolError(errorName(outcome.errorCode), outcome.errorMessage));
@@ -150,10 +151,11 @@ export class Commands {
     if (pending === undefined) return;
     this.#sent.delete(reply.sequence);
     if (pending.abandoned) return;
+    // `waiting` means that the controllers have postponed the command.
     if (!reply.waiting) return pending.settle(reply);
     this.#postponed.set(reply.sequence, pending);
-    const waitMs = Math.min(WAIT_MAX_MS, Math.max(0, pending.waitUntilMs - this.#clock.monotonicMs()));
-    pending.waitTimer = this.#timeouts.after(waitMs, () => this.requeuePostponed([reply.sequence]));
+    const resendAfterMs = Math.min(POSTPONE_MAX_MS, Math.max(0, pending.postponableUntilMs - this.#clock.monotonicMs()));
+    pending.resendTimer = this.#timeouts.after(resendAfterMs, () => this.requeuePostponed([reply.sequence]));
   }
 
   /** Sends postponed commands again. Called when the controllers report that they can execute them now. */
@@ -162,7 +164,7 @@ export class Commands {
       const pending = this.#postponed.get(sequence);
       if (pending === undefined) continue;
       this.#postponed.delete(sequence);
-      pending.waitTimer?.cancel();
+      pending.resendTimer?.cancel();
       pending.sequence = 0;
       this.#queue.push(pending);
     }
@@ -192,13 +194,13 @@ export class Commands {
     pending.settle(error);
   }
 
-  #encode({ sequence, command, allowEmptyGroup, member, requester, deadlineMs, waitUntilMs }: PendingCommand): pb.Command {
+  #encode({ sequence, command, allowEmptyGroup, member, requester, deadlineMs, postponableUntilMs }: PendingCommand): pb.Command {
     const nowMs = this.#clock.monotonicMs();
     return {
       requester,
       sequence,
       timeoutMs: Math.max(1, Math.ceil(deadlineMs - nowMs)),
-      mayWait: nowMs < waitUntilMs,
+      mayWait: nowMs < postponableUntilMs,
       allowEmptyGroup,
       member,
       command,

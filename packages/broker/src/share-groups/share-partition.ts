@@ -12,11 +12,14 @@ import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
 const RESET_CHECK_TIMEOUT_MS = 5_000;
 /** Locks and the start of the log are checked at most this often. */
 const CHECK_EVERY_MS = 1_000;
+/** For `requireLeader`: there is no leader epoch of a client to compare with. */
+const NO_CLIENT_EPOCH = -1;
 
 /** The records that a member has acquired from a partition with one fetch. */
 export interface TakenRecords {
   /** Whole batches, one after the other. */
   readonly records: Uint8Array;
+  /** The acquired offsets, as ranges with the same delivery count. */
   readonly taken: pb.TakenRecords[];
   readonly count: number;
 }
@@ -36,11 +39,15 @@ interface WriteFence {
 export class SharePartition implements Reader {
   readonly group: string;
   readonly partition: Partition;
+  /** Set by simulations, which check the locks. */
   observer: LockObserver | null = null;
   readonly #parts: ShareParts;
   readonly #fence: WriteFence;
+  /** The unfinished records with their locks and delivery counts. */
   readonly #deliveries: Deliveries;
+  /** Finds further records in the log and adds them to `#deliveries`. */
   readonly #search: RecordSearch;
+  /** Whether the records of each key are delivered in order. An unfinished record then blocks its key: later records with that key are not delivered. */
   readonly #keepsOrder: boolean;
   /** Fetches that wait for records, the longest waiting first. */
   readonly #waiting = new Set<() => void>();
@@ -56,14 +63,14 @@ export class SharePartition implements Reader {
   /** The settings of the group, and the index of the metadata that they were read from. */
   #cachedSettings: { readonly index: number; readonly values: GroupConfig } | null = null;
 
-  private constructor(parts: ShareParts, group: string, reading: ShareSource, fence: WriteFence, deliveries: Deliveries) {
+  private constructor(parts: ShareParts, group: string, source: ShareSource, fence: WriteFence, deliveries: Deliveries) {
     this.#parts = parts;
     this.group = group;
-    this.partition = reading.partition;
-    this.#keepsOrder = reading.keepsOrder;
+    this.partition = source.partition;
+    this.#keepsOrder = source.keepsOrder;
     this.#fence = fence;
     this.#deliveries = deliveries;
-    this.#search = new RecordSearch(parts, group, reading, deliveries);
+    this.#search = new RecordSearch(parts, group, source, deliveries);
     this.#fetchedMs = parts.clock.monotonicMs();
     this.partition.addReader(this);
   }
@@ -71,22 +78,23 @@ export class SharePartition implements Reader {
   /** Loads the group's progress from the controllers. A group without progress starts where share.auto.offset.reset says.
    * @throws ProtocolError of the controllers, or because this broker does not lead the partition */
   static async open(parts: ShareParts, group: string, partition: Partition, timeoutMs: number): Promise<SharePartition> {
-    const { epoch: leaderEpoch } = partition.requireLeader(-1);
+    const { epoch: leaderEpoch } = partition.requireLeader(NO_CLIENT_EPOCH);
     const groupPartition = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
+    // `link` is the connection to the controllers. Records below `progress.end` are finished, except those in `blocks`, which each cover a range of offsets.
     const { progress, blocks, configs } = await parts.link.command("readShareProgress", groupPartition, timeoutMs);
     const groupOverrides = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
     const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(parts.config, groupOverrides);
-    const reading = { partition, isolation, keepsOrder: shareOrder === "key" };
+    const source = { partition, isolation, keepsOrder: shareOrder === "key" };
     const { reset = 0, write = 0 } = progress ?? {};
     // A new leader epoch numbers its writes anew. It begins with 2 if the group has written before, because 1 is reserved for the group's first write.
     const fence = { leaderEpoch, reset, write: progress?.leaderEpoch === leaderEpoch ? write : Math.min(write, 1) };
     // An end of -1 means that the group's offsets were deleted, so it starts like a new group.
     const hasBegun = progress !== undefined && progress.end >= 0;
     const deliveries = await (hasBegun
-      ? restoreDeliveries(parts, reading, progress, blocks)
-      : initialDeliveries(parts, reading, shareAutoOffsetReset));
+      ? restoreDeliveries(parts, source, progress, blocks)
+      : initialDeliveries(parts, source, shareAutoOffsetReset));
     if (write === 0) deliveries.markStart();
-    return new SharePartition(parts, group, reading, fence, deliveries);
+    return new SharePartition(parts, group, source, fence, deliveries);
   }
 
   /** Whether this broker still leads the partition in the same epoch, and {@link close} was not called, as it is after a refused write. */
@@ -98,7 +106,7 @@ export class SharePartition implements Reader {
   requireOpen(): void {
     if (this.#closed !== null) throw this.#closed;
     const { leaderEpoch } = this.#fence;
-    if (this.partition.requireLeader(-1).epoch !== leaderEpoch)
+    if (this.partition.requireLeader(NO_CLIENT_EPOCH).epoch !== leaderEpoch)
       throw new ProtocolError("NOT_LEADER_OR_FOLLOWER", `The leadership in epoch ${leaderEpoch} has ended: try again`);
   }
 
@@ -117,7 +125,7 @@ export class SharePartition implements Reader {
     return this.#deliveries.hasBlockedKeys && this.#deliveries.hasChanges;
   }
 
-  /** Whether a fetch waits, or records are locked, wait for their time or for the dead-letter topic, or block their keys. */
+  /** Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the dead-letter topic, or blocks its key. */
   get isBusy(): boolean {
     const { taken, waiting, hasDead, hasBlockedKeys } = this.#deliveries;
     return taken > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waiting.size > 0;
@@ -133,7 +141,8 @@ export class SharePartition implements Reader {
     return this.#deliveries.size;
   }
 
-  /** Counts for metrics and descriptions of the group. The controllers do not store them. */
+  /** Counts for metrics and descriptions of the group: locked records (`taken`), records that wait for their delivery time or a retry, redeliveries
+   * (`repeated`), and records that were rejected or reached the delivery limit (`givenUp`). The controllers do not store them. */
   get activity(): pb.ShareActivity {
     const { taken, waiting, repeated, givenUp } = this.#deliveries;
     return { taken, waiting, repeated, givenUp };
@@ -147,10 +156,10 @@ export class SharePartition implements Reader {
   }
 
   /** Acquires records for a member and reads them from the log.
-   * @param isGone whether the fetch was abandoned meanwhile; its records are then released again
+   * @param isAbandoned whether the fetch was abandoned meanwhile; its records are then released again
    * @returns null if no record is available now
    * @throws ProtocolError when this broker does not lead any more, or the log cannot be read */
-  async take(member: string, maxRecords: number, maxBytes: number, isGone: () => boolean): Promise<TakenRecords | null> {
+  async take(member: string, maxRecords: number, maxBytes: number, isAbandoned: () => boolean): Promise<TakenRecords | null> {
     this.#fetchedMs = this.#parts.clock.monotonicMs();
     // The group was switched to ordering by key. The keys of the records found so far were not kept, so the share partition has to be loaded again.
     if (!this.#keepsOrder && this.#settings.shareOrder === "key")
@@ -172,8 +181,9 @@ export class SharePartition implements Reader {
     // While the records are read from the log, the member may leave or its locks may expire, and other members may get them.
     const held = (some: readonly AcquiredRecord[]): AcquiredRecord[] => some.filter((one) => this.#deliveries.isHeld(one));
     try {
+      // `count` of the records fit into `maxBytes`. `gone` has the offsets among them that compaction or retention has removed.
       const { parts, bytes, count, gone } = await this.#parts.records.readAcquired(this.partition, taken, maxBytes);
-      if (isGone()) return null;
+      if (isAbandoned()) return null;
       kept = count;
       const read = held(taken.slice(0, count));
       for (const { offset } of read) if (gone.has(offset)) this.#deliveries.finish(offset, offset);
@@ -238,6 +248,8 @@ export class SharePartition implements Reader {
     this.observer?.acknowledged(member, outcomes, this.#lockEndMs());
     const limits = this.#limits();
     const nowMs = this.#parts.clock.monotonicMs();
+    // For a release, `pauseMs` delays the next delivery.
+    // `untouched` says that the member has not begun to process the released records, so the delivery does not count.
     for (const { firstOffset: first, lastOffset: last, kind, pauseMs, untouched } of outcomes) {
       if (kind === pb.ShareOutcome_Kind.ACCEPT) this.#deliveries.finish(first, last);
       else if (kind === pb.ShareOutcome_Kind.REJECT) this.#deliveries.reject(first, last, limits);
@@ -266,8 +278,8 @@ export class SharePartition implements Reader {
     this.wakeNext();
   }
 
-  /** Releases records whose lock has expired, makes those available whose time has come, and finishes those that were removed from the log. Call this
-   * regularly while the partition is busy.
+  /** Releases records whose lock has expired, makes those available whose delivery time or retry is due, and finishes those that were removed from the
+   * log. Call this regularly while the partition is busy.
    * @returns whether to write to the controllers now */
   tick(nowMs: number, wallMs: number): boolean {
     if (this.#deliveries.due(wallMs, nowMs)) this.wakeNext();

@@ -35,17 +35,17 @@ export function bootstrapAdvice(problem: unknown): string {
 }
 
 /** The fix to suggest for a broker that does not respond at the address that it advertises.
- * @param entry the bootstrap address through which the cluster was reached
- * @param settings the prefix of the settings of the listener: "" for Kafka's clients */
+ * @param bootstrapAddress the address through which the cluster was reached
+ * @param prefix the prefix of the settings of the listener: "" for Kafka's clients */
 export function unreachableBrokerAdvice(
   { nodeId, address }: Pick<AdvertisedBroker, "nodeId" | "address">,
-  entry: string,
-  settings: "grpc." | "" = "grpc.",
+  bootstrapAddress: string,
+  prefix: "grpc." | "" = "grpc.",
 ): string {
-  const setting = `${settings}advertised.listeners of node ${nodeId}`;
-  if (isLoopback(address) && !isLoopback(entry))
+  const setting = `${prefix}advertised.listeners of node ${nodeId}`;
+  if (isLoopback(address) && !isLoopback(bootstrapAddress))
     return `set ${setting} to a name that clients can resolve: ${address} is each client's own machine`;
-  return `check that node ${nodeId} listens there (${settings}listeners) and that nothing blocks the connection; if clients reach it elsewhere, set ${setting}`;
+  return `check that node ${nodeId} listens there (${prefix}listeners) and that nothing blocks the connection; if clients reach it elsewhere, set ${setting}`;
 }
 
 /** Finds another broker that advertises the same address: clients that dial it reach only one of the two. */

@@ -17,6 +17,7 @@ export function completionCommand({ terminal }: CommandContext, program: Command
     .description("print a completion script: source <(ottla completion bash)")
     .addArgument(new Argument("<shell>").choices(["bash", "zsh", "fish", "powershell"]))
     .action(async (shell: "bash" | "zsh" | "fish" | "powershell") => {
+      // For each command path, such as "topic create": the fixed `words` to offer, and in `names` whether to offer names of topics or of groups too.
       const offered = offeredByCommand(program);
       await terminal.write(shell === "powershell" ? POWERSHELL : shell === "fish" ? fish(offered) : bash(offered, shell === "zsh"));
     });
@@ -41,7 +42,7 @@ ${[...offered]
   .join("\n")}
       esac ;;
   esac
-  case "$word" in ${[...namedByOption].map(([option, subject]) => `${option}) words="" names=${subject} ;;`).join(" ")} esac
+  case "$word" in ${[...namedByOption].map(([option, kind]) => `${option}) words="" names=${kind} ;;`).join(" ")} esac
   case "$names:\${COMP_WORDS[COMP_CWORD]}" in
     :* | *:-*) ;;
     *) words="$words $(ottla complete "$names" "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}" 2>/dev/null)" ;;
@@ -52,9 +53,10 @@ complete -o default -F _ottla ottla
 `;
 }
 
+/** The script for fish: one `complete` line for each word of each command path, and one that offers names of topics or groups if the command takes them. */
 function fish(offered: ReadonlyMap<string, CompletionWords>): string {
   const lines = ["complete -c ottla -f"];
-  const namesOf = (subject: Subject): string => `-a '(ottla complete ${subject} (commandline -opc)[2..] 2>/dev/null)'`;
+  const namesOf = (kind: Subject): string => `-a '(ottla complete ${kind} (commandline -opc)[2..] 2>/dev/null)'`;
   for (const [path, { words, names }] of offered) {
     const condition =
       path === ""
@@ -63,14 +65,14 @@ function fish(offered: ReadonlyMap<string, CompletionWords>): string {
             .split(" ")
             .map((part) => `__fish_seen_subcommand_from ${part}`)
             .join("; and ");
-    const first = words.filter((word) => !word.startsWith("--"));
+    const nonOptions = words.filter((word) => !word.startsWith("--"));
     for (const word of words) {
-      const subject = namedByOption.get(word);
-      const option = `-l ${word.slice(2)}${subject === undefined ? "" : ` -x ${namesOf(subject)}`}`;
+      const kind = namedByOption.get(word);
+      const option = `-l ${word.slice(2)}${kind === undefined ? "" : ` -x ${namesOf(kind)}`}`;
       lines.push(
         word.startsWith("--")
           ? `complete -c ottla -n "${condition}" ${option}`
-          : `complete -c ottla -n "${condition}; and not __fish_seen_subcommand_from ${first.join(" ")}" -a ${word}`,
+          : `complete -c ottla -n "${condition}; and not __fish_seen_subcommand_from ${nonOptions.join(" ")}" -a ${word}`,
       );
     }
     if (names !== null) lines.push(`complete -c ottla -n "${condition}" ${namesOf(names)}`);

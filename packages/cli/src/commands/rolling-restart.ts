@@ -74,6 +74,7 @@ async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: rea
   try {
     const view = await viewCluster(admin, signal);
     const { healthy, troubles } = summarizeCluster(view);
+    // `healthy` is null when the user may not see the whole status. `view.hidden` names the missing rights.
     if (healthy === null) throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
     return { nodes: view.cluster.nodes, trouble: healthy ? null : `the cluster is not healthy: ${troubles.join(", ")}` };
   } catch (error) {

@@ -15,6 +15,8 @@ const MAX_REQUESTS = 8;
 const MAX_WRITING = 2;
 /** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
 const RESPONSE_SLACK_MS = 1_000;
+/** The `sent` argument of a ConnectionError: the request may have reached the broker. */
+const WAS_SENT = true;
 
 /** One attempt to send a batch. */
 export interface SentBatch {
@@ -141,6 +143,7 @@ export class Sender {
       writing = false;
       this.#schedule();
     };
+    // `post` sends a request that gets no response, so its correlation id is just 0.
     const response =
       acks === 0
         ? connection.produce.post(encode(0)).then(() => null)
@@ -152,7 +155,7 @@ export class Sender {
           const failure =
             error instanceof ConnectionError
               ? error
-              : new ConnectionError(connection.label, true, `Produce failed: ${String(error)}`, { cause: error });
+              : new ConnectionError(connection.label, WAS_SENT, `Produce failed: ${String(error)}`, { cause: error });
           for (const sent of batches) this.#options.onConnectionError(sent, failure);
         },
       )
@@ -180,7 +183,7 @@ export class Sender {
       else
         this.#options.onConnectionError(
           sent,
-          new ConnectionError(connection.label, true, `${connection.label} did not answer for ${queue.topic.name}-${queue.partition}`),
+          new ConnectionError(connection.label, WAS_SENT, `${connection.label} did not answer for ${queue.topic.name}-${queue.partition}`),
         );
     });
   }

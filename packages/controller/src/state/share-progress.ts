@@ -2,6 +2,9 @@ import { type FactChange, type FactKey, type FactRows, sortable } from "@ottla/m
 import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
+// The controller's state consists of facts: a fact is the latest metadata record stored under a key. The first character of a key (here 8) sets the order
+// of the kinds of facts, and `sortable` formats a number so that keys sort in numeric order.
+
 /** The progress of a share group in one partition: every record below `record.end` is finished, except those listed in `blocks`. */
 export interface PartitionProgress {
   readonly record: pb.ShareProgressRecord | null;
@@ -46,6 +49,7 @@ export class ShareProgress {
       }
   }
 
+  /** Applies the change of a fact. `after` is the new record, or null if it was removed; `value` is the new record, or else the removed one. */
   changeProgress({ value, after }: FactChange<pb.ShareProgressRecord>): void {
     this.#change(value, (progress) => (progress.record = after));
   }

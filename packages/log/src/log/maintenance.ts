@@ -34,6 +34,8 @@ export class LogMaintenance {
     });
   }
 
+  /** Deletes all batches and starts an empty log at `offset`.
+   * @param tombstonesRemovedTo the offset below which compaction has removed tombstones in the replica from which the records will be copied */
   resetTo(offset: number, tombstonesRemovedTo: number): Promise<void> {
     return this.#changeEnd(`reset log ${this.#core.name} to offset ${offset}`, (core) => () => reset(core, offset, tombstonesRemovedTo));
   }
@@ -49,6 +51,7 @@ export class LogMaintenance {
       try {
         // A range whose loss was accepted has become an empty batch in the new segment, so it no longer counts as damage.
         const damage = core.damage.filter(({ from, until }) => from < segment.base || until > segment.endOffset);
+        // `durable: null` leaves the position up to which the log is synced as it is.
         await swapSegments(core, former, segment, { compaction: compaction(), damage, durable: null });
         return true;
       } catch (error) {
@@ -58,7 +61,7 @@ export class LogMaintenance {
     });
   }
 
-  /** Records in the saved state that everything below `cleaning.offset` is compacted.
+  /** Records one finished compaction (`cleaning`) in the saved state: everything below `cleaning.offset` is compacted.
    * @param isValid as in {@link swapSegments} */
   recordCompaction(cleaning: Cleaning, isValid: () => boolean): Promise<void> {
     return this.#core.exclusive(async () => {
@@ -114,6 +117,7 @@ export class LogMaintenance {
       if (this.#core.failure === null) return;
       const { writer } = this.#appender;
       await writer.idle();
+      // `reopen` returns the position up to which the log is synced, and the syncer continues from there.
       writer.syncer.reset(await reopen(this.#core));
       await finishSwap(this.#core);
       this.#core.notifyProgress();
@@ -193,6 +197,7 @@ export class LogMaintenance {
   /** Makes the log fail until the node restarts: it is unknown whether the change reached the disk, and a failed sync cannot be repeated. */
   #fatal(what: string, cause: unknown): void {
     if (this.#core.failure !== null) return;
+    // The reason "SYNC" is used whatever the cause was, because a log that has failed with it cannot be reopened.
     const failure = new LogFailedError(`${what}. Restart the node; recovery keeps all acknowledged records`, "SYNC", cause);
     this.#core.fail(failure);
     this.#core.shared.fatal(failure);

@@ -20,8 +20,10 @@ const subscription = struct({
 });
 const assignment = struct({ assignedPartitions: topicPartitions, userData: nullable(bytes) });
 
-const subscriptionMessage = new Message(subscription, "consumer's subscription", Infinity);
-const assignmentMessage = new Message(assignment, "consumer's assignment", Infinity);
+/** The first version with the flexible encoding (KIP-482): these messages have none. */
+const FLEXIBLE_FROM = Infinity;
+const subscriptionMessage = new Message(subscription, "consumer's subscription", FLEXIBLE_FROM);
+const assignmentMessage = new Message(assignment, "consumer's assignment", FLEXIBLE_FROM);
 const writer = new Writer();
 
 export type ConsumerSubscription = Infer<typeof subscription>;

@@ -5,7 +5,8 @@ import { isSame } from "./voter-sets.ts";
 import type { NodeId, TimeoutNow } from "./types.ts";
 
 /** Hands over leadership: the leader accepts no more proposals, sends the successor the rest of the log and then asks it to campaign at once (Raft
- * dissertation §3.10). */
+ * dissertation §3.10). If there is no successor, or it does not take over within an election timeout, the outbox reports that the transfer has failed.
+ * @param to the successor; null lets the leader choose one */
 export function beginTransfer(core: Core, to: NodeId | null): void {
   const { leadership } = core;
   if (leadership === null || leadership.transfer !== null) return;

@@ -20,6 +20,7 @@ export interface FaultContext {
   readonly random: SeededRandom;
   /** The host names of the client machines. */
   readonly clients: readonly string[];
+  /** Runs admin operations on the cluster, as a human operator would. */
   readonly operator: Operator;
   /** Whether the node may lose its data now: every other node has all of its data, or has replicated it again. */
   mayLoseData(nodeId: number): boolean;
@@ -38,9 +39,9 @@ export const weights = {
   "cut towards": 4, // the node receives nothing from the other nodes
   "cut from": 4, // the other nodes receive nothing from the node
   "cut between": 5,
-  flap: 4,
-  reset: 8,
-  delay: 6,
+  flap: 4, // the link between two nodes goes down and up repeatedly
+  reset: 8, // the connections between the node and another node or a client are reset
+  delay: 6, // the links between the node and the other nodes are slow
   "slow disk": 5,
   "full disk": 3,
   "failing disk": 3,
@@ -48,12 +49,12 @@ export const weights = {
   "emptied disk": 4,
   "clock jump": 4,
   "rolling restart": 3,
-  stop: 5,
+  stop: 5, // the node shuts down cleanly and starts again later
   "delete records": 4,
   "passing topic": 3, // a topic is created and soon deleted
   "move a partition": 4,
   "change voters": 3,
-  "join and drain": 3,
+  "join and drain": 3, // a spare node joins, gets replicas, and is drained and removed again
   "stale disk": 3, // the disk is restored from an old copy
 };
 

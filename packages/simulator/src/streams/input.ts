@@ -58,6 +58,7 @@ export class InputWriter {
   readonly #random: Random;
   readonly #stop = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
+  /** How often each error message occurred. */
   readonly errors = new Map<string, number>();
 
   constructor(ottla: Ottla, clock: Clock, random: Random) {
@@ -72,7 +73,7 @@ export class InputWriter {
       users,
       Array.from({ length: USERS }, (_, at) => ({ key: `u${at}`, value: userOf(at, 0) })),
     );
-    this.#running = Promise.all([this.#write(), this.#writeInOrder()]);
+    this.#running = Promise.all([this.#writeEventsAndUsers(), this.#writeReadings()]);
   }
 
   async stop(): Promise<void> {
@@ -81,7 +82,7 @@ export class InputWriter {
     await this.#ottla.close();
   }
 
-  async #write(): Promise<void> {
+  async #writeEventsAndUsers(): Promise<void> {
     const [clock, random] = [this.#clock, this.#random];
     const producer = this.#ottla.producer({ lingerMs: 2, deliveryTimeoutMs: 120_000 });
     const countFailure = (sending: Promise<unknown>): void => void sending.catch((error: unknown) => this.#countError(error));
@@ -100,8 +101,8 @@ export class InputWriter {
     await producer.close();
   }
 
-  /** Writes the readings. All readings of one timestamp are stored before later ones are sent. */
-  async #writeInOrder(): Promise<void> {
+  /** All readings of one timestamp are stored before later ones are sent. */
+  async #writeReadings(): Promise<void> {
     const [clock, random] = [this.#clock, this.#random];
     const producer = this.#ottla.producer({ lingerMs: 0, deliveryTimeoutMs: 120_000 });
     /** The readings that were written only once so far. */

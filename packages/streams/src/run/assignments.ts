@@ -17,11 +17,13 @@ export interface AssignmentsOptions {
   readonly logger: Logger;
   /** The id of the program. */
   readonly id: string;
+  /** The program's topics. `readTopics` has the ids of its input topics by name, `ownTopics` those of its internal topics and changelogs. */
   readonly layout: Layout;
   readonly tasks: Tasks;
+  /** The partitions that are paused for backpressure. Its `resume` also resumes those that are no longer assigned. */
   readonly paused: PausedInputs;
   readonly consumer: Consumer<unknown>;
-  /** Aborts when the session ends. */
+  /** Aborts when the session ends. A session is one membership of this process in the program's group; after an error the program starts another. */
   readonly signal: AbortSignal;
   /** Moves the position of an empty input to that of the consumer, past offsets without records such as transaction markers. */
   skipOffsetGaps(input: Input): Promise<void>;
@@ -83,6 +85,7 @@ export class Assignments {
   async #openOnceOffsetsKnown(task: OpenableTask): Promise<void> {
     const { tasks, clock, signal, skipOffsetGaps, fail } = this.#options;
     try {
+      // The loop also ends when an input was revoked meanwhile: `tasks.find` then no longer returns the same object for its partition.
       while (!signal.aborted && task.inputs.every(({ input }) => tasks.find(input) === input)) {
         for (const { input } of task.inputs) await skipOffsetGaps(input);
         if (hasStartOffsets(task)) return await this.#open([task]);

@@ -37,13 +37,15 @@ async function inject(
   report: (text: string) => void,
 ): Promise<true | undefined> {
   switch (fault.kind) {
+    // Both kinds disturb the next request of one API. For "share-answer" it is an API of share groups.
     case "answer":
     case "share-answer":
-      if (fault.kind === "share-answer" && !(await hasShareWorkers(cluster))) return undefined;
+      if (fault.kind === "share-answer" && !(await hasShareGroupMembers(cluster))) return undefined;
       cluster.faults.add({ api: fault.api, fault: fault.fault, times: 1, topic: null, clientId: null });
       report(`the next ${fault.api} ${describeFault(fault.fault)}`);
       return true;
     case "remove-member": {
+      // `draw` is the random number that chooses the member. The result describes the removal.
       const removed = await removeMember(cluster, fault.draw);
       if (removed === null) return undefined;
       report(removed);
@@ -63,7 +65,7 @@ async function inject(
   }
 }
 
-async function hasShareWorkers({ ottla }: BrokerCluster): Promise<boolean> {
+async function hasShareGroupMembers({ ottla }: BrokerCluster): Promise<boolean> {
   return (await ottla.admin().listGroups()).some(({ type, members }) => type === "share" && members > 0);
 }
 

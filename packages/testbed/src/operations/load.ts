@@ -13,7 +13,7 @@ const format: InputFormat = {
   headers: [],
   partition: undefined,
   encoding: undefined,
-  lines: new LineRanges(),
+  lines: new LineRanges(), // all lines
 };
 
 /** The largest number of partitions that is guessed from keys. */
@@ -43,7 +43,8 @@ export class Loader {
       const topicLines = lines.map((line, at) => (line.trim() !== "" && topicOf(line, path, at + 1) === topic ? line : "")).join("\n");
       const source = { name: path, bytes: Readable.from([Buffer.from(topicLines)]) };
       const records: OutgoingRecord[] = [];
-      for await (const { record } of inputRecords([source], format, new AbortController().signal, () => {})) records.push(record);
+      const ignoreWarning = (): void => {};
+      for await (const { record } of inputRecords([source], format, new AbortController().signal, ignoreWarning)) records.push(record);
       await ensureTopic(ottla.admin(), topic, records);
       await this.#disableRetention(topic);
       await producer.sendAll(topic, records);

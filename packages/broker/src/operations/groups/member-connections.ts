@@ -9,12 +9,15 @@ const END_SESSION_TIMEOUT_MS = 5_000;
 const RELAY_MARGIN_MS = 100;
 
 interface Parts extends Pick<BrokerParts, "timeouts" | "logger"> {
+  /** Sends commands to the controllers. */
   readonly link: Pick<BrokerParts["link"], "command">;
 }
 
 interface ConnectedMember {
+  /** Aborts when the member's connection ends, which calls `onEnd`. */
   readonly connection: AbortSignal;
   readonly onEnd: () => void;
+  /** The member's latest heartbeat. */
   call: pb.ConsumerHeartbeatCall;
 }
 

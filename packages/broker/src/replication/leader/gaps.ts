@@ -3,7 +3,8 @@ import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Attachment } from "./attachment.ts";
 
 /** Builds the message that tells a follower to skip offsets which the leader's log has lost. While another replica may still have them, the follower must
- * wait instead: that replica can become the leader once it is in sync.
+ * wait instead: that replica can become the leader once it is in sync. Damaged offsets that no other replica has are marked as lost here.
+ * @param attachment the leader's state for sending this partition to the follower; `nextOffset` is the offset that could not be read
  * @param error why the offsets could not be read
  * @returns null if the offsets are not lost, and only this read has failed
  * @throws ProtocolError that names the offsets, while another replica may have them */
@@ -11,11 +12,12 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
   const { replica, epoch: leaderEpoch, inSync } = leader;
   const { log, topicId, index: partition, environment, name } = replica;
   if (error instanceof LogDamagedError) {
-    // A leader with a damaged log leaves the in-sync set when another replica can lead.
+    // `review` proposes a new in-sync set if one is due: a leader with a damaged log leaves the set when another replica can lead.
     inSync.review();
     if (log.damagedRanges.some(({ from, until }) => from <= nextOffset && nextOffset < until)) {
       if (!inSync.noOtherReplicaHasRecordsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);
       await log.markLost(nextOffset);
+      // Producers that still wait for the acknowledgement of these offsets get an error.
       leader.failLostBatches(nextOffset, error.until);
       environment.logger.error(
         { partition: name, from: nextOffset, until: error.until, file: error.file },
@@ -25,6 +27,7 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
   }
   const gap = log.gapAt(nextOffset);
   if (gap === null) return null;
+  // `epochs` are the leader epochs that start within the gap. `accepted` says whether an operator has accepted the loss, so that reads skip the gap.
   const { from: fromOffset, until: untilOffset, epochs, accepted } = gap;
   return { topicId: uuidToBytes(topicId), partition, leaderEpoch, fromOffset, untilOffset, epochs: [...epochs], accepted };
 }

@@ -28,11 +28,13 @@ export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: 
   return { enabled, superUsers, acls: acls.map(fromWire) };
 }
 
-/** @throws AdminError naming each rule that was refused */
+/** @param force adds the rules even if nobody could change rules afterwards
+ * @throws AdminError naming each rule that was refused */
 export async function createAcls(cluster: Cluster, acls: readonly Acl[], force: boolean, limits: CallLimits): Promise<void> {
+  // `withIneffective` would also accept rules that can never have an effect, such as those for a host name.
   const call = { case: "createAcls", value: { acls: acls.map(toWire), force, withIneffective: false } } as const;
   const { outcomes } = await cluster.call("createAcls", call, limits).catch(tooOld);
-  const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the rule for ${describe(acls[at])}` }));
+  const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the rule for ${principalAndResource(acls[at])}` }));
   requireSuccess("create", named, ({ item }) => item);
 }
 
@@ -45,7 +47,7 @@ export async function deleteAcls(
 ): Promise<Required<Acl>[]> {
   const call = { case: "deleteAcls", value: { ...options, filters: filters.map(filterOf) } } as const;
   const { results } = await cluster.call("deleteAcls", call, limits).catch(tooOld);
-  const named = results.map((result, at) => ({ ...result, item: `the rules for ${describe(filters[at])}` }));
+  const named = results.map((result, at) => ({ ...result, item: `the rules for ${principalAndResource(filters[at])}` }));
   return requireSuccess("delete", named, ({ item }) => item).flatMap(({ acls }) => acls.map(fromWire));
 }
 
@@ -60,8 +62,9 @@ export async function explainAccess(cluster: Cluster, question: AccessQuestion, 
 
 /** Returns the wire number of an operation or a resource type.
  * @throws OptionError for an unknown name, which an untyped JavaScript caller can pass */
-function numberOf<T extends string>(option: string, numbers: Readonly<Record<T, number>>, word: T): number {
-  return numbers[oneOf(option, word, word, Object.keys(numbers) as T[])];
+function numberOf<T extends string>(option: string, numbers: Readonly<Record<T, number>>, name: T): number {
+  const defaultName = name;
+  return numbers[oneOf(option, name, defaultName, Object.keys(numbers) as T[])];
 }
 
 function toWire({ principal, operation, resourceType, resource, prefixed = false, host = "*", deny = false }: Acl): pb.Acl {
@@ -87,6 +90,7 @@ function fromWire({ operation, resourceType, ...acl }: pb.Acl): Required<Acl> {
   return { ...acl, operation: operationName, resourceType: typeName };
 }
 
+/** Converts a filter to its wire form. `concerning` selects every rule that applies to `resource`, including prefix and wildcard rules (Kafka's MATCH). */
 function filterOf({ principal, operation, resourceType, resource, prefixed, host, deny, concerning = false }: AclFilter): pb.AclFilter {
   return {
     principal,
@@ -99,6 +103,6 @@ function filterOf({ principal, operation, resourceType, resource, prefixed, host
   };
 }
 
-function describe({ principal = "everybody", resourceType, resource }: AclFilter = {}): string {
+function principalAndResource({ principal = "everybody", resourceType, resource }: AclFilter = {}): string {
   return [principal, "on", resourceType ?? "all resources", ...(resource === undefined ? [] : [`"${resource}"`])].join(" ");
 }

@@ -50,7 +50,7 @@ export class Handover {
     this.#callbacks = new GroupCallbacks(options.cluster, options.group, options.consumer);
   }
 
-  /** Called before the consumer joins its group. */
+  /** Called before the consumer joins its group. With `offsetReset: "latest"` it notes which partitions exist, because later ones hold only new records. */
   async prepare(signal: AbortSignal): Promise<void> {
     if (this.#options.settings.offsetReset === "latest") await this.#topics.recordStateBeforeJoin(this.#options.group, signal);
   }
@@ -133,6 +133,7 @@ export class Handover {
       return false;
     }
     if (this.#held.addMissing()) this.#reportHeld();
+    // A held partition has no `partition` object until its topic is found.
     const missing = this.#held.all.filter(({ partition }) => partition === null);
     if (missing.length > 0) await this.#startAssigned(missing, signal);
     return missing.length === 0;
@@ -147,8 +148,9 @@ export class Handover {
       await waitUntilIdle(leaving, limit.signal);
     } catch {
       signal.throwIfAborted();
-      // Half of `rebalanceTimeoutMs` has passed. From now on only running callbacks are awaited. Queued records of a parallel run are left to the next owner,
-      // even those that later records have overtaken.
+      // Half of `rebalanceTimeoutMs` has passed. From now on only running callbacks are awaited, and queued records are left to the next owner.
+      // `overtaken` is set by a `run` with concurrency while a record is unfinished although later ones were delivered.
+      // Clearing it ends the wait for that record.
       for (const partition of leaving) {
         partition.paused = true;
         partition.processing.overtaken = false;
@@ -168,6 +170,7 @@ export class Handover {
     await commits.refreshCommitted(added, { signal });
     for (const [one, partition] of found) one.partition = partition;
     partitions.add(added);
+    // Finds the partitions whose records are all new to the group, such as those that were added to a topic after the consumer joined.
     const findNew = (some: readonly Partition[]) => this.#topics.findNew(some, this.#options.settings.isolation, signal);
     const starting = startPartitions({ ...this.#options, signal, findNew }, added);
     const limit = deadline(cluster.host.clock, MAX_START_DELAY_MS, "Finding where partitions begin", signal);
@@ -180,7 +183,8 @@ export class Handover {
     partitions.start(added);
   }
 
-  /** Looks up the topics of the partitions. A topic that is not found in time is left out, and the next step tries it again.
+  /** Looks up the topics of the partitions, and creates their `Partition` objects.
+   * A topic that is not found in time is left out, and the next step tries it again.
    * @throws the error of a lookup if no topic was found */
   async #find(missing: readonly HeldPartition[], signal: AbortSignal): Promise<Map<HeldPartition, Partition>> {
     const { cluster, group } = this.#options;

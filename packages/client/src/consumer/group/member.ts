@@ -52,7 +52,7 @@ export class Member implements Committer {
   #wake: () => void = () => {};
   /** When the last heartbeat that was answered was sent. */
   #lastConfirmed = { monotonicMs: 0, wallMs: 0 };
-  /** Whether {@link confirm} waits for the next answer. */
+  /** Whether {@link confirmMembership} waits for the next answer. */
   #isConfirming = false;
   readonly #waitingForAnswer = new Set<() => void>();
   /** How many times in a row the cluster has refused the instance id, because a former process still holds it. */
@@ -122,6 +122,8 @@ export class Member implements Committer {
     this.#wake();
   }
 
+  /** The member's ids and epoch, as sent with a commit.
+   * @throws GroupError while this consumer is not a member */
   identity(): pb.GroupMember {
     const { group, instanceId } = this.#options.settings;
     if (this.#epoch > 0) return { memberId: this.#id, instanceId, generation: this.#epoch };
@@ -157,7 +159,8 @@ export class Member implements Committer {
 
   async #sendHeartbeats(signal: AbortSignal): Promise<void> {
     const { clock } = this.#options.cluster.host;
-    // The first heartbeat is full, and so is the one after an error: the cluster may not have got the last changes, or its answer with a new assignment was lost.
+    // A full heartbeat has all fields; the others have only those that changed. The first heartbeat is full, and so is the one after an error:
+    // the cluster may not have got the last changes, or its answer with a new assignment was lost.
     let isFull = true;
     /** After an error: the time at which a second full heartbeat is sent. */
     let repeatAtMs = Number.POSITIVE_INFINITY;
@@ -206,6 +209,7 @@ export class Member implements Committer {
     const { clock } = cluster.host;
     const sent = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     const attemptMs = waitMs + RESPONSE_TIMEOUT_MS;
+    // `once` turns retries off, because the next attempt needs a new request. A broker that is silent for `suspectAfterMs` is suspected to be down.
     const limits = { timeoutMs: attemptMs, attemptMs, suspectAfterMs: waitMs + SUSPECT_AFTER_MS, once: true, signal };
     const { memberEpoch, heartbeatIntervalMs, assignment } = await cluster.call("consumerHeartbeat", request, limits);
     signal.throwIfAborted();

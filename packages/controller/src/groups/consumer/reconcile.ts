@@ -9,6 +9,7 @@ import { PartitionSet } from "../../partitions/partition-set.ts";
  * @returns the member itself when there is no step to take */
 export function reconcile(group: Group, member: pb.GroupMemberRecord, held: PartitionSet | null): pb.GroupMemberRecord {
   const { consumer } = member;
+  // The group's stored record and the member's call their epochs `generation`, as classic groups do.
   const { generation } = group.record;
   if (!consumer || (member.generation === generation && isReconciled(consumer))) return member;
   const stillHolds = (partitions: PartitionSet): boolean => partitions.size > 0 && (held === null || held.intersects(partitions));
@@ -21,7 +22,7 @@ export function reconcile(group: Group, member: pb.GroupMemberRecord, held: Part
   if (stillHolds(revoking)) return { ...member, consumer: { ...consumer, assigned: kept.toTopics(), revoking: revoking.toTopics() } };
   // The member gets those partitions of its target that no other member holds.
   if (kept.size < target.size) {
-    // `holdersOf` counts this member too, so a partition is free if its only holder, if any, is this member.
+    // `holdersOf` is the number of members that hold a partition, this one included. A partition is free if nobody holds it, or only this member.
     const mine = PartitionSet.of(consumer.revoking).addAll(assigned);
     for (const [topic, partition] of target)
       if (group.holdings.holdersOf(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept.add(topic, partition);

@@ -7,7 +7,7 @@ import { describeProcess, readIfExists, isRunning } from "./process-identity.ts"
 
 /** The file that names the process which holds the directory. Older versions of Ottla use only this file. */
 const LOCK_FILE = ".lock";
-/** The directory that the kernel lock is taken in. */
+/** The directory that the kernel lock is taken in: a file lock, taken through LevelDB, that the kernel releases when the process ends. */
 const KERNEL_LOCK = ".lock-kernel";
 /** A file in the kernel lock's directory with a copy of the lock file's content. If the two match, the process that wrote the lock file also held the kernel
  * lock, so a free kernel lock proves that this process has exited. */
@@ -58,6 +58,7 @@ async function lock(directory: string): Promise<() => Promise<void>> {
   // (hence the space); a bare pid may also be that of a crashed process.
   if (previousHolder === self && self.includes(" ")) throw busy(directory, `process ${process.pid} holds it (this very process)`);
   const kernelLock = path.join(directory, KERNEL_LOCK);
+  // MARKER is passed as a file of that directory which must not be removed.
   const unlock = await takeKernelLock(kernelLock, MARKER);
   if (unlock === null) throw busy(directory, await describeHolder(file));
   try {
@@ -68,6 +69,7 @@ async function lock(directory: string): Promise<() => Promise<void>> {
     await writeDurably(marker, [...exitedHolders, self].join("\n"));
     const holds = async (other: string): Promise<boolean> =>
       mayBeOlderVersion && !exitedHolders.includes(other) && (await isRunning(other));
+    // Writes `self` to the lock file, unless the file names a process for which `holds` is true; that process is then returned.
     const holder = await claimLockFile({ file, self, holds });
     if (holder !== null) throw busy(directory, `process ${pidOf(holder)} holds it`);
   } catch (error) {

@@ -10,7 +10,7 @@ import { checkItemCount } from "../limits.ts";
 
 const GROUP = 0;
 const TRANSACTION = 1;
-const FIRST_WITH_SEVERAL_KEYS = 4;
+const FIRST_VERSION_WITH_SEVERAL_KEYS = 4;
 
 interface Coordinator {
   readonly nodeId: number;
@@ -28,13 +28,13 @@ export const findCoordinator = defineApi({
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
     const findBroker = coordinatorFinder(parts, context);
     const find = (each: string): Coordinator => {
-      const found = refusalFor(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
+      const found = authorizationError(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
       if (!(found instanceof ProtocolError)) return found;
       metrics.failed("FindCoordinator", found.code);
       const errorCode = wireCode(kafka.apis.findCoordinator.name, version, found.error);
       return { nodeId: -1, host: "", port: -1, errorCode, errorMessage: found.message };
     };
-    if (version >= FIRST_WITH_SEVERAL_KEYS)
+    if (version >= FIRST_VERSION_WITH_SEVERAL_KEYS)
       return { coordinators: withCheapErrors(count, () => coordinatorKeys.map((each) => ({ key: each, ...find(each) }))) };
     return find(key);
   },
@@ -64,7 +64,8 @@ export function isCoordinatorFor(parts: BrokerParts, context: RequestContext): (
   return (key) => (find(key)?.nodeId ?? parts.nodeId) === parts.nodeId;
 }
 
-function refusalFor(parts: BrokerParts, context: RequestContext, key: string, keyType: number): ProtocolError | null {
+/** Null if the client has the rights that FindCoordinator requires (`needs.findCoordinator`) on the group or transactional id, or the key type is unknown. */
+function authorizationError(parts: BrokerParts, context: RequestContext, key: string, keyType: number): ProtocolError | null {
   if (keyType === GROUP) return refusalOf(parts, context, needs.findCoordinator, "group", key);
   return keyType === TRANSACTION ? refusalOf(parts, context, needs.findCoordinator, "transactionalId", key) : null;
 }

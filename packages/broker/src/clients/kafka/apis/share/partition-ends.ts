@@ -3,6 +3,8 @@ import type { BrokerParts } from "../../../../operations/context.ts";
 import { LATEST } from "../../../../partition/reading/list-offsets.ts";
 import { topicPartitionKey } from "./topic-partition-key.ts";
 
+const READ_UNCOMMITTED = 0;
+
 /** Finds the end offsets of partitions, also of those that other brokers lead. Partitions whose leader does not answer are left out.
  * @returns the offsets, keyed by {@link topicPartitionKey} */
 export async function endOffsetsOf(parts: BrokerParts, partitions: readonly pb.TopicPartition[]): Promise<ReadonlyMap<string, number>> {
@@ -17,7 +19,8 @@ export async function endOffsetsOf(parts: BrokerParts, partitions: readonly pb.T
   }
   const lookups = Array.from(byLeader, async ([leader, ofLeader]) => {
     const wanted = ofLeader.map((each) => ({ ...each, timestamp: LATEST, leaderEpoch: -1, atOffset: undefined }));
-    const call = { case: "listOffsets", value: { isolation: 0, partitions: wanted } } as const;
+    const call = { case: "listOffsets", value: { isolation: READ_UNCOMMITTED, partitions: wanted } } as const;
+    // `services.call` is the gRPC service for a client's single requests, here ListOffsets.
     const answer = await parts.askBroker(leader, services.call, [pb.CallRequest.encode({ correlationId: 1, timeoutMs: 5_000, call })]);
     const response = pb.CallResponse.decode(answer).answer;
     if (response.case !== "listOffsets") return;
