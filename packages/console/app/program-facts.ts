@@ -91,6 +91,7 @@ function statisticsOf(
 }
 
 /** The records per second of a step, between the last two notes of its process. A process that has become idle repeats its last note, and the rate is then 0.
+ * `before` is the previous note of the same process, and `at` the index of the step.
  * @returns null if the process has written only one note since it started */
 function rateOf({ value, timestamp, before }: Note<WorkNote>, at: number): number | null {
   const records = (value.steps[at]?.records ?? 0) - (before?.value.steps[at]?.records ?? 0);
@@ -104,6 +105,7 @@ export function sum(numbers: readonly number[]): number {
 /** The steps of a program. Earlier versions of `@ottla/streams` describe only the topics that it reads and writes, and its stores. */
 function stepsOf({ steps, reads, writes, remembers }: ProcessNote): readonly Step[] {
   if (steps !== undefined) return steps;
+  // One step stands for the whole program, between a step for each input topic and one for each output topic. `from` has the indexes of a step's inputs.
   const from = reads.map((_, at) => at);
   return [
     ...reads.map((topic) => ({ kind: "stream", stage: 0, reads: topic })),

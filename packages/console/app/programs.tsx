@@ -7,6 +7,7 @@ import { usePolled } from "./use-polled.ts";
 
 /** The suffix of the internal topic in which a program describes itself. */
 const PROGRAM_TOPIC_SUFFIX = "-program";
+const POLL_MS = 3000;
 
 interface Row {
   readonly id: string;
@@ -28,7 +29,7 @@ async function load(): Promise<Row[]> {
       : await callAdmin(
           "groupLag",
           programs.map(({ group }) => group),
-          { ages: false },
+          { ages: false }, // only the lag in records, not the lag in time
         );
   return programs.map(({ group: id, members, lastCommitMs }) => {
     const knownLags = lags.flatMap(({ group, lag }) => (group === id ? (lag ?? []) : []));
@@ -38,7 +39,7 @@ async function load(): Promise<Row[]> {
 
 /** The page that lists the programs of `@ottla/streams`. */
 export function ProgramsView(): JSX.Element {
-  const { value, error } = usePolled(load, 3000, "programs");
+  const { value, error } = usePolled(load, POLL_MS, "programs");
   const [filter, setFilter] = useState("");
   const found = (value ?? []).filter(({ id }) => id.toLowerCase().includes(filter.toLowerCase()));
   const columns = [

@@ -12,6 +12,7 @@ import { ReadingThread } from "./reading-thread.ts";
 const MAX_RECORDS_IN_MAIN_THREAD = 2000;
 
 const parameterNames = ["from", "until", "partition", "key", "contains", "limit", "follow", "after", "progress"];
+const repeatableParameterNames = ["where"];
 
 interface Reader {
   readonly client: ConnectedClient;
@@ -31,7 +32,8 @@ export async function readRecords(
   signal: AbortSignal,
 ): Promise<void> {
   const isEvents = headers.accept?.includes("text/event-stream") === true;
-  const given = new Parameters(query, parameterNames, ["where"]);
+  const given = new Parameters(query, parameterNames, repeatableParameterNames);
+  // A client resumes an earlier request with the id of its last event. The id holds the offsets reached, and how many records are `left` of the limit.
   const resumed = resumedFrom((isEvents ? String(headers["last-event-id"] ?? "") : "") || (given.text("after") ?? ""));
   // Status 204, unlike the end of a response, tells an EventSource not to connect again.
   if (resumed.left === 0) return void response.writeHead(204).end();
@@ -64,6 +66,7 @@ export async function readRecords(
       if (!response.write(text)) await once(response, "drain", { signal });
     },
     async chargeCpuTime(ms) {
+      // The time counts against the user's quota. A user above the quota has to pause.
       const pauseMs = client.countWork(ms);
       if (pauseMs > 0) await delay(clock, pauseMs, signal);
     },
@@ -72,5 +75,6 @@ export async function readRecords(
   const maxRecords = ReadingThread.isAvailable ? MAX_RECORDS_IN_MAIN_THREAD : Infinity;
   const rest = await copyRecords({ ...copying, ottla: client.ottla, reading, maxRecords });
   if (rest !== null) await thread.read({ ...copying, reading: rest, network: client.network });
+  // `lastEvent` has an id that says that no records are left, because an EventSource connects again even after a complete response.
   response.end(isEvents ? lastEvent : "");
 }

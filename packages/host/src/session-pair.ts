@@ -78,7 +78,8 @@ export class PairedSession extends WindowedSession {
 
   protected transmit(frame: Frame): Promise<void> {
     const copy = concatParts(frame);
-    const sending = this.window.add(copy.byteLength, false);
+    const readsSendersBuffers = false; // the frame was copied, so the sender may reuse its buffers
+    const sending = this.window.add(copy.byteLength, readsSendersBuffers);
     this.#wire(() => this.other?.received(copy));
     return this.window.waitUntilInWindow(sending);
   }

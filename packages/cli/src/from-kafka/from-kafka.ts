@@ -8,5 +8,6 @@ import { translate, type Translated } from "./translate.ts";
  * where a node listens or keeps its data. */
 export async function fromKafka({ env, signal }: CommandContext): Promise<Translated> {
   if (env[REPLACES_KAFKA] !== "true") return { env, notes: [], topics: [] };
+  // The translation also uses a mounted server.properties, and the container's surroundings: its host name, file system and network.
   return await translate(withMountedFile(env), surroundingsOf(signal));
 }

@@ -22,8 +22,10 @@ export interface Translated {
 }
 
 /** Translates the environment of a container that was written for a Kafka image. Variables for settings that Ottla shares with Kafka stay unchanged.
+ * @param surroundings access to the container's host name, file system and network
  * @throws UsageError for a configuration that would fail later, or be less secure than in Kafka; the message says what to write instead */
 export async function translate(env: Environment, surroundings: Surroundings): Promise<Translated> {
+  // The calls below change the variables in `kafka`. Some return a note that tells the user what they did.
   const kafka = new KafkaVariables(env);
   const isController = replaceZookeeper(kafka);
   const topics = topicsToCreate(kafka);

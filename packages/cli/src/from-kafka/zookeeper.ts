@@ -23,6 +23,7 @@ export function needsZookeeper(kafka: KafkaVariables): boolean {
 export function joinByZookeeper(kafka: KafkaVariables, zookeeper: ZookeeperAnswer): number | null {
   const servers = (kafka.get("zookeeper.connect") ?? "").replace(/\/.*$/, "");
   if (zookeeper === "ottla") {
+    // `take` removes the variable of a Kafka setting. `setOwn` sets one of Ottla's own variables, unless the user has set it.
     kafka.take("zookeeper.connect");
     throwIfNodesUnsecured(kafka);
     kafka.set("process.roles", "broker");
@@ -48,8 +49,8 @@ function evidenceOfOtherBrokers(kafka: KafkaVariables): string | null {
     "transaction.state.log.replication.factor",
     "min.insync.replicas",
   ];
-  const many = replicationSettings.find((name) => Number(kafka.get(name) ?? 1) > 1);
-  return many === undefined ? null : `${kafka.variableOf(many)} is ${kafka.get(many)}`;
+  const aboveOne = replicationSettings.find((name) => Number(kafka.get(name) ?? 1) > 1);
+  return aboveOne === undefined ? null : `${kafka.variableOf(aboveOne)} is ${kafka.get(aboveOne)}`;
 }
 
 /** If the variables are those of a ZooKeeper container, configures the node as a controller on ZooKeeper's client port, where the brokers look for it.

@@ -5,7 +5,8 @@ import { wholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { Options } from "./options.ts";
 
-const table = {
+/** The options of kafka-configs. A "flag" has no value, "values" may be repeated, and `instead` marks an unsupported option and says what to use. */
+const optionKinds = {
   ...connectionOptions,
   describe: "flag",
   alter: "flag",
@@ -25,7 +26,7 @@ const table = {
 
 /** Emulates kafka-configs: describes and alters settings of topics and brokers, and passwords of users. */
 export async function configs(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, table);
+  const options = new Options(args, optionKinds);
   const action = options.action("describe", "alter");
   const { type, name } = entityOf(options);
   const changes: Changes = {

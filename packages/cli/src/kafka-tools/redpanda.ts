@@ -87,9 +87,9 @@ function protocolsOf(variables: Readonly<Record<string, string>>): Record<string
 /** The variables for traffic between nodes. The first node in --seeds bootstraps the cluster, and the others join it. */
 function clusterOf(given: ReadonlyMap<string, readonly string[]>): Record<string, string> {
   const withPort = (address: string): string => (/:\d+$/.test(address) ? address : `${address}:${RPC_PORT}`);
-  const plain = (name: string): string[] => (given.get(name) ?? []).flatMap((text) => text.split(",")).map(withPort);
-  const [own] = [...plain("advertise-rpc-addr"), ...plain("rpc-addr")];
-  const [first] = plain("seeds");
+  const addressesOf = (name: string): string[] => (given.get(name) ?? []).flatMap((text) => text.split(",")).map(withPort);
+  const [own] = [...addressesOf("advertise-rpc-addr"), ...addressesOf("rpc-addr")];
+  const [first] = addressesOf("seeds");
   const port = /\d+$/.exec(own ?? "")?.[0] ?? String(RPC_PORT);
   if (first === undefined)
     return own === undefined ? {} : { OTTLA_NODE_LISTENERS: `0.0.0.0:${port}`, OTTLA_NODE_ADVERTISED_LISTENERS: own };

@@ -26,10 +26,11 @@ export class BrokerConnections {
   readonly #options: BrokerConnectionsOptions;
   readonly #bootstrap: readonly BrokerConnection[];
   readonly #known = new Map<number, BrokerConnection>();
-  /** The first cluster that answered. Brokers of another one are refused. */
+  /** The first cluster that answered. Brokers of another cluster are refused. `label` names the broker that answered, for error texts. */
   #cluster: { readonly id: string; readonly label: string } | null = null;
   /** Fallback brokers from the first metadata response. They are used only when no bootstrap address answers. */
   #fallbackBrokers: ReadonlyMap<number, Address> = new Map();
+  /** Counts the calls of {@link demote}. A connection's `demotion` is this count when it was last demoted, or 0 if it never was. */
   #demotions = 0;
   readonly #outageWatch: OutageWatch;
 
@@ -38,7 +39,7 @@ export class BrokerConnections {
     this.#outageWatch = new OutageWatch({
       clock: options.host.clock,
       logger: options.logger,
-      // `heardMs` is -Infinity until the first frame of a broker arrives.
+      // `heardMs` is the time of a broker's last frame, -Infinity before the first. `suspect` means that the broker seems to be down.
       hasEverAnswered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
       isAnyReachable: () => this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
       errors: () => (this.anyUsable ? this.errors : null),

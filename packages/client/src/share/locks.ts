@@ -10,7 +10,7 @@ const ROUNDS_PER_LOCK = 3;
 /** Renews the locks of a share consumer's records while they are processed, and aborts a record's signal when its lock is lost. */
 export class Locks {
   readonly #cluster: Cluster;
-  readonly #outcomes: Acknowledger;
+  readonly #acknowledger: Acknowledger;
   readonly #held = new Set<HeldRecord>();
   /** Records whose renewal the broker has not granted yet, each with the round in which it was requested. */
   readonly #renewing = new WeakMap<HeldRecord, number>();
@@ -19,9 +19,9 @@ export class Locks {
   #lockMs = 30_000;
   #lockMsChanged = new AbortController();
 
-  constructor(cluster: Cluster, outcomes: Acknowledger) {
+  constructor(cluster: Cluster, acknowledger: Acknowledger) {
     this.#cluster = cluster;
-    this.#outcomes = outcomes;
+    this.#acknowledger = acknowledger;
   }
 
   /** The lock duration, which brokers report in their fetch responses. */
@@ -38,7 +38,7 @@ export class Locks {
   /** Stops renewing the lock of a record and acknowledges it. Resolves as {@link Acknowledger.acknowledge} does. */
   acknowledge(held: HeldRecord, outcome: Outcome): Promise<ProtocolError | null> {
     this.#held.delete(held);
-    return this.#outcomes.acknowledge(held, outcome, this.#lockMs);
+    return this.#acknowledger.acknowledge(held, outcome, this.#lockMs);
   }
 
   /** Renews locks until the signal aborts. */
@@ -48,12 +48,13 @@ export class Locks {
       const pauseMs = this.#lockMs / ROUNDS_PER_LOCK;
       const changed = (this.#lockMsChanged = new AbortController()).signal;
       await delay(clock, pauseMs, AbortSignal.any([signal, changed])).catch(() => {});
-      // The lock duration has changed, and locks might expire before the old pause is over: start a new one.
+      // The lock duration has changed, and locks might expire before the old pause is over: start a new pause.
       if (changed.aborted) continue;
       this.#round++;
       for (const held of this.#held) {
         const requestedRound = this.#renewing.get(held);
         if (requestedRound === undefined) {
+          // A record that was received (`sinceMs`) less than half a pause ago waits for the next round.
           // Not awaited: an unresponsive broker must not delay the renewals at other brokers.
           if (clock.monotonicMs() - held.sinceMs >= pauseMs / 2) void this.#renew(held);
         } else if (this.#round - requestedRound >= ROUNDS_PER_LOCK - 1) {
@@ -82,7 +83,7 @@ export class Locks {
   async #renew(held: HeldRecord): Promise<void> {
     this.#renewing.set(held, this.#round);
     // The renewal is retried until the broker responds or is no longer the leader; `renewUntilAborted` notices when that takes too long.
-    const error = await this.#outcomes.acknowledge(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
+    const error = await this.#acknowledger.acknowledge(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
     // The group allows no renewals. The lock holds until it expires, which `renewUntilAborted` notices.
     if (error?.error === "INVALID_REQUEST") return;
     this.#renewing.delete(held);

@@ -53,6 +53,7 @@ export class Offsets {
     for (const [group, facts] of this.#byGroup) yield [group, offsetsIn(facts.values())];
   }
 
+  /** Updates the indexes and counts when a fact is added (`before` is null), changed, or removed (`after` is null). `value` is set in all three cases. */
   change({ key, value, before, after }: FactChange<OffsetsFact>): void {
     putNested(this.#byGroup, value.group, key, after);
     putNested(this.#byTopic, uuidFromBytes(value.topicId), key, after);
@@ -85,7 +86,7 @@ export function putNested<Outer, Value>(index: Map<Outer, Map<FactKey, Value>>, 
   }
 }
 
-/** The key of a committed offset that has a record of its own. */
+/** The key of a committed offset that has a record of its own. The leading digit sorts it after the facts that it refers to, such as its topic. */
 export function offsetKey(topicId: Uuid, partition: number, group: string): FactKey {
   return `8/offset/${topicId}/${sortable(partition)}/${group}`;
 }
@@ -95,7 +96,8 @@ function groupOffsetsKey(topicId: Uuid, block: number, group: string): FactKey {
   return `8/group-offsets/${topicId}/${sortable(block)}/${group}`;
 }
 
-/** How offset records change the state: the key that each one sets or removes. `next` merges a record into the stored block. */
+/** How offset records change the state: the key that each one sets or removes. `next` merges a record into the stored block, and
+ * `updateTables` keeps the indexes of {@link Offsets} up to date. */
 export const offsetFacts: FactRows<State, "offset" | "groupOffsets" | "removeOffset"> = {
   offset: {
     key: ({ topicId, partition, group }) => offsetKey(uuidFromBytes(topicId), partition, group),

@@ -33,7 +33,9 @@ export async function swapSegments(
   core.damage = damage;
   if (durable !== null) core.durable = durable;
   core.compaction = { ...compaction, swap: { base, endOffset } };
+  // A reader that sees the version change during a read retries.
   core.version++;
+  // The cached batches up to `endOffset` are those from before the compaction.
   cache.forget(core.cached, endOffset);
   for (const each of former) {
     indexes.release(each);
@@ -45,6 +47,7 @@ export async function swapSegments(
 
 /** Removes the files of the old segments and renames the new one from its temporary name to that of a segment. Does nothing if no swap was begun. */
 export async function finishSwap(core: LogCore): Promise<void> {
+  // `files` is the cache of open files. Its `forget` closes a file once the last user has released it.
   const { disk, files } = core.shared;
   const { swap } = core.compaction;
   if (swap === null) return;

@@ -33,6 +33,7 @@ export class HttpApi {
   /** Returns why `http.api.enable` forbids a request, as text for its sender; null if it is allowed. */
   refusal({ headers, httpVersion }: IncomingMessage, client: HttpClient): string | null {
     const { loaded } = this.#environment;
+    // `loaded` holds the node's settings. The scope says who may use the API: everybody ("true"), nobody ("false"), or this machine only ("local").
     const scope = httpApiScope(loaded);
     if (scope === "true") return null;
     const fix = "set http.api.enable=true to open it to everyone who can reach this port";
@@ -69,6 +70,7 @@ export class HttpApi {
     await (await this.#gateway)?.close();
   }
 
+  /** Authenticates the client of a gRPC stream, and hands the stream to the gateway. */
   async #accept(session: Session): Promise<Attributes> {
     const { attributes, certificate, peer } = session;
     try {
@@ -91,6 +93,7 @@ export class HttpApi {
     return new Gateway({
       host,
       isReadOnly,
+      // Whether the cluster checks ACLs.
       hasRights: loaded.config.authorizerClassName !== "",
       grpcSecurityProtocol: loaded.config.grpcSecurityProtocol,
       permittedOrigins,

@@ -9,6 +9,8 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
   const lines = new Map<string, number>();
   for (const property of parseProperties(file.text)) {
     const { name, line } = property;
+    // A value may be a reference, `${file:…}` or `${env:…}`. Each file that holds a secret is noted in `collected.secretFiles`: either the file that
+    // the reference names, or this file if the secret is written in it.
     const { value, problem } = readValue(property, (text) => resolveReferences(text, env, trackSecretFiles(name, readFile, collected)));
     if (isSecret(name) && !/\$\{(file|env):/.test(property.written)) collected.secretFiles.add(file.path);
     const where = `${file.path} line ${line}`;
@@ -21,12 +23,13 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
   }
 }
 
-/** Reads the value of a property. Values of unknown settings and of ignored Kafka settings are not checked. */
+/** Reads the value of a property. Values of unknown settings and of ignored Kafka settings are not checked.
+ * `written` is the value as it is in the file, with its escapes. */
 function readValue({ name, value, written, problem }: Property, resolve: (text: string) => string): { value: string; problem?: string } {
   if (problem !== undefined) return { value, problem };
   if (!isSetting(name)) return { value };
   const read = readWrittenValue(written);
-  // The description of the problem quotes part of the value, so a secret gets a generic one.
+  // The description of the problem quotes part of the value, so a secret gets a generic description. `shownValue` returns HIDDEN for a secret.
   if ("problem" in read)
     return { value: written, problem: shownValue({ name, value: read.problem }) === HIDDEN ? HIDDEN_PROBLEM : read.problem };
   try {

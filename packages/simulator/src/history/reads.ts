@@ -5,6 +5,7 @@ import type { Anomaly, Drain, Read } from "./history.ts";
 export function gaps(drains: readonly Drain[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const { partition, startOffset, endOffset, records, refused = [] } of drains) {
+    // `refused` lists the ranges that the broker reported as damaged. If one begins at `offset`, the next record is expected at its end.
     const afterDamage = (offset: number): number => refused.find(({ fromOffset }) => fromOffset === offset)?.untilOffset ?? offset;
     let next = afterDamage(startOffset);
     for (const { offset } of records) {
@@ -22,6 +23,7 @@ export function skipped(reads: readonly Read[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const last = new Map<string, number>();
   for (const { reader, assignment, partition, offset } of reads) {
+    // `assignment` changes when the reader seeks or restarts, after which it may continue at any offset.
     const key = `${reader} ${assignment} ${partition}`;
     const before = last.get(key);
     if (before !== undefined && offset !== before + 1)

@@ -20,7 +20,7 @@ export interface Loops {
   readonly topics: readonly string[];
 }
 
-/** Finds loops: a program may write to a topic that it reads.
+/** Finds loops: a program may write to a topic that it reads. A step has a `convert` function if it is stateless and has exactly one output for each record.
  * @throws OptionError for a loop that no record can leave */
 export function findLoops(steps: readonly Step[]): Loops {
   const convertingLoops = new Map<Step, Loop[]>();
@@ -30,7 +30,8 @@ export function findLoops(steps: readonly Step[]): Loops {
     if (writes === null || writes.isInternal) continue;
     // A step of kind `late` stands for the topic to which a window step writes its late records.
     const isLate = writer.kind === "late";
-    const end = isLate ? writer.inputs[0] : writer; // the window step itself writes late records, see `addLateTopic`
+    // The last step of the loop. A `late` step only declares the topic: its input, the window step, does the writing.
+    const end = isLate ? writer.inputs[0] : writer;
     for (const reader of readersOf(writes.name, steps)) {
       if (end === undefined) continue;
       // If every step on a path passes each record on with its value unchanged, no record can leave the loop.
@@ -88,8 +89,8 @@ function nextOf(step: Step, all: readonly Step[]): Step[] {
   return all.filter((next) => (isTableLookup(next) ? next.inputs[0] === step : next.inputs.includes(step)));
 }
 
-/** Wraps the worker of the step at which `loops` begin, so that it throws for a record that would never leave one of them. Before it forwards a record, it
- * simulates each loop by applying the loop's conversions round after round. */
+/** Wraps the worker (the running instance) of the step at which `loops` begin, so that it throws for a record that would never leave one of them.
+ * Before the wrapper forwards a record, it simulates each loop by applying the loop's conversions round after round. */
 export function withEndlessLoopCheck(loops: readonly Loop[], worker: Worker): Worker {
   let simulationsLeft = MAX_SIMULATED_RECORDS;
   return {
@@ -116,6 +117,7 @@ function leavesLoop(record: StreamRecord, loop: Loop): boolean {
       for (const { convert, reads, writes } of loop) {
         if (convert !== null) next = convert(next);
         if (next.value === null) return true;
+        // A record that passes through a topic is encoded by the step that writes it, and decoded by the step that reads it.
         if (writes !== null)
           written = { key: next.key === null ? null : writes.key.encode(next.key), value: writes.value.encode(next.value) };
         else if (reads !== null && written !== null)

@@ -9,6 +9,7 @@ export type AnyTable = Table<unknown, unknown>;
 export interface NamedTable {
   readonly name: string;
   readonly table: AnyTable;
+  /** The sub-topology that contains the table's step. */
   readonly stage: Stage;
   /** Describes what the table contains. Processes compare this text, because another version of the program may use the same name for a different table. */
   readonly meaning: string;
@@ -19,7 +20,9 @@ export interface NamedTable {
 export function tablesOf({ stages }: Plan): ReadonlyMap<string, NamedTable> {
   const tables = new Map<string, NamedTable>();
   const found = stages.flatMap((stage) => stage.steps.flatMap(({ table }) => (table === null ? [] : [{ stage, table }])));
+  // `table.parts` holds a table's internals: its name, and the step that emits its changes.
   const hasStore = ({ table }: { readonly table: AnyTable }): boolean => table.parts.step.stores.length > 0;
+  // Tables with a store are named first. A name that is taken gets the suffix -2, -3 and so on.
   for (const each of [...found.filter(hasStore), ...found.filter((each) => !hasStore(each))]) {
     const { step, name: storeName } = each.table.parts;
     const base = hasStore(each) ? storeName : `${storeName}.${step.kind}`;
@@ -30,6 +33,7 @@ export function tablesOf({ stages }: Plan): ReadonlyMap<string, NamedTable> {
   return tables;
 }
 
+/** Describes a step's table: by what its store holds and in which codecs, or, without a store, by the kind of the step and its inputs. */
 function meaningOf({ kind, inputs, stores: [store] }: Step): string {
   return store === undefined ? `${kind} of (${inputs.map(meaningOf).join(", ")})` : contentOf(store);
 }

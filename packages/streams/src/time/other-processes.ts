@@ -25,9 +25,13 @@ export interface OtherProcesses {
 export async function findOtherProcesses(o: {
   readonly ottla: Ottla;
   readonly clock: Clock;
+  /** The id of the program, which is also the name of its consumer group. */
   readonly id: string;
+  /** The program's topics. */
   readonly layout: Layout;
+  /** Knows the topics that each stage (sub-topology) reads, and the names of its tasks. */
   readonly writers: Writers;
+  /** Reads the note topic; its `members` are the group members that have announced themselves. */
   readonly log: NoteLog;
   readonly signal: AbortSignal;
 }): Promise<OtherProcesses> {

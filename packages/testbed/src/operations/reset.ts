@@ -9,6 +9,7 @@ const IN_SYNC_MS = 10_000;
 export async function reset(cluster: BrokerCluster): Promise<void> {
   cluster.faults.clear();
   const wasAnyDown = cluster.brokers.some(({ isRunning }) => !isRunning);
+  // `heal` ends a broker's injected faults, and starts it if it is down.
   await Promise.all(cluster.brokers.map((broker) => broker.heal()));
   const admin = cluster.ottla.admin();
   const [topics, groups] = await Promise.all([admin.describeTopics(), admin.listGroups()]);
@@ -24,8 +25,8 @@ export async function reset(cluster: BrokerCluster): Promise<void> {
   if (wasAnyDown) await restoreLeaders(cluster);
 }
 
-/** Removes the configs that the first worker of `@ottla/client` stores for its share group. They outlive the group, and must not apply to the worker of the
- * next test. */
+/** Removes the configs that the first worker (share consumer) of `@ottla/client` stores for its share group. They outlive the group, and must not apply to
+ * the worker of the next test. */
 async function removeWorkerConfigs(admin: Admin, group: string): Promise<void> {
   const configNames = (await admin.describeGroupConfigs(group)).filter(({ source }) => source === "group").map(({ name }) => name);
   // Only `@ottla/client` sets `share.order`. The configs of a group of Kafka's clients come from the test itself, and stay.
@@ -38,6 +39,7 @@ async function restoreLeaders({ ottla }: BrokerCluster): Promise<void> {
   const admin = ottla.admin();
   const isInSync = ({ partitions }: TopicDescription): boolean =>
     partitions.every(({ replicas, inSyncReplicas }) => inSyncReplicas.length === replicas.length);
+  // `until` polls the first function while it returns undefined. The second function gives the message of the timeout error.
   await until(
     IN_SYNC_MS,
     async (signal) => ((await admin.describeTopics(undefined, { signal })).every(isInSync) ? true : undefined),

@@ -38,7 +38,7 @@ function applyRule(rule: PrincipalRule, subject: string): string | null {
   const pattern = patternOf(rule);
   if ("problem" in pattern)
     throw new AuthenticationFailed(
-      "rule",
+      "rule", // the kind of failure, by which log lines are rate-limited
       `no earlier rule matches its certificate ${JSON.stringify(subject)}, and in ssl.principal.mapping.rules the pattern ${rule.pattern} ${pattern.problem}`,
     );
   const match = pattern.matcher(subject);

@@ -44,8 +44,8 @@ class Allocation {
 
 /** The assignor for stateful stream programs.
  * Gives all members the same number of tasks as far as possible, and some of each stage. Tasks stay with their owners while the counts are balanced. An
- * unowned task goes preferably to a member that is prepared for it, that is, has its state. A member with `keepsCopies` takes a task from another member only
- * once its copy of the state is ready, because the task would stall until then. */
+ * unowned task goes preferably to a member that is prepared for it, that is, has its state. A member with `keepsCopies` (standby copies of state) takes a task
+ * from another member only once its copy is ready, because the task would stall until then. */
 export const assignByTasks: Assignor = (members, topics) => {
   const allocations = members.map((member) => new Allocation(member));
   const candidates = new Map(tasksOf(members, topics).map((task) => [task, mostSubscribed(allocations, task)]));
@@ -69,6 +69,7 @@ export const assignByTasks: Assignor = (members, topics) => {
 function keepCurrentOwners(candidates: ReadonlyMap<Task, readonly Allocation[]>): [Task, readonly Allocation[]][] {
   const free: [Task, readonly Allocation[]][] = [];
   for (const [task, eligible] of candidates) {
+    // `held` is the current target assignment of the member.
     const owner = eligible.find(({ member }) => task.topics.some((topic) => member.held.has(topic, task.partition)));
     if (owner === undefined) free.push([task, eligible]);
     else owner.add(task);
@@ -83,17 +84,19 @@ function isPrepared({ member }: Allocation, { topics: [first], partition }: Task
   );
 }
 
-/** Makes one task for each partition number of each stage. Stages that share a topic are merged; all topics of a member without tasks form one stage. */
+/** Makes one task for each partition number of each stage. Stages that share a topic are merged; a member that is not a stream program
+ * has no `tasks`, and all its topics form one stage. */
 function tasksOf(members: readonly Assignee[], topics: readonly TopicToAssign[]): Task[] {
   const stageByTopic = new Map<Uuid, Set<Uuid>>(topics.map(({ id }) => [id, new Set([id])]));
   for (const { topics: subscribed, tasks } of members)
     for (const [first, ...others] of tasks?.stages.map((stage) => stage.topics) ?? [[...subscribed]])
       for (const other of others) mergeStages(stageByTopic, first, other);
-  const counts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
+  // `racks` has one entry for each partition.
+  const partitionCounts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
   return [...new Set(stageByTopic.values())].flatMap((group) =>
-    Array.from({ length: Math.max(...Array.from(group, (id) => counts.get(id) ?? 0)) }, (_, partition) => ({
+    Array.from({ length: Math.max(...Array.from(group, (id) => partitionCounts.get(id) ?? 0)) }, (_, partition) => ({
       stage: group,
-      topics: [...group].filter((id) => partition < (counts.get(id) ?? 0)),
+      topics: [...group].filter((id) => partition < (partitionCounts.get(id) ?? 0)),
       partition,
     })),
   );

@@ -12,6 +12,8 @@ const request = struct({
   includeTopicAuthorizedOperations: since(8, bool),
 });
 
+/** The last argument of `since` and `between`, if it follows the type, is the field's default. `NO_OPERATIONS` means that the client has not asked
+ * which operations it is authorized for. */
 const response = struct({
   throttleTimeMs: since(3, int32),
   brokers: array(struct({ nodeId: int32, host: string, port: int32, rack: since(1, nullable(string)) })),
@@ -42,5 +44,7 @@ const response = struct({
 });
 
 export const metadata = defineApi({ key: 3, name: "Metadata", versions: [0, 13], flexibleFrom: 9, request, response });
+/** A decoded request. */
 export type MetadataRequest = Infer<typeof request>;
+/** A response to encode, in which fields with a default may be left out. */
 export type MetadataResponse = Input<typeof response>;

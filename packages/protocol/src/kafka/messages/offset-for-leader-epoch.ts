@@ -34,5 +34,7 @@ export const offsetForLeaderEpoch = defineApi({
   request,
   response,
 });
+/** A decoded request. */
 export type OffsetForLeaderEpochRequest = Infer<typeof request>;
+/** A response to encode, in which fields with a default may be left out. */
 export type OffsetForLeaderEpochResponse = Input<typeof response>;

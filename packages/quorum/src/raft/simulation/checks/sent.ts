@@ -3,16 +3,17 @@ import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
 import { rule, type Step } from "./step.ts";
 
-/** Checks that messages promise only what is on disk (R9 of docs/invariants.md). */
+/** Checks that messages promise only what is on disk (R9 of docs/invariants.md). `rule` throws if its condition is false. */
 export class SentChecks {
   readonly #history: History;
-  /** The highest term in which each directory has sent a message. */
+  /** The highest term in which each voter has sent a message, by its directory id. A voter that loses its disk gets a new directory id. */
   readonly #highestTerm = new Map<string, number>();
 
   constructor(history: History) {
     this.#history = history;
   }
 
+  /** Called when a voter starts or restarts. */
   started({ self, raft }: SimulatedVoter): void {
     const highestSentTerm = this.#highestTerm.get(self.directoryId) ?? 0;
     rule(
@@ -22,11 +23,13 @@ export class SentChecks {
     );
   }
 
+  /** Called after each step of a voter, with the messages that the step has sent. */
   after({ voter, messages }: Step): void {
-    for (const { message } of messages) this.#sent(voter, message);
+    for (const { message } of messages) this.#checkSent(voter, message);
   }
 
-  #sent({ self, disk, raft }: SimulatedVoter, message: Message): void {
+  #checkSent({ self, disk, raft }: SimulatedVoter, message: Message): void {
+    // A pre-vote request, and a reply that grants it, carry a term that the sender has not entered yet.
     const isFutureTerm =
       (message.kind === "vote-request" && message.preVote) || (message.kind === "vote-reply" && message.preVote && message.granted);
     if (!isFutureTerm && message.term > (this.#highestTerm.get(self.directoryId) ?? 0))
@@ -46,6 +49,7 @@ export class SentChecks {
     const entry = disk.syncedEntryAt(matchIndex);
     // An acknowledgement of an earlier term may be sent while its entry is already being replaced. That has the same effect as a delayed message.
     if (entry === undefined || term < raft.term) return;
+    // Compares the hash of the log up to this entry, as the entry's author had it, with the hash of this node's log up to the same index.
     const same = this.#history.prefixHash(entry) === this.#history.hashes(self.nodeId)[matchIndex];
     rule(
       same,

@@ -26,6 +26,7 @@ async function handle(
 ): Promise<kafka.ListGroupsResponse> {
   const isCoordinatedHere = isCoordinatorFor(parts, context);
   try {
+    // The controllers know all groups, so the broker relays the request to them. `groupContext` adds the deadline for that.
     const { groups } = await operations.call("listGroups", groupContext(parts, context), {});
     const listed = groups.map(({ group: groupId, type, state, protocolType }) => ({
       groupId,

@@ -10,12 +10,14 @@ export const shareGroupHeartbeat = defineApi({
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = body;
     try {
+      // The controllers coordinate groups, so the broker relays the heartbeat to them. `groupContext` adds the deadline for that.
       const answer = await operations.call("shareHeartbeat", groupContext(parts, context), {
         group: groupId,
         memberId,
         memberEpoch,
         rack: rackId ?? "",
         topics: [...(subscribedTopicNames ?? [])],
+        // The settings that a new group starts with. Kafka's request has no field for them.
         initialConfigs: [],
       });
       const assigned = answer.assignment?.topics.map(({ topicId, partitions }) => ({ topicId: uuidFromBytes(topicId), partitions }));

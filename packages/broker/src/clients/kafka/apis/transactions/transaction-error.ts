@@ -5,7 +5,7 @@ import { groupContext, groupError } from "../groups/group-errors.ts";
 /** Timeout of a relayed request. It includes the time that the request may wait for the producer's previous transaction to finish. */
 const TIMEOUT_MS = 15_000;
 
-/** The context for relaying a request of a transactional producer to the controllers. */
+/** The context for relaying a request of a transactional producer to the controllers: the same as for requests about groups, with a longer timeout. */
 export function transactionContext(parts: BrokerParts, context: RequestContext): RequestContext {
   return groupContext(parts, context, TIMEOUT_MS);
 }
