@@ -8,7 +8,7 @@ export interface Note<T> {
   readonly before: Omit<Note<T>, "before"> | null;
 }
 
-/** The latest note for each key in an internal topic of a program. Each `read` continues where the previous one ended. */
+/** The latest note for each key in an internal topic of a streams program. Each `read` continues where the previous one ended. */
 export class Notes<T> {
   readonly latest = new Map<string, Note<T>>();
   readonly #path: string;

@@ -64,7 +64,7 @@ export class LostBrokers {
   async waitForNewLeaders(leaders: () => ReadonlySet<number>): Promise<void> {
     const { host, nodeId } = this.#options;
     const others = [...leaders()].filter((leader) => leader >= 0 && leader !== nodeId);
-    await Promise.all(others.map((leader) => this.#check(leader)));
+    await Promise.all(others.map((leader) => this.#sharedProbe(leader)));
     for (let leftMs = this.#remainingWaitMs(leaders()); leftMs > 0; leftMs = this.#remainingWaitMs(leaders())) {
       this.#imageChanged ??= new AbortController();
       const limit = deadline(host.clock, leftMs, "The election of new leaders", this.#imageChanged.signal);
@@ -81,7 +81,8 @@ export class LostBrokers {
     return Math.ceil(Math.max(0, ...left));
   }
 
-  #check(nodeId: number): Promise<boolean> {
+  /** Probes a broker. Concurrent callers share one probe: the next one that starts. */
+  #sharedProbe(nodeId: number): Promise<boolean> {
     let probe = this.#probes.get(nodeId);
     if (probe === undefined) this.#probes.set(nodeId, (probe = new SharedQuery(() => this.#probe(nodeId))));
     return probe.next();
@@ -91,6 +92,7 @@ export class LostBrokers {
    * @returns whether the process may be running */
   async #probe(nodeId: number): Promise<boolean> {
     const { host, image } = this.#options;
+    // "NODE" is the listener for traffic between nodes.
     const address = image.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE");
     const timedOutAtMs = this.#probeTimedOutAtMs.get(nodeId) ?? -Infinity;
     if (address === undefined || host.clock.monotonicMs() - timedOutAtMs < PROBE_BACKOFF_MS) return true;

@@ -105,6 +105,7 @@ export class MarkerWriter {
 
   /** @returns the confirmation; null if the marker is being written already, or will be tried again */
   async #writeOne(marker: pb.MarkersRecord, topicId: Uint8Array, partition: number, topicName: string): Promise<pb.ConfirmedMarker | null> {
+    // `number` tells apart the transactions of one producer epoch.
     const { producerId, producerEpoch, number } = marker;
     const confirmation = { producerId, producerEpoch, number, topicId, partition };
     const key = keyOf(confirmation);
@@ -128,6 +129,7 @@ export class MarkerWriter {
       if (partition === undefined) return new Error("its log is not open yet");
       const { leader } = partition;
       // A new leader may still be asking the controllers whether its log has lost an earlier marker of this producer. That one must be written first.
+      // `mayHaveEnded` is true while that question is unanswered and the producer has an open transaction in the log.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
       // -1: any leader epoch is accepted.
       return await partition.requireLeader(-1).endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());

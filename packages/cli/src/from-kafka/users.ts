@@ -6,6 +6,7 @@ import type { Surroundings } from "./surroundings.ts";
 const jaasFiles = ["/opt/bitnami/kafka/config/kafka_jaas.conf", "/bitnami/kafka/config/kafka_jaas.conf"];
 
 /** Sets the initial SASL users of the cluster from the variables of Bitnami's image and from JAAS settings and files.
+ * @param kafka the container's environment, with the `KAFKA_…` variables under dotted names (`KAFKA_OPTS` is "opts"); `take` reads and removes one
  * @returns a note for the user, or null
  * @throws UsageError if a user has no password, or a password contains a comma or a line break */
 export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surroundings, "readFile" | "exists">): string | null {
@@ -27,6 +28,7 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surro
       `The password of user ${unusable[0]} has a comma, which is not allowed for the initial users of a cluster; choose another one`,
     );
   if (users.size > 0) {
+    // `setOwn` sets one of Ottla's variables, unless the user has set it.
     kafka.setOwn("OTTLA_SASL_INITIAL_USERS", [...users].map(([name, password]) => `${name}=${password}`).join("\n"));
     return null;
   }

@@ -18,10 +18,13 @@ export interface PartitionsOptions {
 }
 
 /** The partitions that a consumer reads at present. Prefetches their records, and delivers them round-robin to the reader (the application's
- * loop or `run` callback). */
+ * loop or `run` callback).
+ * A partition's `generation` rises with each seek and with its removal; work that began under an older generation is discarded. The methods of a partition
+ * that discard fetched records (`clearPosition`, `seek`, `rewind`, `reset`) return the bytes freed, which are reported to the fetcher. */
 export class Partitions {
   readonly #options: PartitionsOptions;
   readonly #fetcher: Fetcher;
+  /** The partitions that may have records or an error to deliver. It picks the next one and decodes its records. */
   readonly #ready: ReadyPartitions;
   #all: Partition[] = [];
   #allPaused = false;
@@ -61,7 +64,7 @@ export class Partitions {
     return this.#all;
   }
 
-  /** Makes the reader get batches that decode their records on demand. See {@link Consumer.unread}. */
+  /** Makes the reader get batches that decode their records on demand. Called by {@link Consumer.unread}. */
   enableLazyDecoding(): void {
     this.#ready.decodesLazily = true;
   }
@@ -115,13 +118,15 @@ export class Partitions {
   }
 
   /** Waits for the next records, from the partitions in turn. Returns null at the end, or when the signal has aborted (see {@link wake}).
+   * A cursor holds decoded records of one partition and the index of the next one to deliver.
    * @throws ConsumeError when a partition cannot continue: `seek` may help */
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     for (;;) {
       if (this.#options.signal.aborted || signal?.aborted) return null;
-      const turn = this.#ready.next();
-      if (turn !== null) {
-        const cursor = await turn;
+      const decoding = this.#ready.next();
+      if (decoding !== null) {
+        const cursor = await decoding;
+        // "obsolete": a seek has moved the partition meanwhile, or the batch held no records.
         if (cursor !== "obsolete") return cursor;
         continue;
       }
@@ -230,10 +235,11 @@ export class Partitions {
     const { generation, fetchOffset, topic, partition: number } = partition;
     partition.hasFetchOffset = false;
     try {
+      // The leader together with its epoch, to notice a change below.
       const leadership = cluster.metadata.leadership(topic.id, number);
       const { leader = -1 } = cluster.metadata.partition(topic.id, number) ?? {};
       // OFFSET_OUT_OF_RANGE may come from a former leader that was paused, while the new leader has the offset. A failed refresh needs no handling, because the
-      // next request then fails too.
+      // next request then fails too. `refreshWithout` asks a broker other than that leader, if there is one.
       await abortable(cluster.metadata.refreshWithout(leader), signal).catch(() => {});
       const offset = await resetOffset(cluster, partition, settings.offsetReset, settings.isolation, signal);
       if (partition.generation !== generation) return;

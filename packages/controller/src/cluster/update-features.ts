@@ -6,6 +6,7 @@ import { writeEvent } from "./events.ts";
 /** Raises the level of metadata.version, if every node supports the new one.
  * @throws ProtocolError INVALID_REQUEST, FEATURE_UPDATE_FAILED */
 export function updateFeatures(context: Context, { name, level, validateOnly }: pb.UpdateFeaturesCall): pb.UpdateFeaturesAnswer {
+  // `draft` is the next entry of the controllers' log, together with the state that it changes.
   const { draft } = context;
   if (name !== METADATA_VERSION)
     throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; the only feature is ${METADATA_VERSION}`);
@@ -28,6 +29,7 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
     refuse(`${incompatible.who} supports ${incompatible.min} to ${incompatible.max}; upgrade it first, or remove it if it is gone`);
   if (!validateOnly && level !== currentLevel) {
     draft.write({ case: "feature", value: { name, level } });
+    // Adds a line of the kind "feature" to `ottla cluster events`.
     writeEvent(draft, "feature", {}, `${METADATA_VERSION} was raised from ${currentLevel} to ${level}`);
   }
   return {

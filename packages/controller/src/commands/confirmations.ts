@@ -1,8 +1,10 @@
 import { NotLeaderError } from "@ottla/quorum";
 
-/** Confirms with a majority of the voters that this node still leads, so that decided reads may be answered. */
+/** Confirms with a majority of the voters that this node still leads (Raft's ReadIndex). Commands that only read the state are answered after that, so
+ * that a deposed leader gives no stale answers. */
 export class Confirmations {
   readonly #quorum: { readIndex(signal: AbortSignal): Promise<number> };
+  /** Reports an unexpected error, from which the controller cannot recover. */
   readonly #fail: (error: Error) => void;
   /** Retries of the confirmations that failed during a leadership transfer. They run if the transfer fails. */
   readonly #retries: (() => void)[] = [];
@@ -29,6 +31,7 @@ export class Confirmations {
     for (const confirm of this.#retries.splice(0)) confirm();
   }
 
+  /** Forgets the retries. Called when leadership is lost. */
   drop(): void {
     this.#retries.length = 0;
   }

@@ -91,6 +91,8 @@ function checkSequence({ draft, nodeId }: Context, { lowestUnanswered }: Origin,
     );
 }
 
+/** Builds the reply to a successful command. Its `index` is the last log entry with cluster metadata that the answer may depend on. `waiting` is true
+ * only in the reply to a command that cannot be decided yet. */
 function reply({ draft }: Context, { sequence }: pb.Command, answer: pb.CommandReply["reply"]): pb.CommandReply {
   return { sequence, errorCode: 0, errorMessage: "", index: draft.clusterIndex, waiting: false, reply: answer };
 }

@@ -17,11 +17,15 @@ export function groupTarget({ draft, config }: Context, group: string): ConfigTa
   return {
     record: (name, value) => groupConfigRecord(group, name, value),
     configs,
+    // A group setting is stored under the name that the request gives it.
     storedName: (name) => name,
     check: checkGroupConfig,
     describe: () => describeGroupConfig(config, configs),
+    // A deleted setting is removed; no other value is stored in its place.
     fallback: () => undefined,
+    // No partition depends on a group's settings.
     partitions: () => [],
+    // Checks all settings of the group as they will be after the change.
     checkTogether(after) {
       if (configs.size === 0 && after.size > 0 && groupConfigs.size >= MAX_GROUPS)
         throw new ProtocolError(
@@ -35,10 +39,11 @@ export function groupTarget({ draft, config }: Context, group: string): ConfigTa
           `Group "${group}" would lose every consumer between two heartbeats: consumer.session.timeout.ms=${session} must be more than consumer.heartbeat.interval.ms=${interval}`,
         );
     },
+    // Called after the settings are written: gives the current members the new session timeout, in the same log entry (`draft`).
     applied() {
       const { consumerSessionTimeoutMs: sessionTimeoutMs } = groupConfig(config, groupConfigs.of(group));
       for (const member of [...(groups.get(group)?.members.values() ?? [])]) {
-        // Members of the classic protocol choose their timeout themselves.
+        // Members of the classic protocol, which have `protocols`, choose their timeout themselves.
         const isTimeoutOutdated =
           member.consumer !== undefined && member.protocols.length === 0 && member.sessionTimeoutMs !== sessionTimeoutMs;
         if (isTimeoutOutdated) draft.write({ case: "groupMember", value: { ...member, sessionTimeoutMs } });

@@ -10,11 +10,13 @@ import { placeOneMore } from "../topics/placement.ts";
 import { originalReplicas, hasTargetReplicas, startReassignment, writeMoveEvents } from "./reassign-partitions.ts";
 
 /** Adds replicas to every partition of a topic, or removes some. The partitions stay available meanwhile.
+ * `rate` throttles the copying to each new replica, in bytes per second; 0 for no limit.
  * @throws ProtocolError UNKNOWN_TOPIC_ID, INVALID_REPLICATION_FACTOR */
 export function alterReplicationFactor(
   context: Context,
   { topicId, factor, rate, validateOnly }: pb.AlterReplicationFactorCall,
 ): pb.AlterReplicationFactorAnswer {
+  // `draft` is the next entry of the controllers' log; `draft.state` already includes the records written to it.
   const { draft } = context;
   const { brokers } = draft.state;
   const topic = findTopicById(draft.state, topicId);
@@ -31,6 +33,7 @@ export function alterReplicationFactor(
   const partitions = [...topic.partitions].map((before) => ({
     topicId,
     partition: before.partition,
+    // `outcomeOf` turns a thrown ProtocolError into the error code of this partition alone.
     ...outcomeOf(() => {
       const target = targetFor(draft, before, factor);
       const change = hasTargetReplicas(before, target) ? null : startReassignment(draft, context, before, target, rate);
@@ -44,6 +47,7 @@ export function alterReplicationFactor(
 
 /** The partition's replicas after adding or removing enough of them to reach `factor`. */
 function targetFor(draft: Draft, partition: pb.PartitionRecord, factor: number): number[] {
+  // Starts from the replicas that the partition had before any reassignment that is still in progress.
   const target = originalReplicas(partition);
   while (target.length < factor) {
     const next = placeOneMore(draft.state, target);

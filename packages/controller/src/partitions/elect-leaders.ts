@@ -15,6 +15,7 @@ const MAX_FAILURES = 1000;
  * An empty list stands for all partitions that need an election. */
 export function electLeaders(context: Context, { partitions, unclean }: pb.ElectLeadersCall): pb.ElectLeadersAnswer {
   const { draft } = context;
+  // `draft` is the next entry of the controllers' log; `state` already includes the records written to it.
   const { state } = draft;
   const changes: PartitionChange[] = [];
   const elect = (before: pb.PartitionRecord): void => {
@@ -23,6 +24,7 @@ export function electLeaders(context: Context, { partitions, unclean }: pb.Elect
   };
   // `imbalanced`: the partitions that are not led by their preferred leader.
   const candidates = unclean ? state.partitions.leaderless : state.partitions.imbalanced;
+  // `outcomeOf` turns a thrown ProtocolError into the error code of that partition alone.
   const outcomes =
     partitions.length > 0
       ? partitions.map(({ topicId, partition }) => ({
@@ -33,6 +35,7 @@ export function electLeaders(context: Context, { partitions, unclean }: pb.Elect
       : limitOutcomes(
           [...candidates].map((each) => ({ topicId: each.topicId, partition: each.partition, ...outcomeOf(() => elect(each)) })),
         );
+  // Reports the preferred elections in `ottla cluster events`.
   writeLeaderEvents(draft, changes, "an operator asked for the preferred leader");
   return { partitions: outcomes };
 }
@@ -53,6 +56,7 @@ function electPreferred(context: Context, before: pb.PartitionRecord): Partition
       "PREFERRED_LEADER_NOT_AVAILABLE",
       `Broker ${preferred}, the preferred leader of ${name}, is not in sync: the in-sync replicas are [${before.isr.join(", ")}]; wait until it has caught up`,
     );
+  // `lastResortLeaders`: brokers that are elected only if no other replica can lead.
   if (context.lastResortLeaders.has(preferred))
     throw new ProtocolError(
       "PREFERRED_LEADER_NOT_AVAILABLE",

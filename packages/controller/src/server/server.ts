@@ -41,19 +41,26 @@ export interface ServerOptions {
  * cluster's metadata. While this controller leads, the server also runs the periodic checks of brokers, groups and transactions. */
 export class Server {
   readonly #options: ServerOptions;
+  /** This controller's copy of the replicated state, with its Raft node (`quorum`) and its `proposer`, which writes new log entries while it leads. */
   readonly #replica: Replica;
+  /** Fences brokers that stopped sending heartbeats, and unfences those that returned. */
   readonly #brokerWatch: BrokerWatch;
   readonly #metadataLag: MetadataLag;
   readonly #lowSpace: LowSpace;
+  /** Enforces the timeouts of groups, and reassigns partitions when subscribed topics change. */
   readonly #groupWatch: GroupWatch;
+  /** The members of share groups, which only the leader keeps, in memory. */
   readonly #shareMembers: ShareMembers;
   readonly #transactionTimeLimits: TimeLimits;
+  /** Collects the confirmations of transaction markers. Once a transaction has all of them, the broker whose client waits for it is notified. */
   readonly #endingTransactions = new EndingTransactions((nodeId, producerId) => {
     for (const session of this.#sessions) if (session.nodeId === nodeId) session.notifyTransactionEnded(producerId);
   });
+  /** Elects preferred leaders, continues broker drains and runs unclean elections. */
   readonly #housekeeping: Housekeeping;
   readonly #initialUsers: InitialUsers;
   readonly #publisher: MetadataPublisher;
+  /** Delays the answers to commands until certain brokers have applied their log entries. */
   readonly #appliedWaits = new AppliedWaits();
   readonly #sessions = new Set<BrokerSession>();
   readonly #commands: Commands;
@@ -83,6 +90,7 @@ export class Server {
       environment,
       sessionTimeoutMs: config.brokerSessionTimeoutMs,
       tickMs: TICK_MS,
+      // `LIVE_BROKERS` is the key under which commands wait for another broker to become live.
       onUnfenced: () => this.#commands.retryWaitingFor(LIVE_BROKERS),
     });
     this.#commands = new Commands({
@@ -112,6 +120,7 @@ export class Server {
     this.#initialUsers = new InitialUsers({ host, users: initialUsers(config.saslInitialUsers), state, proposer });
     this.#publisher = new MetadataPublisher(
       () => ({ index: replica.appliedIndex, term: replica.quorum.status.term, controllerId: replica.quorum.status.leader }),
+      // The snapshot for a broker: the committed entries of the state (facts), as far as brokers receive their kind.
       () => replica.committedFacts().flatMap(([, fact]) => (isClusterRecord(fact) ? [{ record: fact }] : [])),
     );
     this.#scheduleTick();
@@ -158,6 +167,7 @@ export class Server {
     const { nodeId } = this.#options;
     const writeLeaderEvent = (draft: Draft): void =>
       writeEvent(draft, "controller", { nodeId }, `Node ${nodeId} leads the controllers in term ${this.#replica.quorum.status.term}`);
+    // Adds a line to `ottla cluster events`, ahead of all queued commands.
     this.#replica.proposer.decide(writeLeaderEvent, { place: "first" });
     this.#brokerWatch.leadershipGained();
     this.#groupWatch.leadershipGained();
@@ -214,6 +224,7 @@ export class Server {
     if (!this.#replica.proposer.leading && leader !== -1 && leader !== this.#options.nodeId) return session.redirect(leader);
     this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
     if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);
+    // A plain heartbeat is answered too, so that the broker sees that the controller is alive.
     if (request.commands.length === 0) session.acknowledge();
     for (const command of request.commands) this.#commands.enqueue(session, request, command, Math.ceil(bytes / request.commands.length));
   }

@@ -26,6 +26,7 @@ export const nodeClock: Clock = {
     start(Math.max(0, Math.ceil(delayMs)));
     return { cancel: () => clearTimeout(timer) };
   },
+  // Runs `run` at some moment between these two delays, preferably when the process is awake anyway.
   between: (fromMs, untilMs, run) => coalescedTimers.add(performance.now(), fromMs, untilMs, run),
   soon(run): Timer {
     const immediate = setImmediate(run);

@@ -21,9 +21,11 @@ export interface Producers {
 export interface CompactionRules {
   /** The result of compaction's first pass: the last offset of each key, and the offsets that are superseded. */
   readonly latest: LatestOffsets;
+  /** The log start offset. Records below it are removed. */
   readonly startOffset: number;
   readonly producers: Producers;
   readonly codecs: Codecs;
+  /** Limits the speed of compaction: `isDue` says that it is time for a pause. */
   readonly pace: Pace;
   /** Whether a tombstone or transaction marker at this offset is old enough to be removed. A true result already counts it as removed, so the caller must
    * remove it. */
@@ -43,6 +45,7 @@ export async function compactBatch(batch: SourceBatch, rules: CompactionRules): 
   const { baseOffset, lastOffset, recordCount } = header;
   const isSuperseded = rules.latest.superseded.hasAll(baseOffset, lastOffset, recordCount);
   if (recordCount === 0 || isSuperseded || (header.isTransactional && producers.isAborted(header))) return emptied();
+  // The result is null if the records are corrupt. The records of an uncompressed batch come without a promise.
   const read = recordsOf(batch, codecs);
   const records = read instanceof Promise ? await read : read;
   const kept = records === null ? null : await findKept(header, records, rules);
@@ -71,6 +74,7 @@ interface KeptRecords {
 /** Finds the records of a batch that survive compaction. Returns null if the records are corrupt. */
 async function findKept(header: BatchHeader, { bytes, start }: BatchRecords, rules: CompactionRules): Promise<KeptRecords | null> {
   const scanner = new RecordScanner(header, bytes, start, bytes.length);
+  // A view of the records' bytes, from which keys are read without copying them.
   const keys = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const kept: KeptRecords = { count: 0, maxTimestamp: -1, sizeBytes: 0, runs: [] };
   try {

@@ -6,6 +6,7 @@ import type { DamageRange } from "./damage.ts";
 /** The place in a damaged range of a log where batches copied from another replica belong. */
 export interface RepairTarget {
   readonly range: DamageRange;
+  /** The byte position in the segment file at which the batches are written. */
   readonly position: number;
   /** The largest timestamp of the batches. */
   readonly maxTimestamp: number;
@@ -25,7 +26,7 @@ export function findRepairTarget({ damage, epochs }: LogCore, bytes: Uint8Array,
   let maxTimestamp = -1;
   for (const { header, bytes: batch } of batches(bytes)) {
     if (first < 0) first = next = header.baseOffset;
-    // `verifyBatch` returns a string, the reason, for an invalid batch.
+    // `verifyBatch` returns a string, the reason, for an invalid batch. `lastEpoch: -1`: the leader epoch of the batch before is not known.
     if (typeof verifyBatch(batch, { offset: next, epochs, epochsKnownUntil: range.until, lastEpoch: -1 }) === "string") return null;
     next = header.lastOffset + 1;
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
@@ -55,7 +56,9 @@ export async function writeRepair(core: LogCore, { range, position, maxTimestamp
   // Retention needs the largest timestamp of the segment.
   segment.raiseMaxTimestamp(maxTimestamp);
   core.damage = core.damage.flatMap((other) => (other === range ? rest : other));
+  // A read that is in progress sees the new version and starts again.
   core.version++;
   await core.saveState();
+  // Calls the `onProgress` callback of the log's owner.
   core.notifyProgress();
 }

@@ -32,7 +32,7 @@ export function groupSettingReference(): { effective: SettingRow[]; withoutEffec
   return { effective: rows([...groupSettingRows]), withoutEffect: rows([...inertGroupSettings]) };
 }
 
-/** The settings of topics: those with an effect, and Kafka's other ones, which are only stored and shown. */
+/** The settings of topics: those with an effect, and Kafka's other ("inert") ones, which are only stored and shown. */
 export function topicSettingRows(): { effective: SettingRow[]; withoutEffect: SettingRow[] } {
   return {
     effective: rows(Object.entries(topicSettingTable).map(([key, setting]) => [dottedName(key), setting])),

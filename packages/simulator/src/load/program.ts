@@ -9,7 +9,10 @@ export interface ProgramOptions {
   readonly host: Host;
   readonly bootstrap: readonly string[];
   readonly random: Random;
+  /** Records the history of requests and results that is checked after the run. The history identifies each partition by one number across all topics
+   * (`recorder.partition`); the callbacks below get that number. */
   readonly recorder: Recorder;
+  /** Provides the loggers of the simulation. */
   readonly trace: Trace;
   readonly topic: string;
   readonly partitions: number;
@@ -153,6 +156,7 @@ export class Program {
         recordCommit("unknown", offset);
       }
       await delay(host.clock, 300 + random.below(600));
+      // The kind "committed" records a fetch of the committed offset; -1 because the offset is not known yet.
       const recordFetch = recorder.commit("committed", name, historyPartition, -1);
       try {
         const [found] = await admin.fetchGroupOffsets(name, [{ topic, partition }]);
@@ -174,6 +178,7 @@ export class Program {
       const invokedMs = recorder.now();
       try {
         const [found] = await admin.listOffsets([{ topic, partition, at: "latest" }]);
+        // Adds the end offset that the broker reported to the history.
         if (found !== undefined) recorder.latest(recorder.partition(topic, partition), invokedMs, found);
       } catch (error) {
         this.#failed("list offsets", error);

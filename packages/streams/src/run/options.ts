@@ -28,8 +28,9 @@ export interface RunOptions extends Pick<OttlaOptions, "bootstrap" | "host" | "l
   /** How long a transaction processes records before it is committed and its results become visible. 100 ms by default. If commits are slow and records are
    * waiting, a transaction runs for up to 2 s, so that commits do not take most of the time. */
   readonly commitInterval?: Duration;
-  /** When a partition has had no records for this time, its stream time advances without them, as fast as the clock: windows close, and `wake` of `process` is called. Records that
-   * take longer than this to arrive may then be late. By default stream time advances only with records. */
+  /** When a partition has had no records for this time, its stream time advances without them, as fast as the clock: windows close, and
+   * the `wake` callbacks of `process` steps are called. Records that take longer than this to arrive may then be late.
+   * By default stream time advances only with records. */
   readonly idleAfter?: Duration;
   /** A port, or host:port, where this process serves HTTP queries of its tables: from the program's other processes, so that `app.store` reads all partitions,
    * and from web pages and services. A port alone is bound to the loopback address, and 0 picks a free port. By default no port is opened, and `app.store`
@@ -62,6 +63,7 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
 
 export const runOptionNames: readonly string[] = Object.keys(knownOptions);
 
+const MIN_DURATION_MS = 1;
 const MAX_COMMIT_MS = 240_000;
 const MAX_STANDBYS = 10;
 
@@ -103,7 +105,7 @@ export function runSettings({
       "onError",
       `Cannot use onError: ${JSON.stringify(onError)}: it must be "stop", "skip" or { deadLetterTopic: "…" }`,
     );
-  const commitMs = toMs("commitInterval", commitInterval, 1);
+  const commitMs = toMs("commitInterval", commitInterval, MIN_DURATION_MS);
   if (commitMs > MAX_COMMIT_MS)
     throw new OptionError(
       "commitInterval",
@@ -120,7 +122,7 @@ export function runSettings({
     onError,
     instanceId: instanceId ?? null,
     commitMs,
-    idleMs: idleAfter === undefined ? Infinity : toMs("idleAfter", idleAfter, 1),
+    idleMs: idleAfter === undefined ? Infinity : toMs("idleAfter", idleAfter, MIN_DURATION_MS),
     listen: listen === undefined ? null : parseListen(listen),
     requestTimeoutMs,
     standbys,

@@ -1,28 +1,33 @@
 import type { CalendarWindows } from "../program/windows.ts";
 import type { WindowShape } from "./window-table.ts";
 
-/** A window for each day, week or month of a time zone. No window begins before the Unix epoch. */
+/** A window for each day, week or month of a time zone. No window begins before the Unix epoch.
+ * `A` is the type of a window's aggregate; `V` and `K` are those of the records' values and keys. */
 export function calendarWindows<A, V, K>(windows: CalendarWindows): WindowShape<A, V, K> {
   const { calendar } = windows;
   const startOf = (ms: number): number => Math.max(0, calendar.startOf(Math.max(0, ms)));
   return {
     ...windows,
+    // This text is saved with the store of results, to detect incompatible changes of the program.
     meaning: `windows of a ${calendar.unit} in ${calendar.timeZone}`,
     endOf: (start) => calendar.endOf(start),
     includesEnd: false,
     earliestStartContaining: startOf,
+    // Windows begin at multiples of `everyMs`. Calendar windows have no fixed step, so any millisecond may be a start.
     everyMs: 1,
+    // No stores are needed besides the store of results.
     stores: [],
-    open: (_, windows, next) => ({
+    open: (_stores, openWindows, aggregate) => ({
       // Adds the record to its window. Returns false if that window has closed.
       take(record, key) {
         const start = startOf(record.timestamp);
-        if (start < windows.openFrom) return false;
-        windows.change(record, key, start, (before) => next(before, record));
+        if (start < openWindows.openFrom) return false;
+        openWindows.change(record, key, start, (before) => aggregate(before, record));
         return true;
       },
     }),
-    *startsOf(_, _key, fromMs, toMs) {
+    // The start times of the windows that begin between `fromMs` and `toMs`.
+    *startsOf(_stores, _key, fromMs, toMs) {
       for (let start = startOf(fromMs); start <= toMs; start = calendar.endOf(start)) if (start >= fromMs) yield start;
     },
   };

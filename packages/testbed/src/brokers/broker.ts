@@ -16,6 +16,7 @@ export interface BrokerOptions {
   readonly nodeId: number;
   readonly ports: BrokerPorts;
   readonly settings: Settings;
+  /** Hooks that observe the connections of clients and inject faults into them. */
   readonly clientConnections: ClientConnections;
 }
 
@@ -40,6 +41,7 @@ export class Broker {
   readonly nodeId: number;
   readonly ports: BrokerPorts;
   readonly #options: BrokerOptions;
+  /** These two gates hold back the messages to and from clients, and other brokers, during {@link cutOff}. They outlast a restart. */
   readonly #clientsGate = new Gate();
   readonly #brokersGate = new Gate();
   #disk = new MemoryDisk({ clock: new ManualClock(), random: new SeededRandom(1) });
@@ -58,6 +60,7 @@ export class Broker {
   /** Starts its process. Resolves when the broker accepts requests. */
   async start(): Promise<void> {
     if (this.#process !== null) return;
+    // A kill leaves the disk object unusable; `revive` returns a new one with the content that survived.
     if (this.#disk.dead) this.#disk = this.#disk.revive(new ManualClock());
     const process = this.#newProcess();
     this.#process = process;

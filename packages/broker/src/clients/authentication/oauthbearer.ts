@@ -10,10 +10,12 @@ export class OauthBearerExchange implements Exchange {
     this.#tokens = tokens;
   }
 
+  /** Other mechanisms return the user whose password is being tried, to limit the attempts per user. A token involves no password. */
   userOf(): null {
     return null;
   }
 
+  /** Checks the client's only message, and returns the identity that its token proves. */
   async next(message: Uint8Array): Promise<Reply> {
     // The message is a GS2 header and key-value pairs (RFC 7628), each terminated by the character U+0001.
     const [header, ...pairs] = (textOf(message) ?? "").split("\u0001");

@@ -10,9 +10,11 @@ const types = [
   ["ip", "ip"],
 ] as const;
 
-export async function listQuotas(cluster: Cluster, limits: CallLimits): Promise<Quota[]> {
+/** @param callLimits the timeout and abort signal of the request
+ * @throws ProtocolError UNSUPPORTED_VERSION from `olderBrokerCannot`, if the broker is too old to store quotas */
+export async function listQuotas(cluster: Cluster, callLimits: CallLimits): Promise<Quota[]> {
   const { quotas } = await cluster
-    .call("describeQuotas", { case: "describeQuotas", value: {} }, limits)
+    .call("describeQuotas", { case: "describeQuotas", value: {} }, callLimits)
     .catch(olderBrokerCannot("store quotas"));
   return quotas.map(({ entity, values }) => ({
     ...targetOf(entity),
@@ -20,12 +22,13 @@ export async function listQuotas(cluster: Cluster, limits: CallLimits): Promise<
   }));
 }
 
-/** @throws AdminError naming each quota that was refused */
+/** Sets the limits of each change, and removes those that are null.
+ * @throws AdminError naming each quota that was refused */
 export async function alterQuotas(
   cluster: Cluster,
   changes: readonly QuotaChange[],
   validateOnly: boolean,
-  limits: CallLimits,
+  callLimits: CallLimits,
 ): Promise<void> {
   const value = {
     changes: changes.map((change) => {
@@ -35,11 +38,15 @@ export async function alterQuotas(
     }),
     validateOnly,
   };
-  const { outcomes } = await cluster.call("alterQuotas", { case: "alterQuotas", value }, limits).catch(olderBrokerCannot("store quotas"));
+  const { outcomes } = await cluster
+    .call("alterQuotas", { case: "alterQuotas", value }, callLimits)
+    .catch(olderBrokerCannot("store quotas"));
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the quota of ${describe(value.changes[at]?.entity ?? [])}` }));
+  // "change" is the verb of the error message.
   requireSuccess("change", named, ({ item }) => item);
 }
 
+/** A null name in the target stands for the default of that entity type, which the request expresses by leaving the name out. */
 function entityOf(target: QuotaTarget): pb.QuotaEntity[] {
   return types.flatMap(([type, key]) => {
     const name = target[key];

@@ -4,6 +4,7 @@ import type { Cluster } from "../../connection/cluster.ts";
 import { logMissing, MISSING_TOPIC_LOG_INTERVAL_MS } from "../missing-topics.ts";
 import type { GroupSettings } from "./settings.ts";
 
+/** The group and what it subscribes to: topic `names`, or a regular `expression`. */
 type Subscription = Pick<GroupSettings, "group" | "names" | "expression">;
 
 const RETRY_MS = 1_000;
@@ -58,6 +59,7 @@ export class MissingTopicsWatch {
       return true;
     }
     const missing = topics.filter(({ errorCode }) => errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION");
+    // `current`: the broker's answer includes everything that the controllers had committed when it was asked.
     if (missing.length > 0 && !current) return false;
     for (const { name } of missing) logMissing(logger, name);
     return true;

@@ -3,6 +3,7 @@ import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
 import type { GroupSettings } from "./settings.ts";
 
+/** The longest time between two checks. */
 const MAX_INTERVAL_MS = 10_000;
 
 export interface ProgressWatchOptions {
@@ -10,14 +11,14 @@ export interface ProgressWatchOptions {
   readonly logger: Logger;
   readonly group: GroupSettings;
   readonly partitions: Partitions;
-  /** Called when no loop or `run` has read from the consumer for `rebalanceTimeoutMs`. */
+  /** Called when no `for await` loop or `consumer.run` has read from the consumer for `rebalanceTimeoutMs`. */
   readonly onNoReader: () => void;
 }
 
 /** Detects a group member that holds partitions but makes no progress: either no `for await` loop or `run` reads from it, or a callback never returns. */
 export class ProgressWatch {
   readonly #options: ProgressWatchOptions;
-  /** For each partition with a record in progress: its processed offset, and since when that offset has not changed. */
+  /** For each partition with a record in progress: the offset after its last processed record, and since when that offset has not changed. */
   readonly #inProgress = new Map<Partition, { readonly processed: number; readonly sinceMs: number; reported: boolean }>();
   #timer: Timer | null = null;
   #noReaderSinceMs: number | null = null;

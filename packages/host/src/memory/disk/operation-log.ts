@@ -26,7 +26,7 @@ export type DiskOperation =
 export interface LoggedOperation {
   readonly operation: DiskOperation;
   readonly path: string;
-  /** Counts from 1. */
+  /** The operation's number among all operations of the disk, from 1. */
   readonly n: number;
 }
 
@@ -39,6 +39,7 @@ export class OperationLog {
   #latest: LoggedOperation[] = [];
   #count = 0;
 
+  /** Logs an operation and returns its number. */
   add(operation: DiskOperation, path: string): number {
     this.#count += 1;
     this.#counts.set(operation, this.count(operation) + 1);

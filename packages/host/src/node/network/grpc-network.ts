@@ -39,16 +39,18 @@ export class GrpcNetwork implements Network {
     this.#findHostClients = findClients;
   }
 
+  /** Opens a session with a service of the peer, on an existing connection if one is usable. */
   async dial(peer: Address, service: string, options: DialOptions): Promise<Session> {
     const grpc = await loadGrpc();
     if (this.#closed) throw new NetworkError({ kind: "closed-here", message: `cannot dial ${peerName(peer)}: this network is closed` });
     const { tls, maxFrameBytes, lane = "" } = options;
-    const keys = tls?.keys() ?? null;
+    const tlsKeys = tls?.keys() ?? null;
     const key = [peerName(peer), maxFrameBytes, lane, tls === undefined ? "" : `tls ${tls.serverName ?? ""}`].join(" ");
     let connection = this.#connections.get(key);
-    if (connection === undefined || connection.isRetired || connection.isLost || connection.isFull || connection.keys !== keys) {
+    // A connection is replaced if it is retired (gets no new sessions), has ended, is at its limit of streams, or has outdated TLS keys.
+    if (connection === undefined || connection.isRetired || connection.isLost || connection.isFull || connection.keys !== tlsKeys) {
       connection?.retire();
-      const opened = new Connection(grpc, peer, options, keys, () => {
+      const opened = new Connection(grpc, peer, options, tlsKeys, () => {
         this.#open.delete(opened);
         if (this.#connections.get(key) === opened) this.#connections.delete(key);
       });
@@ -59,6 +61,7 @@ export class GrpcNetwork implements Network {
     return connection.dial(service, options);
   }
 
+  /** Checks whether a TCP connection to the peer can be opened, and closes it at once. */
   probe(peer: Address, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(dialAbortedError(peerName(peer), signal));
@@ -92,6 +95,7 @@ export class GrpcNetwork implements Network {
     return GrpcListener.listen(await loadGrpc(), at, services, options);
   }
 
+  /** Accepts TCP connections that carry length-prefixed messages, as in Kafka's protocol. */
   listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
     // In a container, a DNS lookup finds out which client addresses belong to the container's host. Listening does not wait for it: the container engine
     // answers long before the first client connects.

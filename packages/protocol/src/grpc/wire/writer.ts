@@ -20,6 +20,7 @@ interface LargeBytes {
  * The parameter `field` names the message and the field for error messages. */
 export class Writer {
   #scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
+  /** The index of the first written byte in the scratch buffer, which fills from its end. */
   #at = SCRATCH_BYTES;
   #depth = 0;
   #large: LargeBytes[] = [];

@@ -32,8 +32,11 @@ export class SimulatedVoter {
   readonly #random: Randomness;
   /** A deliberate bug in how this node carries out the effects, which the checks must notice; null for none. */
   readonly #sabotage: Sabotage | null;
+  /** Messages that may be sent only once the disk write with the id `after` is synced. */
   #heldMessages: { readonly after: number; readonly envelopes: readonly Envelope[] }[] = [];
+  /** Raft's pending requests to read entries from disk, for followers that need entries which are no longer in memory. */
   #loads: Load[] = [];
+  /** The id of the last disk write that Raft asked for. */
   #lastPersist = 0;
   /** The id of the last write that was reported as synced. Used only by the sabotage `persisted-before-synced`. */
   #reportedWrites = 0;
@@ -89,6 +92,7 @@ export class SimulatedVoter {
     this.disk.checkpoint = { last: { index, term }, voters: this.raft.votersAt(index), hash };
   }
 
+  /** Removes the entries before `index` from the log. */
   trim(index: number): void {
     this.raft.trimmed(index);
     this.disk.trim(index);

@@ -29,7 +29,8 @@ const shareGroupApis: ReadonlySet<number> = new Set(
     .map(({ key }) => key),
 );
 
-/** Whether the cluster can serve an API. Some APIs need a minimum metadata.version. */
+/** Whether the cluster can serve an API. The APIs for group membership, transactions and share groups each need a minimum level of the cluster's
+ * metadata.version, such as `LEVEL_OF_SHARE_GROUPS`. */
 function isOffered(parts: BrokerParts, apiKey: number): boolean {
   const { joinGroup, syncGroup, addPartitionsToTxn, txnOffsetCommit } = kafka.apis;
   // Keys 11 to 14: JoinGroup, Heartbeat, LeaveGroup and SyncGroup.

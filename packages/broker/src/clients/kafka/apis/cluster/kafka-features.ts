@@ -27,6 +27,7 @@ const SHARE_GROUPS = { name: "share.version", level: 2 } as const;
 
 /** The features and levels that this cluster reports to Kafka's clients. They follow from what the cluster supports, so they cannot be set. */
 export function kafkaFeatures(parts: BrokerParts): readonly KafkaFeature[] {
+  // Each `LEVEL_OF_…` constant is the level of Ottla's own metadata version that introduced the feature.
   const hasShareGroups = parts.image.metadataVersion >= LEVEL_OF_SHARE_GROUPS;
   return [
     hasShareGroups ? KAFKA_4_4 : KAFKA_4_1,

@@ -23,6 +23,7 @@ async function handle(
   { version, context, body: { groupIds, includeAuthorizedOperations } }: KafkaRequest<kafka.ShareGroupDescribeRequest>,
 ): Promise<kafka.ShareGroupDescribeResponse> {
   checkItemCount("ShareGroupDescribe", groupIds);
+  // Limits the total size of the error messages in this response.
   const texts = new ErrorTexts();
   const failed = (groupId: string, error: ErrorName, text: string | null = null): DescribedGroup => {
     const errorCode = countedCode(metrics, "ShareGroupDescribe", version, error);
@@ -31,6 +32,7 @@ async function handle(
   };
   if (groupIds.length === 0) return { groups: [] };
   try {
+    // Asks the controllers. For each group the result has its stored `record`, its `members`, and its entry in the list of all groups (`listed`).
     const found = await operations.call("findGroups", groupContext(parts, context), groupIds);
     return {
       groups: groupIds.map((groupId): DescribedGroup => {
