@@ -67,11 +67,14 @@ export class Broker implements AsyncDisposable {
   readonly #directory: LogDirectory;
   readonly #replication: Replication;
   readonly #partitions: Partitions;
+  /** Registers with the controllers and applies their metadata to the partitions. Its `link` is the connection to the controllers. */
   readonly #membership: Membership;
   readonly #retention: Retention;
   readonly #compactor: Compactor;
   readonly #shareGroups: ShareGroups;
+  /** Sends a request to any broker, this one included, as a client would. */
   readonly #askBroker: AskBroker;
+  /** Keeps {@link BrokerHealth.ready} false after the start, until the replicas and the controller in this process have caught up or the wait times out. */
   readonly #catchingUp: CatchingUp;
   readonly #clients: ClientConnections;
   readonly #groupLag: GroupLag;
@@ -99,6 +102,7 @@ export class Broker implements AsyncDisposable {
         producerExpirationMs: config.producerIdExpirationMs,
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: this.#replication,
+        // A new leader writes the transaction end markers that its log may have lost, for example in a power failure.
         onLeading: (leader) => void this.#membership.lostMarkers.writeMissing(leader),
       },
       config,
@@ -118,13 +122,15 @@ export class Broker implements AsyncDisposable {
       nodeId,
       image,
       partitions: this.#partitions,
-      // The broker epoch is the index of this broker's registration in the controllers' log, so that entry was committed after this process started.
+      // The controller in this process has caught up once it has applied an entry that was committed after the process started. This broker's
+      // registration is such an entry, and the broker epoch is its index in the controllers' log.
       controllerBehind: () => options.controllerBehind?.(this.#membership.link.brokerEpoch ?? 0) ?? null,
       timeoutMs: config.readySyncTimeoutMs,
     });
     this.ready = this.#membership.ready;
     void this.ready.then(() => this.#catchingUp.begin());
     void this.ready.then(() => {
+      // `loaded` is the configuration with the source of each value. `lockoutWarning` warns if no principal may change the ACLs.
       for (const text of [...overriddenSettingWarnings(options.loaded, image), ...lockoutWarning(config, image.acls)])
         logger.warn({}, text);
     });
@@ -152,6 +158,7 @@ export class Broker implements AsyncDisposable {
       records: new ShareRecordReader(codecs),
       askBroker: this.#askBroker,
     });
+    // The last argument returns the cluster id or, in `notYet`, why this broker cannot serve clients.
     this.#clients = new ClientConnections(this.#operationParts(), options.kafka, () =>
       this.#membership.isReady && image.clusterId !== null ? image.clusterId : { notYet: "is starting" },
     );
@@ -205,11 +212,12 @@ export class Broker implements AsyncDisposable {
       attributes: () => this.#membership.attributes,
       dialNode,
       client,
+      // Whether the client's token has expired or its user was deleted.
       hasEnded: () => client.identity !== null && this.authentication.hasEnded(client.identity),
     });
   }
 
-  /** Charges a relayed client for processor time spent outside of its requests, for example to search records.
+  /** Charges the quota of a client of {@link networkFor} for processor time spent outside of its requests, for example to search records.
    * @returns for how many milliseconds the client should pause */
   countWork({ identity, clientId }: RelayedClient, ms: number): number {
     return this.#clients.countWork({ principal: identity?.principal ?? null, alias: identity?.alias, clientId }, ms);

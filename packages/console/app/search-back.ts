@@ -6,12 +6,13 @@ export const NEWEST_COUNT = 50;
 /** Searches a topic from its newest records back to its first: the last 50 of each partition, then ten times as many, and so on.
  * @param path the URL path of the topic's records
  * @param conditions which records are wanted, as parameters of the HTTP API
+ * @param onProgress receives how many offsets were searched, out of (`of`) those in the ranges that were requested so far
  * @throws Error when the node refuses, or the connection breaks */
 export async function* searchBack(
   path: string,
   conditions: URLSearchParams,
   signal: AbortSignal,
-  progressed: (progress: Progress) => void,
+  onProgress: (progress: Progress) => void,
 ): AsyncGenerator<DisplayRecord[]> {
   /** The lowest offset of a match in each partition. */
   const lowestOffsets = new Map<number, number>();
@@ -22,12 +23,12 @@ export async function* searchBack(
     let rangeSize = 0;
     const onRangeProgress = (part: Progress): void => {
       rangeSize = part.of;
-      progressed({ searched: searched + part.searched, of: searched + part.of });
+      onProgress({ searched: searched + part.searched, of: searched + part.of });
     };
-    const before = new Map(lowestOffsets);
+    const lowestBeforeRange = new Map(lowestOffsets);
     for await (const records of readRecords(`${path}?${range.toString()}&${conditions.toString()}`, signal, onRangeProgress)) {
       // The range is relative to the end of the partition, so new records shift it, and it may include records that were searched before.
-      const unseen = records.filter(({ partition, offset }) => offset < (before.get(partition) ?? Infinity));
+      const unseen = records.filter(({ partition, offset }) => offset < (lowestBeforeRange.get(partition) ?? Infinity));
       for (const { partition, offset } of unseen) lowestOffsets.set(partition, Math.min(offset, lowestOffsets.get(partition) ?? Infinity));
       if (unseen.length > 0) yield unseen;
     }

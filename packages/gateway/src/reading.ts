@@ -32,7 +32,7 @@ type Offset = TopicPartition & { readonly offset: number };
 /** A {@link RecordSelection} resolved to partitions and offsets. */
 export interface ReadPlan {
   /** The name of the topic if all its partitions are followed, including those added later; null otherwise. */
-  readonly whole: string | null;
+  readonly followedTopic: string | null;
   /** The partitions that are read, each with its first offset. */
   readonly starts: readonly Offset[];
   /** Null when the topic is followed. */
@@ -40,7 +40,7 @@ export interface ReadPlan {
   readonly filter: Filter;
   readonly limit: number;
   /** The offset range of each partition against which progress is measured; null if no progress was requested. */
-  readonly measured: readonly (Offset & { readonly end: number })[] | null;
+  readonly progressRanges: readonly (Offset & { readonly end: number })[] | null;
 }
 
 /** How many offsets have been searched, out of those that existed when reading began. */
@@ -75,17 +75,18 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   const options = { signal, isolation: ISOLATION } as const;
   const ends = follow && !progress ? null : await endsOf(ottla, partitions, end, options);
   const isResumed = resumed !== undefined && resumed.size > 0;
-  const offsets = isResumed ? [] : await startsOf(ottla, partitions, first, options, () => {});
+  const ignoreWarning = (): void => {};
+  const offsets = isResumed ? [] : await startsOf(ottla, partitions, first, options, ignoreWarning);
   // A partition that was added since the earlier request is read from offset 0, as that request would have read it.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumed?.get(each.partition) ?? offsets[at] ?? 0 }));
-  const measured = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.ends.endOffsetOf(start) ?? 0) }));
+  const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.ends.endOffsetOf(start) ?? 0) }));
   return {
-    whole: follow && partition === undefined && filter.key === undefined ? topic : null,
+    followedTopic: follow && partition === undefined && filter.key === undefined ? topic : null,
     starts,
-    ends: follow ? null : measured.map(({ topic, partition, end: offset }) => ({ topic, partition, offset })),
+    ends: follow ? null : ranges.map(({ topic, partition, end: offset }) => ({ topic, partition, offset })),
     filter,
     limit,
-    measured: progress ? measured : null,
+    progressRanges: progress ? ranges : null,
   };
 }
 
@@ -104,13 +105,14 @@ async function partitionsOf(
 }
 
 /** Reads the wanted records, batch by batch.
- * @param progressed called when reading begins, then twice a second while it advances */
+ * @param onProgress called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { whole: followedTopic, starts, ends: endOffsets, filter, limit, measured }: ReadPlan,
+  { followedTopic, starts, ends: endOffsets, filter, limit, progressRanges }: ReadPlan,
   signal: AbortSignal,
-  progressed: (progress: Progress) => void = () => {},
+  onProgress: (progress: Progress) => void = () => {},
 ): AsyncGenerator<ReadBatch> {
+  // `Ends` tracks which partitions have not reached their end offset yet.
   const ends = endOffsets === null ? null : new Ends(endOffsets);
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.reached(start, start.offset);
@@ -126,7 +128,7 @@ export async function* readBatches(
     signal,
     ...until,
   });
-  using _ = measured === null ? null : watchProgress(consumer, starts, measured, progressed);
+  using _ = progressRanges === null ? null : watchProgress(consumer, starts, progressRanges, onProgress);
   let remaining = limit;
   for await (const { topic, partition, records: all } of consumer.batches()) {
     const beganMs = performance.now();
@@ -147,18 +149,18 @@ export async function* readBatches(
 function watchProgress(
   consumer: Pick<Consumer<unknown>, "position">,
   starts: ReadPlan["starts"],
-  measured: NonNullable<ReadPlan["measured"]>,
-  progressed: (progress: Progress) => void,
+  ranges: NonNullable<ReadPlan["progressRanges"]>,
+  onProgress: (progress: Progress) => void,
 ): Disposable {
-  const total = measured.reduce((sum, { offset, end }) => sum + end - offset, 0);
+  const total = ranges.reduce((sum, { offset, end }) => sum + end - offset, 0);
   const searchedUntil = (positions: readonly number[]): number =>
-    measured.reduce((sum, { offset, end }, at) => sum + Math.max(0, Math.min(positions[at] ?? 0, end) - offset), 0);
+    ranges.reduce((sum, { offset, end }, at) => sum + Math.max(0, Math.min(positions[at] ?? 0, end) - offset), 0);
   let searched = searchedUntil(starts.map(({ offset }) => offset));
-  progressed({ searched, of: total });
+  onProgress({ searched, of: total });
   const report = async (): Promise<void> => {
     // The consumer's positions are used because they also advance past transaction markers.
-    const now = searchedUntil(await Promise.all(measured.map((each) => consumer.position(each))));
-    if (now > searched) progressed({ searched: (searched = now), of: total });
+    const now = searchedUntil(await Promise.all(ranges.map((each) => consumer.position(each))));
+    if (now > searched) onProgress({ searched: (searched = now), of: total });
   };
   // The positions cannot be read once the consumer is closed. Nobody needs the progress then.
   const timer = setInterval(() => void report().catch(() => {}), PROGRESS_EVERY_MS);

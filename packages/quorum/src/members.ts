@@ -5,12 +5,14 @@ import type { Handshake } from "./handshake.ts";
 import type { Peer } from "./options.ts";
 import { TICK_MS } from "./ticker.ts";
 
-/** The value of `silentMs` for a member that this node has not heard from. */
+/** `silentMs` is the time since this node last heard from a member. This is its value if the node never has. */
 const NEVER = -1;
 const UNKNOWN_ADDRESS: Address = { host: "", port: 0 };
 
 /** Lists the voters and learners by node id. A node that returned with a new directory appears twice: as the old voter and as a learner. Only the
- * leader knows which entries the others have. */
+ * leader knows which entries the others have.
+ * @param handshakes what the connected controllers have said about themselves, including their address, by node id
+ * @param addresses used for a member without a handshake */
 export function membersOf(
   raft: Raft,
   self: Peer,
@@ -19,10 +21,10 @@ export function membersOf(
 ): pb.QuorumMember[] {
   const voters = raft.voters?.voters ?? [];
   const followers = raft.followers;
-  const learners = followers.map(({ peer }) => peer).filter((peer) => !voters.some((voter) => isSame(voter, peer)));
+  const learners = followers.map(({ peer }) => peer).filter((peer) => !voters.some((voter) => isSameReplica(voter, peer)));
   const member = (replica: Voter, voter: boolean): pb.QuorumMember => {
     const handshake = handshakes.get(replica.nodeId);
-    const progress = followers.find(({ peer }) => isSame(peer, replica));
+    const progress = followers.find(({ peer }) => isSameReplica(peer, replica));
     const isSelf = replica.nodeId === self.nodeId;
     const address = isSelf
       ? self.address
@@ -42,6 +44,6 @@ export function membersOf(
   );
 }
 
-function isSame(one: Voter, other: Voter): boolean {
+function isSameReplica(one: Voter, other: Voter): boolean {
   return one.nodeId === other.nodeId && one.directoryId === other.directoryId;
 }

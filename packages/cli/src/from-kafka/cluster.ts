@@ -16,22 +16,22 @@ export function configureCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnsw
   if (needsZookeeper(kafka)) return joinByZookeeper(kafka, zookeeper);
   deriveVoters(kafka, hostName);
   const voters = kafka.list("controller.quorum.voters");
-  const self = voters.find((voter) => voter.startsWith(`${kafka.get("node.id") ?? "1"}@`));
-  const joins = kafka.get("controller.quorum.bootstrap.servers") !== undefined;
-  if (voters.length === 0 && !joins) return null;
-  const isAlone = voters.length === 1 && self !== undefined && kafka.get("process.roles") !== "controller";
-  const port = Number(self?.slice(self.lastIndexOf(":") + 1));
+  const ownVoter = voters.find((voter) => voter.startsWith(`${kafka.get("node.id") ?? "1"}@`));
+  const joinsExistingQuorum = kafka.get("controller.quorum.bootstrap.servers") !== undefined;
+  if (voters.length === 0 && !joinsExistingQuorum) return null;
+  const isAlone = voters.length === 1 && ownVoter !== undefined && kafka.get("process.roles") !== "controller";
+  const port = Number(ownVoter?.slice(ownVoter.lastIndexOf(":") + 1));
   // The listener for other nodes has no password authentication. If the Kafka settings are secured, a single node therefore binds it to loopback.
   if (isAlone && (securedInternalListener(kafka) !== null || allClientsNeedSasl(kafka)))
     kafka.setOwn("OTTLA_NODE_LISTENERS", `127.0.0.1:${port}`);
   if (!isAlone) throwIfNodesUnsecured(kafka);
-  if (self !== undefined) return port;
+  if (ownVoter !== undefined) return port;
   kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
   return NODE_PORT;
 }
 
-/** Turns `controller.quorum.bootstrap.servers` of a Kafka 4 controller into `controller.quorum.voters`. In Ottla that list is only for nodes that join an
- * existing quorum.
+/** Turns `controller.quorum.bootstrap.servers` of a Kafka 4 controller into `controller.quorum.voters`. In Ottla, bootstrap servers are only for
+ * nodes that join an existing quorum.
  * @throws UsageError if the ids of the controllers are not known */
 function deriveVoters(kafka: KafkaVariables, hostName: string): void {
   const servers = kafka.list("controller.quorum.bootstrap.servers");

@@ -18,10 +18,11 @@ export interface FetchingOptions {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
   readonly memberId: string;
-  /** Sends acknowledgements to the brokers. */
+  /** Sends acknowledgements (the outcomes of processing records) to the brokers, and tells them when this member leaves. */
   readonly outcomes: Acknowledger;
   /** How many more records the consumer can accept now. */
   readonly room: () => number;
+  /** Receives fetched records. The broker has locked them for this member for `lockMs`. */
   readonly onRecords: (records: readonly HeldRecord[], lockMs: number) => void;
 }
 
@@ -102,6 +103,7 @@ export class ShareFetcher {
     this.nodes.add(node);
     try {
       const timeoutMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
+      // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
       const limits = { node, timeoutMs, attemptMs: timeoutMs, suspectAfterMs: timeoutMs, once: true };
       const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
       const isRefused = await this.#handleResponse(node, partitions, answer);
@@ -140,8 +142,8 @@ export class ShareFetcher {
           );
         continue;
       }
-      const at = requested.find((each) => each.topicId === topicId && each.partition === fetched.partition);
-      if (at) records.push(...(await readRecords(this.#options, { at, node }, fetched, deliveryLimit)));
+      const source = requested.find((each) => each.topicId === topicId && each.partition === fetched.partition);
+      if (source) records.push(...(await readRecords(this.#options, { at: source, node }, fetched, deliveryLimit)));
     }
     if (records.length > 0) onRecords(records, lockMs);
     return isRefused;

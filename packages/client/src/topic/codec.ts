@@ -29,6 +29,7 @@ const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 const text: Codec<string> = {
   name: "string",
+  // `asText` (see `Encode`) passes a string through unchanged. Other values, from untyped callers, go to `textBytes`, which converts or refuses them.
   encode: Object.assign(textBytes, { asText: (value: string) => (typeof value === "string" ? value : textBytes(value)) }),
   decode: readText,
 };

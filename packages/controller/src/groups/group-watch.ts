@@ -22,6 +22,7 @@ export class GroupWatch implements MemberWatch {
   readonly #clock: Clock;
   readonly #config: NodeConfig;
   readonly #state: State;
+  /** `decide` queues a function that writes records to a `Draft`, the log entry that this controller is building. */
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #timeLimits: TimeLimits;
   /** By group: the member ids given to clients that must rejoin with them (KIP-394), each with its deadline. */
@@ -47,6 +48,7 @@ export class GroupWatch implements MemberWatch {
   }
 
   leadershipGained(): void {
+    // A group's `record` is its replicated metadata, such as its phase and generation.
     for (const { record } of this.#state.groups.all()) if (isNew(record)) this.delayFirstGeneration(record);
   }
 
@@ -76,6 +78,7 @@ export class GroupWatch implements MemberWatch {
     return this.#pendingMemberIds.get(group)?.has(memberId) === true;
   }
 
+  /** Starts or restarts the wait for further members of a new group: see {@link QUIET_MS}. */
   delayFirstGeneration({ group, generation }: pb.GroupRecord): void {
     const nowMs = this.#clock.monotonicMs();
     const before = this.#newGroups.get(group);
@@ -129,6 +132,7 @@ export class GroupWatch implements MemberWatch {
     this.#aclsVersion = acls.version;
     for (const { record, members } of this.#state.groups.all()) {
       if (record.type !== pb.GroupType.CONSUMER || members.size === 0) continue;
+      // `reader` is the user whose ACLs limit which topics the member's pattern matches.
       const dependsOnAcls = [...members.values()].some(({ consumer }) => consumer?.reader !== undefined);
       if (!haveTopicsChanged && !dependsOnAcls) continue;
       this.#proposer.decide((draft) => reassignAfterTopicChange(draft, record.group));

@@ -7,7 +7,8 @@ import { segmentName } from "../segment/segment.ts";
 export const damageStatuses = ["damaged", "accepted", "lost"] as const;
 export type DamageStatus = (typeof damageStatuses)[number];
 
-/** A range of offsets whose bytes are damaged or missing. */
+/** A range of offsets whose bytes are damaged or missing: the offsets `from` to `until` (exclusive), at the bytes `startPosition` to `endPosition` of the
+ * segment with the base offset `segmentBase`. */
 export interface DamageRange extends DamagedBytes {
   readonly segmentBase: number;
   readonly status: DamageStatus;

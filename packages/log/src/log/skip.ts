@@ -15,12 +15,15 @@ export async function skip(core: LogCore, { from, until, epochs, accepted }: Gap
   const end = markAtSegmentStart(until);
   const segment = Segment.empty(until, core.settings.indexIntervalBytes);
 
+  // A new version makes running reads retry.
   core.version++;
   core.segments = [...core.segments.filter(({ sizeBytes }) => sizeBytes > 0), segment];
   core.writtenOffset = core.cached.writtenOffset = until;
+  // Drop all batches of this log from the batch cache, and replace the leader epochs from the start of the gap on.
   core.shared.cache.cut(core.cached, 0);
   core.epochs.cut(from);
   for (const { epoch, startOffset } of epochs) if (epoch > core.epochs.last) core.epochs.begin(epoch, startOffset);
+  // The gap is a damaged range without bytes. If an operator has accepted the loss, reads skip the range; otherwise they fail.
   core.damage = [
     ...core.damage,
     { from, until, segmentBase: from, startPosition: 0, endPosition: 0, status: accepted ? "accepted" : "lost" },
@@ -28,6 +31,7 @@ export async function skip(core: LogCore, { from, until, epochs, accepted }: Gap
   core.durable = end;
   core.notifyProgress();
 
+  // Save the log's state, which includes the gap, and then the new durable mark.
   await core.saveState();
   await core.shared.marks.set(core.name, end);
   return end;

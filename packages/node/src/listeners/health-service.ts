@@ -17,6 +17,7 @@ interface Watcher {
 /** gRPC's standard health service: SERVING exactly while `/readyz` answers 200, for the server ("") and for each of its services.
  * @see https://github.com/grpc/grpc/blob/master/doc/health-checking.md */
 export class HealthService {
+  /** The two gRPC methods. `forProbes` makes a listener accept their calls even when it has reached its limit of sessions. */
   readonly services: readonly Service[] = [
     { name: `${NAME}/Check`, forProbes: true, accept: (session) => this.#accept(session, (service) => this.#check(session, service)) },
     { name: `${NAME}/Watch`, forProbes: true, accept: (session) => this.#accept(session, (service) => this.#watch(session, service)) },
@@ -29,11 +30,11 @@ export class HealthService {
   #timer: Timer | null = null;
   #closed = false;
 
-  /** @param streams gRPC names such as `ottla.v1.Client/Produce`. Clients can ask for the health of their services. */
-  constructor(clock: Clock, streams: readonly string[], isReady: () => boolean) {
+  /** @param methods the node's gRPC methods, such as `ottla.v1.Client/Produce`. Clients can ask for the health of the service named before the slash. */
+  constructor(clock: Clock, methods: readonly string[], isReady: () => boolean) {
     this.#clock = clock;
     this.#isReady = isReady;
-    this.#knownServices = new Set(["", NAME, ...streams.map((stream) => stream.slice(0, stream.indexOf("/")))]);
+    this.#knownServices = new Set(["", NAME, ...methods.map((method) => method.slice(0, method.indexOf("/")))]);
   }
 
   /** Sends watchers NOT_SERVING and ends their calls, which would delay the listener's close. */
@@ -43,6 +44,8 @@ export class HealthService {
     for (const session of this.#sessions) session.close();
   }
 
+  /** Accepts a call, reads its request, and passes the requested service name to `answer`.
+   * @returns the attributes (response headers) for the caller: none */
   #accept(session: Session, answer: (service: string) => void): Attributes {
     this.#sessions.add(session);
     void session.closed.then(() => {

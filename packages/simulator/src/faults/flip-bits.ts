@@ -3,10 +3,11 @@ import { DATA } from "../machine/machine.ts";
 
 interface StoredData {
   readonly files: { readonly path: string; readonly size: number }[];
+  /** The directories of simulated LevelDB stores. */
   readonly stores: string[];
 }
 
-/** Flips a few bits in one or two non-empty files or stores. */
+/** Flips one or two random bits under `DATA`, the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store. */
 export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom): Promise<void> {
   if (!(await disk.exists(DATA))) return;
   const found: StoredData = { files: [], stores: [] };
@@ -14,9 +15,9 @@ export async function flipBits({ disk, stores }: MemoryHost, random: SeededRando
   for (let count = 1 + random.below(2); count > 0; count -= 1) {
     const store = found.stores[random.below(Math.max(1, found.stores.length))];
     if (store !== undefined && random.below(4) === 0) {
-      const sizes = stores.sizes(store);
-      const index = random.below(Math.max(1, sizes.length));
-      const size = sizes[index] ?? 0;
+      const valueSizes = stores.sizes(store);
+      const index = random.below(Math.max(1, valueSizes.length));
+      const size = valueSizes[index] ?? 0;
       if (size > 0) stores.flipBit(store, index, random.below(size));
       continue;
     }

@@ -5,7 +5,8 @@ import type { WindowedTable } from "../program/table.ts";
 import type { StepTime } from "../state/step-time.ts";
 import type { Store } from "../state/store.ts";
 
-/** The keys of a step's progress markers: the start of the first window whose result was not emitted yet, and of the first window that was not deleted yet. */
+/** The store keys of a step's two progress markers: the start of the first window whose result was not emitted yet, and the start of the first window that
+ * was not deleted yet. The two strings are stored, so they must not change. */
 export const [EMITTED_UNTIL, DELETED_UNTIL] = ["told", "forgotten"];
 
 /** The minimum time for which windows are kept for a joined table whose stream time lags behind. */
@@ -30,11 +31,12 @@ export interface WindowTimes {
 
 /** Manages the windows of one task and their results. As stream time advances, windows close, and after the retention time they are deleted. */
 export class OpenWindows<A, K> {
+  /** The stream time of this step (processor). It also stores the progress markers: see `doneUntil` and `setDone`. */
   readonly time: StepTime;
   readonly #times: WindowTimes;
   readonly #context: StepContext;
   readonly #results: Store<A, Windowed<K>>;
-  /** The stream times of the joined tables that look up these results. */
+  /** Identifies the stream times of the joined tables that look up these results. */
   readonly #neededBy: WindowedTable["neededBy"];
 
   constructor(
@@ -81,6 +83,7 @@ export class OpenWindows<A, K> {
     if (onClose)
       await this.#forEachNew(EMITTED_UNTIL, openFrom, (key, after) => {
         const record = { key, value: { before: null, after }, timestamp: includesEnd ? key.end : key.end - 1, headers: [] };
+        // If a later step fails on this result, `attempt` undoes the state changes and output that the result has caused.
         this.#context.attempt(() => this.#context.forward(record));
       });
     return await this.#forEachNew(DELETED_UNTIL, this.#keepFrom(), (key) => this.#results.set(key, null));
@@ -90,9 +93,10 @@ export class OpenWindows<A, K> {
    * before they are deleted here. */
   #keepFrom(): number {
     const { retentionMs } = this.#times;
-    const others = this.#context.otherTimes(this.#neededBy);
-    for (const other of others) other.observe(this.time.now - Math.max(retentionMs, MIN_WAIT_MS));
-    return Math.min(this.openFrom - retentionMs, ...others.map((other) => other.doneUntil(EMITTED_UNTIL)));
+    const joinedTimes = this.#context.otherTimes(this.#neededBy);
+    // `observe` advances a stream time as a record with this timestamp would.
+    for (const joined of joinedTimes) joined.observe(this.time.now - Math.max(retentionMs, MIN_WAIT_MS));
+    return Math.min(this.openFrom - retentionMs, ...joinedTimes.map((joined) => joined.doneUntil(EMITTED_UNTIL)));
   }
 
   /** Calls `each` for the windows that begin before `until` and that no earlier call has visited. The progress is stored under the key `marker`. */
@@ -101,6 +105,7 @@ export class OpenWindows<A, K> {
     const from = this.time.doneUntil(marker);
     const end = Math.ceil(until / everyMs) * everyMs;
     if (end <= from) return [from, from];
+    // The keys in the store begin with the start of their window, which `startBytes` encodes.
     for await (const [key, result] of this.#results.scan(startBytes(from), startBytes(end))) each(key, result);
     this.time.setDone(marker, end);
     return [from, end];

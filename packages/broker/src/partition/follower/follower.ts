@@ -14,7 +14,10 @@ import { Retry } from "./retry.ts";
  * - changing log: its log is being truncated or reset; afterwards it attaches again. */
 type Stage = "detached" | "attaching" | "attached" | "changing log";
 
-/** The follower role of a replica, for one leader and one leader epoch. Everything that the leader sends for this partition is handled here, in order. */
+/** The follower role of a replica, for one leader and one leader epoch. Everything that the leader sends for this partition is handled here, in order.
+ *
+ * `replica.environment.peers` holds this broker's sessions with other brokers, and sends this follower's messages. `replica.producers` is the state of the
+ * idempotent producers, derived from the log. Its `matchesLog` is false during a truncation, and from a failure of the log until the log is reopened. */
 export class Follower {
   readonly replica: Replica;
   readonly leader: number;
@@ -31,12 +34,15 @@ export class Follower {
   #reportedRefusal = false;
   /** The producers' state that the leader has sent ahead of its response to the attach request. */
   #snapshot: ProducersAt | null = null;
+  /** Reassembles a batch that arrives in several frames. */
   readonly #chunks = new Chunks();
   readonly #logStart: LogStart;
   readonly #committed: CommittedByLeader;
+  /** The partition's metadata from the controllers: its leader, leader epoch and ISR. */
   #record: pb.PartitionRecord;
   /** The current truncation or reset of the log, during which nothing may be appended. */
   #logChange: Promise<void> = Promise.resolve();
+  /** Schedules the next attach request after a failure, with backoff. */
   readonly #retry: Retry;
   readonly #onFailed: () => void;
 
@@ -86,7 +92,7 @@ export class Follower {
     this.update(this.#record, mayRefetch);
   }
 
-  /** Applies a new partition record with the same leader epoch.
+  /** Applies new partition metadata with the same leader epoch.
    * @param mayRefetch whether the replica is in neither the ISR nor the ELR: if its log is damaged, everything from the damage on is then fetched again */
   update(record: pb.PartitionRecord, mayRefetch: boolean): void {
     const wasInSync = this.inSync;
@@ -98,6 +104,7 @@ export class Follower {
     this.#attachAgainIfDamaged();
   }
 
+  /** Stops following the leader for good. */
   end(): void {
     this.#ended = true;
     this.#snapshot = null;
@@ -106,7 +113,7 @@ export class Follower {
     this.replica.environment.peers.stopFollowing(this);
   }
 
-  /** The attach request to the leader; null while it cannot be sent. */
+  /** Builds the attach request to the leader and, unless the log has failed, enters the stage "attaching". Null while the request cannot be sent. */
   attachRequest(brokerEpoch: number): pb.AttachPartition | null {
     const { log, producers } = this.replica;
     if (this.#ended || this.#stage === "changing log" || (!producers.matchesLog && log.failure === null)) return null;
@@ -201,7 +208,7 @@ export class Follower {
     this.#changeLog(() => truncateLog(this.replica, offset, this));
   }
 
-  /** Appends the leader's batches at the log end, byte for byte (invariant P5).
+  /** Appends the leader's batches at the log end, byte for byte (invariant P5 in docs/invariants.md).
    * @throws ProtocolError CORRUPT_MESSAGE for bytes that cannot be a part of the leader's log */
   append(part: pb.DataPart, bytes: Uint8Array, nowMs: number): void {
     if (this.#stage !== "attached") return;
@@ -261,6 +268,7 @@ export class Follower {
     return freeSpace.full ? `the disk is full: ${freeSpace.freeBytes} bytes are free at ${path}` : null;
   }
 
+  /** Describes this replica's log for the leader, and remembers whether the report says that writes are refused. */
   #report(): pb.ReplicaProgress {
     const { log, index: partition, settings } = this.replica;
     this.#reportedRefusal = this.replica.refusesWrites;
@@ -314,6 +322,7 @@ export class Follower {
     if (!this.#ended) this.replica.environment.peers.attachAgain(this);
   }
 
+  /** Runs a job that truncates or resets the log, or skips a gap in it. Attaches again afterwards. */
   #changeLog(job: () => Promise<void>): void {
     this.#stage = "changing log";
     this.#chunks.drop();

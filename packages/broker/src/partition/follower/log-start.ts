@@ -28,6 +28,7 @@ export class LogStart {
     try {
       for (;;) {
         const offset = Math.min(this.#leaderStart, this.#replica.highWatermark, log.endOffset);
+        // `matchesLog` is false while the log is being truncated or has failed: the producers' state must not be saved then.
         if (offset <= log.startOffset || !this.#mayDelete() || !producers.matchesLog) return;
         await producers.save();
         if (!this.#mayDelete()) return;

@@ -29,7 +29,7 @@ export interface ProducerState {
 }
 
 export interface EndedTransaction {
-  /** The transaction's number within the producer's epoch; 0 if the epoch was bumped when the transaction ended. */
+  /** The transaction's number: a producer's transactions count from 1 within each of its epochs. 0 if the epoch was bumped when the transaction ended. */
   readonly number: number;
   /** The offset of the control batch that ended it. */
   readonly offset: number;
@@ -81,6 +81,7 @@ export class Producers {
     return earlier;
   }
 
+  /** Sets the state of a producer, for example from a snapshot. */
   restore(producerId: number, state: ProducerState): void {
     this.#states.set(producerId, state);
   }
@@ -93,8 +94,8 @@ export class Producers {
 
   /** Decides whether a batch comes next in its producer's sequence.
    * @returns the original batch if this one is a duplicate, else null
-   * @param refusedBefore finds an earlier batch of the producer that was refused. It matters when the producer has no state here and the partition is
-   * empty or the batch transactional: see {@link RefusedBatches}
+   * @param refusedBefore finds an earlier batch of the producer that this broker has refused. A later batch must not overtake it, or every retry of the
+   * refused one would be out of order. It is called only for a producer without state here, and only if the partition is empty or the batch transactional
    * @throws ProtocolError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER
    * @see KIP-98, KIP-360 and KAFKA-15591 for a producer without state */
   check(header: BatchHeader, logEndOffset: number, refusedBefore: RefusedBefore): ProducedBatch | null {
@@ -102,7 +103,8 @@ export class Producers {
     if (producerId < 0) return null;
     const state = this.#states.get(producerId);
     if (state === undefined) {
-      // Any sequence is accepted: if the topic was deleted and created again, a running producer continues in the middle of its sequence.
+      // Any sequence is accepted, unless an earlier batch was refused: if the topic was deleted and created again, a running producer continues in the
+      // middle of its sequence.
       const refused = logEndOffset > 0 && !header.isTransactional ? null : refusedBefore(header);
       if (refused === null) return null;
       throw outOfOrder(header, "after its first batch for this partition was refused", refused.baseSequence);
@@ -133,6 +135,7 @@ export class Producers {
     if (!isTransactional || (state !== undefined && producerEpoch < state.epoch)) return false;
     if (state?.epoch !== producerEpoch) return true;
     if (state.batches.some((batch) => batch.baseSequence === baseSequence && batch.lastSequence === lastSequence)) return false;
+    // `openSince` is the first offset of the producer's open transaction, or -1 if it has none.
     return this.transactions.openSince(producerId) === -1;
   }
 
@@ -172,6 +175,7 @@ export class Producers {
 
   /** The open transactions that began below an offset. */
   openBefore(offset: number): OpenTransaction[] {
+    // `undecided` also lists transactions that have ended recently. Only those with an `endOffset` of -1 are open.
     return this.transactions.undecided.flatMap(({ producerId, firstOffset, endOffset }) => {
       const state = this.#states.get(producerId);
       if (endOffset !== -1 || firstOffset >= offset || state === undefined) return [];

@@ -37,6 +37,7 @@ export async function listGroups(cluster: Cluster, limits: CallLimits): Promise<
 /** @throws AdminError GROUP_ID_NOT_FOUND; ProtocolError UNSUPPORTED_VERSION from an older broker */
 export async function describeGroups(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<GroupDescription[]> {
   const wanted = [...new Set(groups)];
+  // `olderBrokerCannot` turns the refusal of a broker that does not know this call into UNSUPPORTED_VERSION.
   const answer = await cluster
     .call("describeGroups", { case: "describeGroups", value: { groups: wanted } }, limits)
     .catch(olderBrokerCannot("describe groups"));

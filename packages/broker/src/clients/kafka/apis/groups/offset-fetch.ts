@@ -11,6 +11,7 @@ import { EARLIEST } from "./offset-commit.ts";
 import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
+/** The first versions of OffsetFetch that can name several groups, and that have an error code for a whole group. */
 const FIRST_WITH_SEVERAL_GROUPS = 8;
 const FIRST_WITH_GROUP_ERROR = 2;
 
@@ -76,6 +77,7 @@ class OffsetFetchAnswers {
 
   async fetch(group: RequestedGroup): Promise<GroupOffsets> {
     try {
+      // `needs` lists the ACL permissions that each operation requires. `parts` are the broker's components, such as its metadata image and access control.
       requireRight(this.#broker.parts, this.#context, needs.fetchOffsets, "group", group.groupId);
       if (group.topics === null) return { topics: await this.#allOffsets(group), errorCode: 0 };
       return { topics: await this.#requestedOffsets(group, group.topics), errorCode: 0 };
@@ -124,6 +126,7 @@ class OffsetFetchAnswers {
     // A number is a placeholder for an offset to look up: it is the index in `toFetch`, and in the response of the controllers.
     const answers = topics.map((named) => {
       const topic = findTopic(parts, this.#version, named);
+      // The authorization error for this topic, or null.
       const refusal = topicRefusal(parts, this.#context, needs.fetchOffsets, topic, named);
       // Only an unknown topic id is an error. An unknown name or partition is answered as "nothing committed".
       const unknown = topic === undefined && unknownTopicError(this.#version, topic) === "UNKNOWN_TOPIC_ID";
@@ -131,6 +134,7 @@ class OffsetFetchAnswers {
         if (refusal !== null) return noOffset(partition, this.#code(refusal.error));
         if (unknown) return noOffset(partition, this.#code("UNKNOWN_TOPIC_ID"));
         if (topic?.partitions[partition] === undefined) return noOffset(partition);
+        // `add` returns false for a partition that the request has named before.
         if (!seen.add(topic.name, partition)) return noOffset(partition, this.#code("INVALID_REQUEST"));
         return toFetch.push({ topicId: topic.idBytes, partition }) - 1;
       });
@@ -146,6 +150,7 @@ class OffsetFetchAnswers {
     }));
   }
 
+  /** Converts an offset from the controllers into an entry of the response. `pending` means that an open transaction may replace the offset. */
   #committed({ partition, offset, leaderEpoch, metadata, pending }: pb.FetchedOffset): Partition {
     if (pending && this.#onlyStable) return noOffset(partition, this.#code("UNSTABLE_OFFSET_COMMIT"));
     // OffsetCommit stores a commit of offset -2 (EARLIEST) as offset 0 with -2 as the leader epoch. This restores what the client committed.
@@ -159,6 +164,7 @@ class OffsetFetchAnswers {
     };
   }
 
+  /** Counts the error in the metrics, and returns its code for this version of the API. */
   #code(error: ErrorName): number {
     return countedCode(this.#broker.metrics, "OffsetFetch", this.#version, error);
   }

@@ -24,6 +24,7 @@ async function handle(
   broker: KafkaParts,
   { version, context, body }: KafkaRequest<kafka.CreateTopicsRequest>,
 ): Promise<kafka.CreateTopicsResponse> {
+  // Closes the connection if the request names too many topics. Each topic counts as one item: `() => []` lists no items within it.
   checkItemCount("CreateTopics", body.topics, () => [], TOPICS_MAX);
   const responseErrors = new ResponseErrors(broker, kafka.apis.createTopics, version);
   const repeated = duplicates(body.topics.map(({ name }) => name));
@@ -87,6 +88,7 @@ function topicResultOf(
   const outcome = responseErrors.fromResult(created);
   if (created.errorCode !== 0) return outcome;
   const topicId = topicIdOf(created);
+  // `needs` lists the ACL permissions that each operation requires. `mayList` checks them without logging a denial.
   if (!mayList(parts, context, needs.describeConfigs, "topic", created.name))
     return { ...outcome, topicId, topicConfigErrorCode: errors.TOPIC_AUTHORIZATION_FAILED.code, configs: null };
   const topicOverrides = new Map(requested?.configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
