@@ -25,6 +25,7 @@ export async function callByName(
   // The broker enforces the timeout in the request. This longer deadline covers a broker that has died.
   const limit = deadline(clock, DEFAULT_TIMEOUT_MS + 5000, name, signal);
   try {
+    // Attributes are the headers of the session. "1-1" is the range of protocol versions that the gateway speaks: from 1 to 1.
     const attributes = { "ottla-protocol": "1-1", ...(node === null ? {} : { "ottla-node-id": String(node) }) };
     // The network ignores this address. It finds the broker by `ottla-node-id`, and without that attribute uses the local broker.
     const address = { host: "localhost", port: 9093 };

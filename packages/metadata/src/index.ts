@@ -1,18 +1,31 @@
+// The cluster's metadata, as brokers and controllers hold it in memory, and the authorization rules that use it.
+
 export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest } from "./access/acls.ts";
+// The permissions and the quota that each operation needs.
 export { type Needs, needs } from "./access/needs.ts";
+// Whether at least one principal may change the ACLs.
 export { hasAdministrator } from "./access/administrator.ts";
+// Authorization: `decide` for one resource, `decideAny` for at least one resource of a type.
 export { accessPolicy, decide, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";
+// The one ACL that a fully specified filter can match.
 export { exactAcl } from "./access/filter.ts";
+// The hosts and IP addresses in ACLs.
 export { isHost, parseAddress } from "./access/hosts.ts";
 export { Credentials } from "./access/credentials.ts";
 export { quotaKey, type QuotaLimit, Quotas } from "./access/quotas.ts";
 export { ClusterImage } from "./cluster-image.ts";
+// A fact is a metadata record that sets a value under a key; the latest facts make up the current state. `ClusterTables` indexes them for lookups, and
+// `clusterFacts` says how each kind of record is applied to those tables.
 export { clusterFacts, ClusterTables, isClusterRecord } from "./cluster-tables.ts";
+// Whether a broker may be in the ISR and lead partitions.
 export { isActive } from "./facts/brokers.ts";
 export { groupConfigRecord } from "./facts/configs.ts";
+// `Facts` holds all facts by key, and a `FactRow` handles one kind of fact. `put` sets or removes an entry of a map; `sortable` formats a number for a key.
 export { type Change, type Fact, type FactChange, type FactKey, type FactRow, type FactRows, Facts, put, sortable } from "./facts/facts.ts";
 export type { Topic } from "./facts/topics.ts";
 export type { ImageChange } from "./image-change.ts";
+// Each `LEVEL_OF_…` is the level of metadata.version that introduces a feature. `LEVEL_OF_ACCESS` brings credentials, ACLs and quotas, `LEVEL_OF_TASKS` the
+// assignor for stream processing, and `LEVEL_OF_MANY_GROUPS` the batching of a group's offsets and of heartbeats.
 export {
   LEVEL_OF_ACCESS,
   LEVEL_OF_CONSUMER_GROUPS,
@@ -25,5 +38,6 @@ export {
   metadataVersions,
   type MetadataVersions,
 } from "./metadata-version.ts";
+// The delivery state of a share group's records is stored in blocks of this many offsets.
 export { OFFSETS_PER_SHARE_BLOCK } from "./share-blocks.ts";
 export { majority, minInSync, replicationFactor } from "./min-in-sync.ts";

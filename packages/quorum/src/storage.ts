@@ -14,6 +14,7 @@ export interface Storage {
 }
 
 /** Opens the log and the vote file and checks that they belong together. Closes both when they do not.
+ * @param on `progress` is called when more of the log is on disk or the log has failed, and `fatal` when the node must stop
  * @throws DamagedControllerError when a part is missing or damaged */
 export async function openStorage(options: QuorumOptions, on: { progress(): void; fatal(error: Error): void }): Promise<Storage> {
   const { host, directory, logger } = options;
@@ -24,10 +25,10 @@ export async function openStorage(options: QuorumOptions, on: { progress(): void
   ]);
   if (log.status === "fulfilled" && votes.status === "fulfilled") {
     try {
-      await finishInstall(options, log.value);
+      await finishSnapshotInstall(options, log.value);
       requireComplete(options, log.value, votes.value !== null, path);
       const voteFile = votes.value ?? (await VoteFile.create(host.disk, directory, path));
-      const raft = restore(options, log.value, voteFile);
+      const raft = restoreRaft(options, log.value, voteFile);
       requireSameDirectoryId(options, raft.voters?.voters ?? [], voteFile);
       return { log: log.value, votes: voteFile, raft };
     } catch (error) {
@@ -71,8 +72,9 @@ function requireSameDirectoryId(
   );
 }
 
-/** Finishes the installation of a snapshot from the leader, by dropping the log entries that it replaces. */
-async function finishInstall({ restored: { installed, applied } }: QuorumOptions, log: EntryLog): Promise<void> {
+/** Finishes the installation of a snapshot from the leader, by dropping the log entries that it replaces.
+ * `installed` says whether the restored checkpoint is such a snapshot, and `applied` is the last entry that the checkpoint includes. */
+async function finishSnapshotInstall({ restored: { installed, applied } }: QuorumOptions, log: EntryLog): Promise<void> {
   if (!installed || log.firstIndex === applied.index + 1) return;
   const logHasSnapshotIndex = log.firstIndex <= applied.index && applied.index <= log.lastIndex;
   // A log that has the snapshot's last entry with the same term agrees with the snapshot, and is kept (Raft §7).
@@ -81,7 +83,7 @@ async function finishInstall({ restored: { installed, applied } }: QuorumOptions
   if (log.firstIndex <= applied.index + 1) await log.resetTo(applied.index);
 }
 
-function restore(options: QuorumOptions, log: EntryLog, votes: VoteFile): Raft {
+function restoreRaft(options: QuorumOptions, log: EntryLog, votes: VoteFile): Raft {
   const { nodeId, directoryId, host } = options;
   const { applied, voters } = options.restored;
   const { firstIndex, lastIndex, terms } = log;
@@ -90,6 +92,7 @@ function restore(options: QuorumOptions, log: EntryLog, votes: VoteFile): Raft {
     ...checkpointVoterSets,
     ...log.voterSets.filter(({ index }) => checkpointVoterSets.length === 0 || index > applied.index),
   ];
+  // The index and term of the entry before the log's first one; null if the checkpoint does not end exactly there.
   const base = firstIndex === applied.index + 1 ? applied : null;
   const restored = { ...votes.restored, firstIndex, lastIndex, base, voterSets, terms, commitIndex: applied.index };
   return new Raft({ self: { nodeId, directoryId }, limits: limitsOf(options), random: host.random, restored });
@@ -101,6 +104,6 @@ function limitsOf({ heartbeatIntervalMs, electionTimeoutMs }: QuorumOptions): Li
     electionTicks: Math.max(1, Math.round(electionTimeoutMs / TICK_MS)),
     maxMessageBytes: 1 << 20,
     maxInFlightBytes: 4 << 20,
-    tailBytes: 4 << 20,
+    tailBytes: 4 << 20, // how much of the log stays in memory for followers once it is on disk
   };
 }

@@ -8,10 +8,10 @@ import type { Figure } from "./measurements/liveness.ts";
 import type { Supervisor } from "./supervisor.ts";
 import type { Trace } from "./trace.ts";
 
-/** The virtual time in which all replicas must be in sync after all faults have ended (L11, L9 of docs/invariants.md). */
+/** The virtual time in which all replicas must be in sync after all faults have ended (the liveness targets L11 and L9 of docs/invariants.md). */
 export const HEALED_WITHIN_MS = 30_000;
-/** After this time the operator forces an unclean election in partitions whose latest records only a lost node has. The controllers themselves wait 10 s for
- * replicas that are more complete. */
+/** After this time the simulated operator forces an unclean election in partitions whose latest records only a lost node has. The controllers themselves
+ * wait 10 s for replicas that are more complete. */
 const UNCLEAN_ELECTION_AFTER_MS = 12_000;
 
 export interface HealingContext {
@@ -19,7 +19,9 @@ export interface HealingContext {
   readonly clock: Clock;
   readonly trace: Trace;
   readonly health: Health;
+  /** The invariant checks. They also track the committed metadata (`decisions`) and each partition's committed records (`committed`). */
   readonly invariants: Invariants;
+  /** Restarts nodes that have exited by themselves. */
   readonly supervisor: Supervisor;
   readonly operator: Operator;
   /** Whether brokers acknowledge records before these are synced. After a power failure, a permanently lost node may then be the only one that
@@ -36,7 +38,7 @@ export class Healing {
   /** When the last fault ended. Any unavailability after that is caused by the cluster itself. */
   healedMs = Number.POSITIVE_INFINITY;
   readonly #context: HealingContext;
-  /** For each log that {@link awaitReaders} still waits for, the offset that a reader has to reach. */
+  /** For each log that {@link awaitReaders} still waits for, the offset that a reader has to reach. A log is named `<topic id>-<partition>`. */
   readonly #unread = new Map<string, number>();
 
   constructor(context: HealingContext) {
@@ -48,12 +50,13 @@ export class Healing {
   async heal(): Promise<void> {
     const { cluster, clock, trace, health, invariants, supervisor, operator, acknowledgesUnsynced } = this.#context;
     const isNodeLost = cluster.remaining.length < cluster.machines.length;
-    const what = isNodeLost ? "a majority is healed" : "all is healed";
-    trace.note(what);
+    const outcome = isNodeLost ? "a majority is healed" : "all is healed";
+    trace.note(outcome);
     this.healedMs = clock.monotonicMs();
     supervisor.faultsEnded = true;
     cluster.heal();
     for (const { nodeId } of cluster.machines) await cluster.start(nodeId);
+    // The spare machine is not one of `machines`. It is started only if it has joined the cluster during the run.
     const { spare } = cluster;
     if (invariants.decisions.brokers.has(spare.nodeId)) await cluster.start(spare.nodeId);
     const electUnclean = (): void => {
@@ -61,17 +64,20 @@ export class Healing {
       void operator.electUnclean();
     };
     const election = isNodeLost && acknowledgesUnsynced ? clock.after(UNCLEAN_ELECTION_AFTER_MS, electUnclean) : null;
+    // "L11" and "healing" are for the message of a violation: the missed target, and the event that the wait follows.
     const ms = await health.until("L11", HEALED_WITHIN_MS, "healing", () => health.recovered);
     election?.cancel();
     trace.note(`all replicas are in sync ${Math.round(ms)} ms after healing`);
-    this.figures.push({ target: `L11 all replicas in sync once ${what}`, limitMs: HEALED_WITHIN_MS, ms });
+    this.figures.push({ target: `L11 all replicas in sync once ${outcome}`, limitMs: HEALED_WITHIN_MS, ms });
   }
 
-  /** Damages a few batches of one partition in every replica while all are in sync. These records are lost, but no others may be. */
+  /** Damages a few batches of one partition in every replica while all are in sync. These records are lost, but no others may be.
+   * @param name the partition, as `<topic name>-<number>` */
   async damage(name: string, random: SeededRandom): Promise<void> {
     const { cluster, trace, health, invariants } = this.#context;
     const log = invariants.logOf(name);
     const committed = invariants.committed.get(log);
+    // `record` is the partition's metadata.
     const replicas = invariants.decisions.partitions.get(log)?.record.replicas ?? [];
     if (!health.healthy || committed === undefined) return;
     const copies = replicas.map((nodeId) => cluster.machine(nodeId).logs.logs.get(log)?.batches ?? []);

@@ -53,10 +53,10 @@ export function testCommand(context: CommandContext): Command {
       const report = (text: string): void =>
         terminal.error(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
       const ended = new AbortController();
-      const faults = runFaults(cluster, { seed, signal: ended.signal, report });
+      const faultCount = runFaults(cluster, { seed, signal: ended.signal, report });
       const code = await runProgram(program ?? "", args, cluster, context).finally(() => ended.abort());
       terminal.error(
-        `${await faults} faults; the same ones again: ottla test --faults --seed ${seed}${brokers === 3 ? "" : ` --brokers ${brokers}`} -- …\n`,
+        `${await faultCount} faults injected; to repeat them: ottla test --faults --seed ${seed}${brokers === 3 ? "" : ` --brokers ${brokers}`} -- …\n`,
       );
       throw new ExitWithCode(code);
     });

@@ -10,18 +10,19 @@ export async function brokerApiVersions(args: readonly string[], context: Comman
   const nameOf = new Map(Object.values(kafka.apis).map(({ key, name }) => [key, name]));
   await withCluster(options, context, async (ottla) => {
     const { nodes } = await ottla.admin().describeCluster({ signal: context.signal });
-    const [entry = ""] = options.need("bootstrap-server").split(",");
-    const versions = await kafkaVersions(entry, AbortSignal.any([context.signal, AbortSignal.timeout(5_000)]));
+    // Only the first bootstrap server is asked for its API versions. Its answer is printed for every broker.
+    const [firstServer = ""] = options.need("bootstrap-server").split(",");
+    const versions = await kafkaVersions(firstServer, AbortSignal.any([context.signal, AbortSignal.timeout(5_000)]));
     const lines = versions.map(
       ({ apiKey, minVersion, maxVersion }) =>
         `\t${nameOf.get(apiKey) ?? `UNKNOWN(${apiKey})`}(${apiKey}): ${minVersion} to ${maxVersion} [usable: ${maxVersion}]`,
     );
     for (const { nodeId, endpoints, rack, broker, fenced } of nodes) {
       // The broker's Kafka listener: any endpoint other than Ottla's own three.
-      const at = endpoints.find(({ listener }) => !["GRPC", "HTTP", "NODE"].includes(listener));
-      if (!broker || fenced || at === undefined) continue;
+      const endpoint = endpoints.find(({ listener }) => !["GRPC", "HTTP", "NODE"].includes(listener));
+      if (!broker || fenced || endpoint === undefined) continue;
       await context.terminal.write(
-        `${at.host}:${at.port} (id: ${nodeId} rack: ${rack === "" ? "null" : rack} isFenced: false) -> (\n${lines.join(",\n")}\n)\n`,
+        `${endpoint.host}:${endpoint.port} (id: ${nodeId} rack: ${rack === "" ? "null" : rack} isFenced: false) -> (\n${lines.join(",\n")}\n)\n`,
       );
     }
   });

@@ -16,7 +16,7 @@ export class AutoPartitions {
     this.#signal = signal;
   }
 
-  /** Resolves once the record's partition exists; null if it does already, because a promise for each record would be slow. */
+  /** Resolves once the record's partition exists. Returns null if there is nothing to do, because a promise for each record would be slow. */
   prepare({ partition }: OutgoingRecord): Promise<void> | null {
     return partition === undefined || partition < this.#partitions ? null : this.#extend(partition + 1);
   }
@@ -41,6 +41,7 @@ export class AutoPartitions {
     }
   }
 
+  /** Whether the cluster allows creating topics automatically. */
   async #mayBeCreated(): Promise<boolean> {
     const admin = this.#ottla.admin();
     const { nodes } = await admin.describeCluster({ signal: this.#signal });

@@ -11,6 +11,7 @@ export function fetchRequest(
   maxBytes: number,
   partitions: readonly Partition[],
 ): pb.FetchRequest {
+  // The leader epoch of the record before the fetch offset (Kafka's `lastFetchedEpoch`); undefined if the consumer does not know it.
   const lastEpoch = (partition: Partition): number | undefined => {
     const epoch = partition.epochBefore(partition.fetchOffset);
     return epoch < 0 ? undefined : epoch;
@@ -30,6 +31,7 @@ export function fetchRequest(
       maxBytes: maxPartitionBytes,
       leaderEpoch: cluster.metadata.partition(each.topic.id, each.partition)?.leaderEpoch ?? -1,
       lastEpoch: lastEpoch(each),
+      // If true, the leader must answer itself instead of naming a preferred read replica (KIP-392).
       fromLeader: each.fetchState.readReplica.mustFetchFromLeader(nowMs),
     })),
   };

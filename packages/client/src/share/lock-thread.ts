@@ -9,6 +9,7 @@ export interface MemberInfo {
   readonly memberId: string;
   /** The brokers from which the member has fetched records. */
   readonly nodes: readonly number[];
+  /** How long the lock on a record lasts unless it is renewed. */
   readonly lockMs: number;
 }
 
@@ -18,7 +19,8 @@ export interface LockThreadData {
 }
 
 const BEAT_MS = 250;
-const file = new ThreadFile(import.meta.url, "lock-worker");
+/** The module that the thread runs. */
+const workerFile = new ThreadFile(import.meta.url, "lock-worker");
 
 /** A worker thread that renews the record locks of all share consumers of this process while the main event loop is blocked. Otherwise a callback that
  * computes for a minute would lose its lock, and another member would repeat the work. The thread connects to brokers only once the loop is blocked. */
@@ -29,12 +31,13 @@ class LockThread {
   #timer: Timer | null = null;
   #lastId = 0;
 
-  readonly isAvailable: boolean = file.isAvailable;
+  /** False in a program that has bundled this package without the module of the thread. */
+  readonly isAvailable: boolean = workerFile.isAvailable;
 
   /** Registers a member until {@link delete}, and returns its id. The first member starts the thread. */
   add(clock: Clock): number {
     if (this.#members.size === 0) {
-      this.#worker = file.start({ beats: this.#beats } satisfies LockThreadData);
+      this.#worker = workerFile.start({ beats: this.#beats } satisfies LockThreadData);
       // If the thread fails, locks simply expire while the event loop is blocked, as they do for other clients.
       this.#worker.on("error", () => {});
       this.#beat(clock);

@@ -118,7 +118,7 @@ function samePartitions(one: readonly pb.TopicPartitions[], other: readonly pb.T
         against !== undefined &&
         partitions.length === against.partitions.length &&
         partitions.every((partition, i) => partition === against.partitions[i]) &&
-        // All facts about an existing topic share one copy of its id, so the bytes are rarely compared.
+        // All metadata records about an existing topic share one copy of its id, so the bytes are rarely compared.
         (topicId === against.topicId || uuidFromBytes(topicId) === uuidFromBytes(against.topicId))
       );
     })

@@ -7,13 +7,16 @@ const SERVICE = "test.v1.Test/Stream";
 interface Machines {
   readonly dialling: Network;
   readonly listening: Network;
+  /** The host name of the listening machine. */
   readonly host: string;
   readonly tls?: { readonly listen: ListenTls; readonly dial: DialTls };
 }
 
 /** The tests that every {@link Network} must pass for sessions: two-way streams of frames between a side that dials and a side that accepts.
+ * `send` takes one frame, as a list of parts that are joined. Attributes are the headers that the two sides exchange when a session opens.
  * @param open returns the networks of two machines; the second one listens */
 export function networkContract(name: string, open: () => Machines): void {
+  /** Starts a listener. The result's `dial` opens a session to it; `pair` does so too, and returns both ends: the dialling one, then the accepting one. */
   async function connect(
     options: { accept?: (session: Session) => Attributes; maxFrameBytes?: number; maxSessions?: number } = {},
   ): Promise<{

@@ -23,6 +23,7 @@ export interface CompactableLimits {
   readonly nowMs: number;
 }
 
+/** Finds the part of a log that can be compacted now. As in Kafka, "clean" segments were compacted before, and "dirty" ones were not. */
 export function compactable(core: LogCore, limits: CompactableLimits): Compactable {
   const from = compactedTo(core.compaction);
   const closed = closedSegments(core, limits);
@@ -46,6 +47,7 @@ export function closedSegments(core: LogCore, { upTo, minLagMs, nowMs }: Compact
   const end = segments.findIndex(
     (segment) =>
       segment === active ||
+      // `durable` is the position up to which the log is synced; `segmentBase` is the base offset of the segment with that position.
       segment.endOffset > Math.min(upTo, durable.segmentBase) ||
       (minLagMs > 0 && newestMs(segment) > nowMs - minLagMs) ||
       unreadable.some(({ from, until }) => from < segment.endOffset && until > segment.base),

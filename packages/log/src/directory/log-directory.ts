@@ -78,7 +78,7 @@ export class LogDirectory implements AsyncDisposable {
     return this.#shared.space.withReserve(write);
   }
 
-  /** Saves the id of this start of the node durably, before the node registers with the controllers. See {@link Incarnations}.
+  /** Saves the id of this start of the node (its incarnation id) durably, before the node registers with the controllers. See {@link Incarnations}.
    * @returns the ids of earlier starts. If the last one that the controllers know is missing, the directory is an old copy
    * @throws NewerFormatError */
   beginIncarnation(incarnation: Uuid): Promise<readonly Uuid[]> {

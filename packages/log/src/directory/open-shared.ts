@@ -14,14 +14,17 @@ export interface Shared {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly path: string;
+  /** Collects jobs during a turn of the event loop, and runs them together after it. */
   readonly turn: TurnScheduler;
   readonly files: OpenFiles;
   readonly cache: BatchCache;
   readonly indexes: IndexMemory;
   /** The position up to which each log is synced. */
   readonly marks: MarkFile;
+  /** The saved state of each log: everything except its batches, such as its start offset and its recovery point. */
   readonly states: StateJournal;
   readonly space: FreeSpace;
+  /** Whether an append to a full disk may use the reserve: disk space that `space` sets aside in a file. */
   readonly appendsMayUseReserve: boolean;
   /** Syncs the directory, so that new and renamed logs survive a power failure. Calls during a sync share the next one. */
   syncNames(): Promise<void>;
@@ -29,6 +32,7 @@ export interface Shared {
   fatal(error: Error): void;
 }
 
+/** The memory that the segment indexes of all logs may use together. */
 const INDEX_BYTES = 64 << 20;
 
 /** The names that a log may have. The other files in the directory have a dot in their names and do not match. */
@@ -40,6 +44,7 @@ export interface OpenedShared {
   readonly found: Set<string>;
   /** The directories of removed logs that still have to be deleted. */
   readonly removed: readonly string[];
+  /** Whether {@link Shared.fatal} was called. */
   hasFailed(): boolean;
 }
 

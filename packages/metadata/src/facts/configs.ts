@@ -31,6 +31,7 @@ export class ResourceConfigs {
   }
 }
 
+/** The key under which a setting is kept in the metadata. The leading digit orders the kinds of records: a setting sorts after its broker or topic. */
 export function configKey(resourceType: number, resource: string, name: string): FactKey {
   return `5/config/${resourceType}/${resource}/${name}`;
 }
@@ -39,7 +40,9 @@ export function configKey(resourceType: number, resource: string, name: string):
 export const configFacts: FactRows<ClusterTables, "config"> = {
   config: {
     key: ({ resourceType, resource, name }) => configKey(resourceType, resource, name),
+    // The value to keep under the key; null removes the key.
     next: (_, record) => (record.value === undefined ? null : record),
+    // `after` is the new record, or null if the setting was removed; `value` is then the setting's last record.
     updateTables({ value: record, after }, { topics, brokerConfigs, groupConfigs }) {
       const { resourceType, resource, name } = record;
       const groupSetting = groupSettingOf(record);

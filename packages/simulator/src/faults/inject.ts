@@ -13,6 +13,8 @@ export function inject(fault: Fault, context: FaultContext): Promise<void> {
   return injections[fault.kind](fault, context);
 }
 
+/** How each kind of fault is injected. `node` is the affected node, and `forMs` is how long the fault lasts. A fault that destroys data is skipped unless
+ * `mayLoseData` says that the other nodes have all of that data. `operator` runs admin operations on the cluster, as a human operator would. */
 const injections: Record<FaultKind, Injection> = {
   async kill({ node, forMs }, { cluster, clock }) {
     cluster.machine(node).kill();
@@ -20,6 +22,7 @@ const injections: Record<FaultKind, Injection> = {
     await cluster.start(node);
   },
   async "power loss"({ node, forMs }, { cluster, clock, random }) {
+    // `drawKeepUnsynced` chooses how much of its unsynced data the disk keeps: none, all, or a random part.
     cluster.machine(node).losePower(drawKeepUnsynced(random));
     await delay(clock, forMs);
     await cluster.start(node);
@@ -38,6 +41,7 @@ const injections: Record<FaultKind, Injection> = {
     cluster.links.processFrozen(machine.hostName);
     await delay(clock, forMs);
     machine.thaw();
+    // Updates the simulated network, which stalls all traffic to and from a frozen process.
     cluster.links.apply();
   },
   ...networkFaults,
@@ -67,7 +71,7 @@ const injections: Record<FaultKind, Injection> = {
     const machine = cluster.machine(node);
     if (!machine.running) return;
     const { disk } = machine.host;
-    // "sync" is listed twice, so that it is drawn twice as often.
+    // "sync" is listed twice, so that it is drawn twice as often. "store batch" is a write to a key-value store.
     const operations = ["sync", "write", "sync", "store batch", "syncDirectory"] as const;
     const failing = operations[random.below(operations.length)];
     let hasFailed = false;
@@ -87,6 +91,7 @@ const injections: Record<FaultKind, Injection> = {
     machine.kill();
     machine.damaged = true;
     await delay(clock, forMs);
+    // The callback changes the disk before the node starts.
     await cluster.start(node, (host) => flipBits(host, random));
   },
   async "emptied disk"({ node, forMs }, { cluster, clock, mayLoseData }) {
@@ -127,7 +132,7 @@ const injections: Record<FaultKind, Injection> = {
   "join and drain": ({ forMs }, { operator }) => operator.joinAndDrain(forMs),
 };
 
-/** Removes everything from the disk, as if it were replaced by an empty one. */
+/** Removes the node's data directory, as if the disk were replaced by an empty one. */
 export async function emptyDisk({ disk }: MemoryHost): Promise<void> {
   await disk.removeDirectory(DATA);
   await disk.syncDirectory("/");

@@ -5,7 +5,7 @@ import type { Table, WindowResult } from "../program/table.ts";
 import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
 
 /** Finds entries of a table, as of the last commit.
- * @throws ElsewhereError */
+ * @throws ElsewhereError if the query needs a partition that another process of the program owns, and that process cannot be queried */
 export type Read<V, K> = (query: TableQuery) => AsyncIterable<Entry<V, K>>;
 
 /** A time: milliseconds since the Unix epoch, or a time span before now, such as "-10m". */
@@ -37,11 +37,13 @@ export class TableView<V, K> {
   /** The value of a key as of the last commit; null if there is none.
    * @throws ElsewhereError if another process owns the key and cannot be queried */
   async get(key: K): Promise<V | null> {
+    // A table without windows is queried with an unrestricted time range. `parts.keys` is the codec of the table's keys.
     for await (const [, value] of this.#read({ ...ANY_TIME, key: this.#table.parts.keys.encode(key) })) return value;
     return null;
   }
 
-  /** Yields all entries: those of the whole program if it runs with the option `listen`, otherwise only those in this process.
+  /** Yields all entries: those of the whole program if it runs with the option `listen`, which lets its processes query each other;
+   * otherwise only those in this process.
    * @throws ElsewhereError if another process cannot be queried */
   async *all(): AsyncGenerator<readonly [key: K, value: V]> {
     yield* this.#read({ ...ANY_TIME, key: null });
@@ -65,6 +67,7 @@ export class WindowView<V, K> {
    * @throws ElsewhereError if another process owns the key and cannot be queried */
   async get(key: K, { from = "-1h", to = this.#nowMs() }: { readonly from?: When; readonly to?: When } = {}): Promise<WindowResult<V>[]> {
     const results: WindowResult<V>[] = [];
+    // `parts.groupKeys` is the codec of the keys without their windows.
     const query = { key: this.#table.parts.groupKeys?.encode(key) ?? null, ...this.#times(from, to) };
     for await (const [{ start, end }, value] of this.#read(query)) results.push({ start, end, value });
     return results;

@@ -2,9 +2,10 @@ import { type Admin, type CallOptions, type CreatedTopic, OptionError, type Topi
 import type { Plan, Stage } from "../program/plan.ts";
 import { LostTopicError, MissingTopicError } from "./errors.ts";
 
-/** The topics of a running program. The full name of an internal topic is prefixed with the program's id; the names in {@link Plan.topicNames} are not. */
+/** The topics of a running stream-processing program. Internal topics are those that it creates to repartition records.
+ * The full name of an internal topic is prefixed with the program's id; the names in {@link Plan.topicNames} are not. */
 export interface Layout {
-  /** All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. */
+  /** All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. `name` is the name without the prefix. */
   readonly inputs: ReadonlyMap<
     string,
     { readonly stage: Stage; readonly name: string; readonly partitions: number; readonly isInternal: boolean }
@@ -31,8 +32,8 @@ export const TOMBSTONE_RETENTION_MS = 7 * 86_400_000;
 /** Output keeps the timestamps of the input. Internal topics and changelogs must accept any timestamp that the input topic accepted, even if a broker's clock
  * is behind. */
 const anyTimestamp = { "message.timestamp.type": "CreateTime", "message.timestamp.after.max.ms": "9223372036854775807" };
-/** Internal topics have unlimited retention, whatever the cluster's defaults: their records may have old timestamps, and `Purge` deletes them once they are
- * processed. */
+/** Internal topics have unlimited retention, whatever the cluster's defaults: their records may have old timestamps, and the program itself deletes them
+ * once they are processed (see `Purge`). */
 const internalTopicConfigs = {
   "cleanup.policy": "delete",
   "retention.ms": "-1",
@@ -46,6 +47,7 @@ const changelogConfigs = {
 };
 
 /** Checks the topics that a program reads, and creates its internal topics and changelogs.
+ * @param id the id of the program
  * @throws OptionError if a topic is missing, or does not have as many partitions as the program needs */
 export async function prepareTopics(admin: Admin, { stages, topicNames, globalTables }: Plan, id: string): Promise<Layout> {
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
@@ -136,7 +138,8 @@ async function createOwnTopics(admin: Admin, topics: readonly OwnTopic[]): Promi
 }
 
 /** Finds an internal topic or changelog that was deleted, or deleted and created again.
- * @returns null if there is none */
+ * @param id the id of the program
+ * @returns the error that names the topic; null if there is no such topic */
 export async function findLostTopic(admin: Admin, { ownTopics }: Layout, id: string, options: CallOptions): Promise<LostTopicError | null> {
   const present = new Map((await admin.describeTopics(undefined, options)).map((topic) => [topic.name, topic.id]));
   for (const [name, topicId] of ownTopics) if (present.get(name) !== topicId) return new LostTopicError(name, id);

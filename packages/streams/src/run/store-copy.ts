@@ -6,6 +6,7 @@ import { type Changelog, TOMBSTONE_RETENTION_MS } from "./layout.ts";
 
 interface StoreCopyOptions {
   readonly clock: Clock;
+  /** The local copies of all stores of this process. */
   readonly state: State;
   readonly part: StorePartition;
   readonly changelog: Changelog;
@@ -49,6 +50,7 @@ export class StoreCopy {
     if (localPosition !== null && !isUsable) await this.#state.clear(this.part);
     this.offset = isUsable ? localPosition.offset : 0;
     this.end = end;
+    // Only announces that the empty partition will be restored up to `end`. The records follow through `applyRecords`.
     if (!isUsable) await this.#state.restoreFrom(this.part, this.#positionAt(0), end);
   }
 

@@ -6,6 +6,7 @@ type AnyTable = GlobalTable<unknown, unknown>;
 type ReadRecord = Pick<ConsumerRecord, "partition" | "offset" | "key" | "value">;
 
 interface TableValues {
+  /** By the bytes of the encoded key, as a latin1 string. `textOf` makes that string from bytes, and `encodedText` from a key and its codec. */
   readonly values: Map<string, unknown>;
   /** The next offset to read for the table, by partition. */
   readonly positions: Map<number, number>;
@@ -32,7 +33,7 @@ export class GlobalValues {
     else this.#stateOf(table).values.set(textOf(key), table.topic.value.decode(value));
   }
 
-  /** Applies a record that was read for a table. */
+  /** Applies a record that the table's own consumer has read. */
   read(table: AnyTable, { partition, offset, key, value }: ReadRecord): void {
     const { positions, early } = this.#stateOf(table);
     positions.set(partition, offset + 1);

@@ -5,24 +5,26 @@ import type { AnswerMessage, CallMessage, Started, ThreadData } from "./messages
 
 // The thread in which the brokers of a test run. Nothing that the test does to its own globals, modules or event loop reaches them.
 
-const { brokers, settings, topics, users, started } = workerData as ThreadData;
+const { brokers, settings, topics, users, started: startReportBuffer } = workerData as ThreadData;
 
 /** Reports how the start went through shared memory, because the test's thread may be blocked while it waits for the addresses. */
 function reportStart(outcome: Started): void {
   // The buffer holds an int32 that becomes 1 once the rest is written, an int32 with the length of the JSON text, and then that text.
   const text = Buffer.from(JSON.stringify(outcome));
-  new Uint8Array(started, 8, text.byteLength).set(text);
-  const head = new Int32Array(started, 0, 2);
+  new Uint8Array(startReportBuffer, 8, text.byteLength).set(text);
+  const head = new Int32Array(startReportBuffer, 0, 2);
   head[1] = text.byteLength;
   Atomics.store(head, 0, 1);
   Atomics.notify(head, 0);
 }
 
+/** Starts the brokers, and returns the object whose methods the test's thread calls by message. */
 async function start(): Promise<Calls> {
   const cluster = await BrokerCluster.start(brokers, settings, users);
   if (topics.length > 0) await cluster.ottla.admin().createTopics(topics);
   const { bootstrap, kafkaBootstrap, logins } = cluster;
   reportStart({ bootstrap, kafkaBootstrap, logins });
+  // In a worker `process.exit` ends only the thread. It is called if the cluster closes late, after it has waited for its last client to disconnect.
   return new Calls(cluster, () => process.exit());
 }
 

@@ -1,5 +1,5 @@
-/** A transaction is undecided until its end marker is below the high watermark. {@link Transactions.tidy} prunes the list of these transactions only when it
- * is longer than this, and longer than twice its length after the last pruning. */
+/** A transaction is undecided until its end marker is below the high watermark. {@link Transactions.pruneDecided} prunes the list of these transactions
+ * only when it is longer than this, and longer than twice its length after the last pruning. */
 const PRUNE_THRESHOLD_MIN = 64;
 
 /** The records of one transaction in a partition. */
@@ -22,7 +22,7 @@ export interface AbortedTransaction {
 /** The transactions of a partition that matter to read_committed consumers: the open ones, and the aborted ones. */
 export class Transactions {
   /** Transactions without an end marker, and those whose end marker is not committed yet, by first offset. Some whose end marker is committed stay
-   * until the next {@link tidy}. */
+   * until the next {@link pruneDecided}. */
   #undecided: Transaction[] = [];
   #pruneThreshold = PRUNE_THRESHOLD_MIN;
   /** By producer id. */

@@ -4,9 +4,12 @@ import type { History } from "./history.ts";
 import { rule, type Step } from "./step.ts";
 
 /** Checks the invariants of the log (docs/invariants.md): a leader only appends (R2), log matching (R3), state machine safety (R5), the commit rules (R6,
- * R7), the order of applying (R11), and no holes in the log (R12). */
+ * R7), the order of applying (R11), and no holes in the log (R12). `rule(condition, name, message)` throws if the condition is false.
+ * Logs and states are compared by hashes: the hash at an index covers all entries up to that index. */
 export class LogChecks {
+  /** Everything that any node has ever written or committed. */
   readonly #history: History;
+  /** By directory id. */
   readonly #disks: ReadonlyMap<string, SimulatedDisk>;
 
   constructor(history: History, disks: ReadonlyMap<string, SimulatedDisk>) {
@@ -14,6 +17,7 @@ export class LogChecks {
     this.#disks = disks;
   }
 
+  /** Called when a node has started or restarted. */
   started(voter: SimulatedVoter): void {
     const { nodeId } = voter.self;
     const { commitIndex, lastIndex } = voter.raft;
@@ -30,6 +34,7 @@ export class LogChecks {
     );
   }
 
+  /** Called after each step, in which one node has processed one input. */
   after(step: Step): void {
     const { persist } = step.effects;
     if (persist !== null) this.#checkWrite(step, persist);
@@ -77,6 +82,7 @@ export class LogChecks {
           () => `node ${node} commits an entry ${index} that differs from the one committed earlier`,
         );
         const entry = committedEntry === undefined ? voter.disk.entryAt(index) : undefined;
+        // The first node that commits an entry adds it to the history. `inTerm` is the term in which the entry was committed.
         if (entry !== undefined) history.push({ term: entry.term, hash, inTerm: term, voters: entry.voters });
       }
     }
@@ -100,19 +106,20 @@ export class LogChecks {
     const { commitIndex } = raft;
     const entryTerm = raft.termAt(commitIndex);
     rule(entryTerm === term, "R7 OwnTermCommit", () => `node ${self.nodeId} commits ${commitIndex} of term ${entryTerm} in term ${term}`);
-    const set = raft.voters?.voters ?? [];
+    const voters = raft.voters?.voters ?? [];
     const hash = this.#history.hashes(self.nodeId)[commitIndex];
     let holders = 0;
-    for (const { directoryId } of set) {
+    for (const { directoryId } of voters) {
       const disk = this.#disks.get(directoryId);
       const entry = disk?.syncedEntryAt(commitIndex);
+      // A voter holds the entry if it has synced the same entry, or if its checkpoint includes that index.
       const holds = entry === undefined ? (disk?.checkpoint.last.index ?? 0) >= commitIndex : this.#history.prefixHash(entry) === hash;
       if (holds) holders++;
     }
     rule(
-      holders * 2 > set.length,
+      holders * 2 > voters.length,
       "R6 CommitDurable",
-      () => `node ${self.nodeId} commits ${commitIndex}, which ${holders} of ${set.length} voters have on disk`,
+      () => `node ${self.nodeId} commits ${commitIndex}, which ${holders} of ${voters.length} voters have on disk`,
     );
   }
 }

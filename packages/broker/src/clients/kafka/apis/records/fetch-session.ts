@@ -58,27 +58,28 @@ export class FetchSession {
   epoch = 1;
   /** The partitions of the session, in the order in which they are read. A partition that has returned records moves to the end, so that the others are
    * read first the next time. */
-  readonly #wanted = new Map<string, SessionPartition>();
+  readonly #partitions = new Map<string, SessionPartition>();
 
-  constructor(id: number, byIds: boolean, nowMs: number, wanted: Iterable<SessionPartition>) {
+  constructor(id: number, usesTopicIds: boolean, nowMs: number, partitions: Iterable<SessionPartition>) {
     this.id = id;
-    this.usesTopicIds = byIds;
+    this.usesTopicIds = usesTopicIds;
     this.createdMs = this.lastUsedMs = nowMs;
-    for (const each of wanted) this.#wanted.set(keyOf(each.topic, each.partition), each);
+    for (const each of partitions) this.#partitions.set(keyOf(each.topic, each.partition), each);
   }
 
   get size(): number {
-    return this.#wanted.size;
+    return this.#partitions.size;
   }
 
   wanted(): SessionPartition[] {
-    return [...this.#wanted.values()];
+    return [...this.#partitions.values()];
   }
 
   advance(): void {
     this.epoch = epochAfter(this.epoch);
   }
 
+  /** Applies an incremental fetch request: adds or updates the partitions in `topics`, and removes those in `forgotten`. */
   update(
     topics: readonly RequestedTopic[],
     forgotten: kafka.FetchRequest["forgottenTopicsData"],
@@ -88,19 +89,19 @@ export class FetchSession {
       const topic = this.usesTopicIds ? requested.topicId : requested.topic;
       for (const each of requested.partitions) {
         const key = keyOf(topic, each.partition);
-        const existing = this.#wanted.get(key);
-        if (existing === undefined) this.#wanted.set(key, new SessionPartition(topic, idOf(requested), each));
+        const existing = this.#partitions.get(key);
+        if (existing === undefined) this.#partitions.set(key, new SessionPartition(topic, idOf(requested), each));
         else existing.update(each);
       }
     }
     for (const { topic, topicId, partitions } of forgotten)
-      for (const partition of partitions) this.#wanted.delete(keyOf(this.usesTopicIds ? topicId : topic, partition));
+      for (const partition of partitions) this.#partitions.delete(keyOf(this.usesTopicIds ? topicId : topic, partition));
   }
 
   /** Moves a partition that has returned records to the end of the order. */
-  putLast(wanted: SessionPartition): void {
-    const key = keyOf(wanted.topic, wanted.partition);
-    if (this.#wanted.delete(key)) this.#wanted.set(key, wanted);
+  putLast(fetched: SessionPartition): void {
+    const key = keyOf(fetched.topic, fetched.partition);
+    if (this.#partitions.delete(key)) this.#partitions.set(key, fetched);
   }
 }
 

@@ -9,6 +9,9 @@ import { checkItemCount } from "../limits.ts";
 import { countedCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
+// The controllers keep the state of all transactions, so both handlers relay the request to them with `operations.call`. `transactionError` converts a
+// failure of that call to the name of a Kafka error. `parts` holds the components of the broker, such as its clock and its metadata image.
+
 /** Kafka's names of the transaction states, indexed by `pb.TransactionState`. */
 const stateNames: readonly string[] = ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
 const unfinishedStates: readonly string[] = ["Ongoing", "PrepareCommit", "PrepareAbort"];
@@ -77,6 +80,7 @@ export const describeTransactions = defineApi({
     };
     if (transactionalIds.length === 0) return { transactionStates: [] };
     try {
+      // For each id the authorization error, or null if the client may describe it. `needs.describeTransactions` lists the required ACL operations.
       const refusals = new Map(
         transactionalIds.map((id) => [id, refusalOf(parts, context, needs.describeTransactions, "transactionalId", id)]),
       );
