@@ -1,5 +1,6 @@
 import type { Draft } from "./draft.ts";
 
+/** A header of a record that the user is about to produce (a `Draft`): its name, and its value as text, bytes or null. */
 type Header = Draft["headers"][number];
 
 function formatLine([name, content]: Header): string {

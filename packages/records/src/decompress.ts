@@ -37,8 +37,10 @@ function matches(bytes: Buffer, { magic }: Compression): boolean {
 }
 
 /** Decompresses gzip, and passes uncompressed input on as it is.
+ * @param name the name of the input in error messages
  * @throws InputError for input in another compression, whose bytes would otherwise be sent as lines */
 export async function* decompress(input: AsyncIterable<Buffer>, name: string): AsyncIterable<Buffer> {
+  // Reads ahead as long as the bytes so far are an incomplete magic number. `all` is the whole input, including `beginning`.
   const [beginning, all] = await peek(input, (bytes) =>
     compressions.some((compression) => bytes.length < compression.magic.length && matches(bytes, compression)),
   );

@@ -11,7 +11,7 @@ const NONE: Partitions = [];
 
 /** Gives the invariant checks a view of the simulated cluster.
  * @param cluster called at the first check, because the cluster is created after the invariants
- * @param acknowledgesUnsynced whether brokers acknowledge records before these are synced */
+ * @param acknowledgesUnsynced whether brokers acknowledge records before these are synced to disk */
 export function observe(cluster: () => Cluster, acknowledgesUnsynced: boolean): Observed {
   let nodes: readonly Observation[] | null = null;
   return {
@@ -20,15 +20,19 @@ export function observe(cluster: () => Cluster, acknowledgesUnsynced: boolean): 
       return nodes;
     },
     acknowledgesUnsynced,
+    // The content of a replica as seen at the node's disk. `log` is its name, `topicId-partition`.
     replicaLog: (nodeId, log) => cluster().machine(nodeId).logs.logs.get(log),
+    // Whether a fault has flipped bits in the node's files.
     damaged: (nodeId) => cluster().machine(nodeId).damaged,
+    // Whether the node is permanently lost.
     gone: (nodeId) => cluster().machine(nodeId).gone,
   };
 }
 
+/** A view of the broker and the controller that currently run on one machine. */
 class Observation implements ObservedNode {
   readonly #machine: Machine;
-  readonly #known = new WeakMap<Partition, Replica>();
+  readonly #replicaByPartition = new WeakMap<Partition, Replica>();
   #partitions: Partitions = [];
   #replicas: readonly Replica[] = [];
 
@@ -40,6 +44,7 @@ class Observation implements ObservedNode {
     return this.#machine.nodeId;
   }
 
+  /** Whether the node has done anything since the last call. */
   takeActivity(): boolean {
     const { wasActive } = this.#machine;
     this.#machine.wasActive = false;
@@ -58,6 +63,7 @@ class Observation implements ObservedNode {
     return this.#machine.broker?.inspect().brokerEpoch ?? null;
   }
 
+  /** The index in the metadata log that the broker's metadata image has reached. */
   get imageIndex(): number | null {
     return this.#machine.broker?.inspect().image.index ?? null;
   }
@@ -77,13 +83,15 @@ class Observation implements ObservedNode {
 
   /** Returns the same object as long as the broker has the replica, because the invariants remember its earlier state by this object. */
   #replicaOf(partition: Partition): Replica {
-    let replica = this.#known.get(partition);
-    if (replica === undefined) this.#known.set(partition, (replica = new Replica(partition)));
+    let replica = this.#replicaByPartition.get(partition);
+    if (replica === undefined) this.#replicaByPartition.set(partition, (replica = new Replica(partition)));
     return replica;
   }
 }
 
+/** A view of one replica on a broker. The ISR and `minInSync` are known only at the leader. */
 class Replica implements ReplicaInspection {
+  /** The name of the replica's log. */
   readonly log: string;
   readonly #partition: Partition;
 

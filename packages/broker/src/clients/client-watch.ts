@@ -50,7 +50,9 @@ export class ClientWatch {
   }
 
   /** Call this about once a second.
-   * @param othersWait whether other clients wait for memory: `toRead` for their answers, `toSend` for their requests
+   * The transport's `arriving` is the request that is partly received: its size in `bytes`, and how many of them are `received`.
+   * @param othersWait `toRead`: whether other clients wait for memory for their answers, or a shutdown waits for this client to read.
+   * `toSend`: whether other clients wait for memory for their requests.
    * @returns why the connection is to be closed, else null */
   check(nowMs: number, { arriving = null }: Transport, othersWait: { readonly toRead: boolean; readonly toSend: boolean }): string | null {
     const unreadMs = this.#unreadAnswers === 0 ? 0 : nowMs - this.#readMs;

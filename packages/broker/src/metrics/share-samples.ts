@@ -44,6 +44,7 @@ export interface SharePosition extends GroupPosition {
 /** The lag of share groups, including groups without members. */
 export function shareLagSamples(positions: readonly SharePosition[], nowMs: number): Metric[] {
   const rows = positions.map(({ group, topic, partition, left, next, end, unreadSinceMs }) => {
+    // `next` is the first offset that the group can still read, and `end` is the high watermark. Their difference leaves out deleted records.
     const records = Math.min(left, Math.max(0, end - next));
     const seconds = records === 0 ? 0 : unreadSinceMs === null ? null : Math.max(0, nowMs - unreadSinceMs) / 1000;
     return { labels: { group, topic, partition: String(partition.index) }, records, seconds };

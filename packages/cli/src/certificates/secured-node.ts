@@ -8,8 +8,10 @@ import { nameOf, parseNode } from "./subject.ts";
 
 const ADMINISTRATOR = "admin";
 const PASSWORD_BYTES = 18;
+const CERTIFICATE_DAYS = 365;
 
 export interface SecuredNode {
+  /** The settings of the node, including those for TLS and authentication. */
   readonly loaded: LoadedConfig;
   /** The environment variables that `ottla` commands need to connect to the node. */
   readonly environment: Readonly<Record<string, string>>;
@@ -36,9 +38,10 @@ export async function secureNode(
   // The settings are loaded twice, because the certificate needs node.id. TLS settings are invalid without a keystore, so the first load passes the folder
   // as a placeholder.
   const { config } = await load({ ...secured, "ssl.keystore.location": path });
+  // The subject of the node's certificate. An id without host names stands for a node on this machine.
   const node = parseNode(String(config.nodeId));
   const hasCertificate = (await directory.issued()).some(({ subject }) => nameOf(subject) === nameOf(node));
-  if (!hasCertificate) await directory.issue(node, 365);
+  if (!hasCertificate) await directory.issue(node, CERTIFICATE_DAYS);
   const passwordFile = join(path, `${ADMINISTRATOR}-password`);
   const password = await readOrCreatePassword(passwordFile);
   const loaded = await load({

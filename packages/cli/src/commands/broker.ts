@@ -21,6 +21,7 @@ function listCommand(context: CommandContext): Command {
       const admin = ottla.admin();
       const call = { signal: context.signal };
       const [{ nodes }, topics] = await Promise.all([admin.describeCluster(call), admin.describeTopics(undefined, call)]);
+      // Tells the user if ACLs hide some topics, because their replicas are missing from the counts.
       await noteHiddenTopics(admin, context);
       const partitions = topics.flatMap((topic) => topic.partitions);
       const brokers = nodes

@@ -95,6 +95,7 @@ export class Cluster {
       maxAgeMs: options.metadataMaxAgeMs,
       closing: this.#closing.signal,
       isSuspect: (nodeId) => this.connection(nodeId)?.suspect ?? true,
+      // `demote` makes a broker the last choice for requests that any broker can answer.
       switchBroker: () => this.#metadataSource !== null && this.#connections.demote(this.#metadataSource),
       avoid: (nodeId) => {
         const connection = this.connection(nodeId);
@@ -124,8 +125,9 @@ export class Cluster {
   async call<K extends CallName>(name: K, call: Extract<Call, { case: K }>, limits: CallLimits = {}): Promise<AnswerTo<K>> {
     const { clock, random } = this.host;
     const { timeoutMs = this.requestTimeoutMs, attemptMs = ATTEMPT_MS, node, once = false } = limits;
-    using following = follow(limits.signal);
-    const { signal } = following;
+    // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
+    using child = follow(limits.signal);
+    const { signal } = child;
     const untilMs = clock.monotonicMs() + timeoutMs;
     let failure: ProtocolError | null = null;
     let nextAttemptMs = attemptMs;
@@ -136,6 +138,7 @@ export class Cluster {
       if (leftMs <= 0) throw this.#timeoutError(name, timeoutMs, failure);
       const connection = node === undefined ? this.#connections.pick() : this.connection(node);
       try {
+        // `connection.backoffMs` is how long the connection will wait before it dials again after a failure.
         if (connection === undefined) await this.#refreshMetadata(name, leftMs, signal);
         else if (connection.backoffMs > leftMs) await delay(clock, leftMs, signal);
         else {
@@ -208,6 +211,7 @@ export class Cluster {
   }
 
   async #connectTo(connection: BrokerConnection, name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    // `connection.call` is the connection's stream for the requests that this class sends.
     if (connection.call.isOpen) return;
     const limit = deadline(this.host.clock, timeoutMs, name, signal);
     try {

@@ -9,6 +9,7 @@ export interface RequestStreamOptions<A> {
   /** @throws ConnectionError */
   readonly dial: () => Promise<Session>;
   readonly decode: (frame: Uint8Array) => A;
+  /** Called for each frame from the broker, before it is decoded. */
   readonly onFrame: () => void;
   /** Called when a request begins to wait for its answer. */
   readonly onRequest: () => void;
@@ -18,7 +19,8 @@ export interface RequestStreamOptions<A> {
   readonly onBroken: (hadFrames: boolean, lostResponses: boolean) => void;
 }
 
-/** One stream to one broker. Matches responses to requests by correlation id. It opens at the first request, and again after it broke. */
+/** One stream to one broker. Matches responses to requests by correlation id. It opens at the first request, and again after it broke.
+ * The second argument of each ConnectionError says whether the request was sent, and so may have had an effect. */
 export class RequestStream<A extends { correlationId: number }> {
   readonly #options: RequestStreamOptions<A>;
   readonly #pending: PendingRequests<A>;
@@ -38,7 +40,8 @@ export class RequestStream<A extends { correlationId: number }> {
     return this.#session !== null;
   }
 
-  /** See {@link PendingRequests.overdueMs}. */
+  /** By how much the broker's silence since `lastFrameMs` exceeds what a pending request tolerates. Negative if it does not yet; null without pending
+   * requests. */
   overdueMs(nowMs: number, lastFrameMs: number): number | null {
     return this.#pending.overdueMs(nowMs, lastFrameMs);
   }
@@ -125,6 +128,9 @@ export class RequestStream<A extends { correlationId: number }> {
     }
   }
 
+  /** Fails the requests that were sent on a broken stream, and tells the owner.
+   * @param code the code with which the stream was closed, if there is one
+   * @param lostResponses true if the caller has already failed a request that was in flight */
   #onBroken(session: Session, hadFrames: boolean, why: string, code: string | undefined, lostResponses = false): void {
     if (this.#session !== session) return;
     this.#session = null;

@@ -11,7 +11,9 @@ const GIB = KIB * MIB;
 
 /** An entry of `assign` with all its fields. */
 export interface Assignment {
+  /** The name of the topic. */
   readonly name: string;
+  /** The topic object, with its codecs for keys and values; null if the topic was given by name. */
   readonly codecs: Topic<unknown, unknown> | null;
   /** null: all partitions. */
   readonly partition: number | null;
@@ -37,6 +39,7 @@ export interface ConsumerSettings {
   /** Empty if the option is left out. */
   readonly rack: string;
   readonly untilEnd: boolean;
+  /** The consumer ends after this many records; Infinity by default. */
   readonly count: number;
 }
 
@@ -46,7 +49,7 @@ const OPTIONS = [
 ];
 const OPTIONS_OF_MEMBERS = [
   "instanceId",
-  "returns",
+  "returns", // Whether the partitions of a static member stay reserved for it after `close`.
   "assignor",
   "rebalanceTimeoutMs",
   "disconnectTimeoutMs",

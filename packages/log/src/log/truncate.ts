@@ -14,6 +14,7 @@ import { indexOf } from "./indexing.ts";
 /** The place where a log is truncated: before the batch that contains the offset. */
 interface Cut {
   readonly segment: Segment;
+  /** The new end of the log: its offset, and its byte position in the segment. */
   readonly end: Mark;
   /** The largest timestamp of the batches that remain in the segment; -1 if there are none. */
   readonly maxTimestamp: number;
@@ -23,6 +24,7 @@ interface Cut {
  * would look like damage after a power failure. No write may be pending, and nothing may be appended meanwhile.
  * @returns the new durable mark */
 export async function truncate(core: LogCore, offset: number): Promise<Mark> {
+  // `shared` belongs to all logs of the directory. `marks` stores their durable marks, and `files` is the pool of open files.
   const { disk, files, marks, cache } = core.shared;
   const found = (await findCut(core, offset)) ?? (await findCutPastDamage(core, offset));
   const { segment, end, maxTimestamp } = found.end.offset < core.startOffset ? emptyCut(core) : found;
@@ -31,7 +33,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   const removed = core.segments.filter((other) => other !== segment && (other.base > segment.base || end.offset === core.startOffset));
   if (end.offset < core.durable.offset) await marks.lower(core.name, end);
 
-  core.version++;
+  core.version++; // Makes reads that are in progress retry.
   core.segments = [...core.segments.filter((kept) => kept.base < segment.base && !removed.includes(kept)), segment];
   segment.sizeBytes = segment.writtenBytes = end.position;
   segment.maxTimestamp = segment.writtenMaxTimestamp = maxTimestamp;
@@ -39,12 +41,13 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   // The cache is cut before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
   cache.cut(core.cached, end.offset);
   segment.endOffset = core.writtenOffset = core.cached.writtenOffset = end.offset;
-  segment.bytesCoveredByIndexFiles = -1;
+  segment.bytesCoveredByIndexFiles = -1; // Unknown.
   segment.index = index;
   index?.cut(end.position);
   core.epochs.cut(end.offset);
   core.damage = core.damage.filter((range) => range.until <= end.offset);
   core.compaction = truncateCompactionState(core.compaction, end.offset);
+  // Tells a compaction that is in progress how far the log was truncated.
   core.lowestTruncation = Math.min(core.lowestTruncation, end.offset);
   if (end.offset < core.durable.offset) core.durable = end;
   core.notifyProgress();
@@ -84,7 +87,7 @@ async function syncBefore(core: LogCore, last: Segment): Promise<void> {
   }
   if (!core.needsDirectorySync) return;
   await disk.syncDirectory(core.path);
-  await syncNames();
+  await syncNames(); // Syncs the parent directory, which has the name of this log's directory.
   core.needsDirectorySync = false;
 }
 
@@ -120,6 +123,7 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
       : { offset: segment.base + entry.relativeOffset, position: entry.position, timestampBefore: entry.timestampBefore };
   const open = await core.shared.files.acquire(core.filePath(segment), "write");
   try {
+    // A buffer for reading the file from front to back.
     const window = new Window(open.file, segment.writtenBytes);
     let { offset: next, position, timestampBefore } = from;
     let headerCrc: number | null = null;

@@ -2,6 +2,8 @@ import { type Address, type Listener, type ListenOptions, type Network, type Ser
 import { inOpeningOrder } from "./addresses.ts";
 
 /** Opens a listener at each address of a setting. If one fails, those already open are closed.
+ * @param setting the name of the setting, for the error message
+ * @param services the request handlers that each listener serves
  * @throws Error naming the address and the setting: the address is in use, or is not local */
 export async function openListeners(
   network: Network,
@@ -11,11 +13,13 @@ export async function openListeners(
   limits: ListenOptions,
 ): Promise<Listener[]> {
   const opened: Listener[] = [];
+  // IPv6 addresses are opened first. The result keeps the order of `addresses`.
   for (const [index, at] of inOpeningOrder(addresses)) {
     try {
       opened[index] = await network.listen(at, services, limits);
     } catch (error) {
-      await Promise.all(opened.map((listener) => listener.close(0)));
+      const graceMs = 0;
+      await Promise.all(opened.map((listener) => listener.close(graceMs)));
       throw cannotListen(error, setting);
     }
   }

@@ -8,6 +8,7 @@ export type WarnOfPeer = (kind: string, fields: object, text: string) => void;
 
 /** How nodes speak TLS with each other. */
 export interface NodeTls {
+  /** The TLS options for connections that this node opens to other nodes. */
   readonly dial: DialTls;
   /** Whether a peer without TLS, or without a valid node certificate, is refused. With `node.security.protocol=PLAINTEXT` such peers are accepted, so that
    * a cluster can change to TLS node by node. */
@@ -45,7 +46,8 @@ export class ListenerSecurity {
    * @returns undefined for a listener without TLS */
   forKafkaListener(name: string): ListenTls | undefined {
     const protocol = this.#config.listenerSecurityProtocolMap.get(name);
-    return protocol !== undefined && speaksTls(protocol) ? this.#listenTls(name, false) : undefined;
+    const plainToo = false;
+    return protocol !== undefined && speaksTls(protocol) ? this.#listenTls(name, plainToo) : undefined;
   }
 
   /** As soon as one of Ottla's own listeners has a certificate, it accepts TLS. It refuses plain connections only once its security protocol requires TLS,
@@ -92,12 +94,12 @@ export class ListenerSecurity {
   #clientCertificate(name: string, plainToo: boolean): ListenTls["clientCertificate"] {
     if (name === "node") return plainToo ? "requested" : "required";
     const configured = clientAuthOf(this.#config, name);
-    // Health probes have no certificate; HttpAdmission requires one for metrics.
+    // Health probes have no certificate, so the handshake cannot require one. HttpAdmission requires it later, for requests for metrics.
     return name === "http" && configured === "required" ? "requested" : configured;
   }
 }
 
-/** Closes open connections once their certificates are revoked. */
+/** The option that closes open connections once their certificates are revoked. `onCertified` is called for each peer that presents a certificate. */
 function closeOnRevocation({ revocations }: Keystore): Pick<DialTls, "onCertified"> {
   return revocations === null ? {} : { onCertified: (connection) => revocations.watch(connection) };
 }

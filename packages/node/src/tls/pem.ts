@@ -4,6 +4,7 @@ import { conversions } from "@ottla/protocol";
 /** Decodes a PEM file, whichever tool wrote it: editors on Windows add a byte-order mark, and PowerShell joins files as UTF-16. */
 export function pemOf(bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
+  // `withPemLines` adds missing line breaks, which OpenSSL needs.
   return withPemLines(new TextDecoder(encoding).decode(bytes));
 }
 
@@ -19,6 +20,7 @@ export function holdsKey(pem: string): boolean {
 export function whyNoCertificate(store: "keystore" | "truststore", bytes: Uint8Array): string {
   // Whether the file begins with these bytes; null matches any byte.
   const begins = (...wanted: readonly (number | null)[]): boolean => wanted.every((byte, at) => byte === null || bytes[at] === byte);
+  // The shell commands that convert each format.
   const { jksToPkcs12, pkcs12ToPem, derToPem } = conversions;
   // The magic number of a Java keystore.
   if (begins(0xfe, 0xed, 0xfe, 0xed))

@@ -4,7 +4,7 @@ import { electionTimeout } from "./election.ts";
 import { Entries } from "./entries.ts";
 import { Outbox } from "./outbox.ts";
 
-/** Creates the state of a node from what is stored on its disk. */
+/** Creates the state of a node from `restored`, which is what was read from its disk. */
 export function restore({ self, limits, random, restored }: RaftOptions): Core {
   const entries = new Entries(restored, limits.tailBytes);
   const { commitIndex } = restored;
@@ -32,8 +32,8 @@ export function restore({ self, limits, random, restored }: RaftOptions): Core {
     votes: new Map(),
     leadership: null,
     learners: [],
-    suspended: false,
-    founding: null,
+    suspended: false, // Set when the node turns out to lack entries that it had acknowledged.
+    founding: null, // The first entry of a new cluster, while this node campaigns to append it.
   };
   core.timeoutTicks = electionTimeout(core);
   if (entries.last.term > restored.term) voteForSelf(core, entries.last.term);
@@ -45,5 +45,5 @@ export function restore({ self, limits, random, restored }: RaftOptions): Core {
 function voteForSelf(core: Core, term: number): void {
   core.term = term;
   core.votedFor = core.self;
-  core.outbox.vote(term, core.self);
+  core.outbox.vote(term, core.self); // Asks the caller to store the term and the vote.
 }

@@ -15,8 +15,11 @@ export interface FaultScheduleContext {
   readonly random: SeededRandom;
   readonly trace: Trace;
   readonly scenario: Scenario;
+  /** Runs admin operations, as a human operator would. */
   readonly operator: Operator;
+  /** Tells whether the cluster has recovered, and which nodes it can afford to lose. */
   readonly health: Health;
+  /** Measures how soon the cluster works again after a fault, and throws if that takes too long. */
   readonly liveness: Liveness;
   /** The indexes in `scenario.faults` of the faults to skip. */
   readonly without: ReadonlySet<number>;
@@ -34,7 +37,7 @@ export class FaultSchedule {
   async run(): Promise<void> {
     const { clock, scenario } = this.#context;
     const beginMs = clock.monotonicMs();
-    const endMs = beginMs + scenario.faultsMs;
+    const endMs = beginMs + scenario.faultsMs; // `faultsMs` is the duration of the phase with faults.
     await Promise.all([
       ...scenario.faults.map((fault, number) => this.#inject(fault, number, beginMs)),
       this.#changeFlushPolicy(endMs),
@@ -51,6 +54,7 @@ export class FaultSchedule {
     if (loss === null) return;
     await delay(clock, Math.max(0, atMs - clock.monotonicMs()));
     const { members } = cluster;
+    // All nodes, beginning with the one that the scenario names. Node ids start at 1.
     const candidates = [...members.slice(loss.node - 1), ...members.slice(0, loss.node - 1)];
     for (;;) {
       const node = operator.busy ? undefined : candidates.find((one) => health.canTolerateLossOf(one));
@@ -71,18 +75,18 @@ export class FaultSchedule {
     trace.note(
       `fault ${number}: ${fault.kind}, node ${fault.node}${fault.other === fault.node ? "" : ` (and ${fault.other})`}, ${fault.forMs} ms`,
     );
-    const measured = liveness.faultBegins(fault, health.healthy);
+    const recoveryMeasured = liveness.faultBegins(fault, health.healthy);
     const injected = inject(fault, {
       cluster,
       clock,
       random: new SeededRandom(fault.seed),
       clients: cluster.clientNames,
       operator,
-      // A voter can lose its disk right after it has confirmed that it is alive. If another one is being removed, one of the two that remain is then
-      // gone, which no quorum survives. A disk that is lost before the removal is requested is fair: the leader must refuse.
+      // No disk is lost while a voter is being removed. Otherwise one of the two remaining voters could lose its disk right after it has told the
+      // leader that it is alive, and no quorum survives that. A disk may be lost before the removal is requested: the leader must then refuse the removal.
       mayLoseData: (nodeId) => !operator.removingVoter && health.mayLoseData(nodeId),
     });
-    await Promise.all([measured, injected.finally(() => liveness.faultEnds())]);
+    await Promise.all([recoveryMeasured, injected.finally(() => liveness.faultEnds())]);
     trace.note(`fault ${number} is over`);
   }
 

@@ -13,7 +13,8 @@ export function commitAnomalies(events: readonly Commit[]): Anomaly[] {
   return [...byKey].flatMap(([key, list]) => anomaliesOf(key, list));
 }
 
-/** @param list the commits of one group for one partition */
+/** @param key names the group and the partition. It ends in `@` because reports write a position as `partition@offset`.
+ * @param list the events of one group for one partition: commits (kind `commit`) and fetches of the committed offset (kind `committed`) */
 function anomaliesOf(key: string, list: readonly Commit[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const commits = list.filter(({ kind, outcome }) => kind === "commit" && outcome !== "fail");

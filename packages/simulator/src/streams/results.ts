@@ -16,22 +16,25 @@ import { drawSource, keyedInOrder, type Source, type Sources, stepsFor } from ".
 /** A topic that a streams program writes, and what it must contain. */
 export interface Result {
   readonly topic: string;
-  /** Describes the computation, for the text of a finding. */
+  /** Describes the computation, for the report of a wrong result. */
   readonly text: string;
+  /** The part of the streams program that writes the topic. */
   readonly part: ProgramPart;
   /** Whether all values of a key are compared, in any order; otherwise only the latest value is. */
   readonly comparesAllValues: boolean;
-  /** Computes the same result from the whole input, with a plain loop. */
+  /** Computes the same result from the whole input, with a plain loop: the values of each key. */
   expected(input: Input): Values;
 }
 
 /** A kind of computation. */
 interface Kind {
-  /** Which set of stream operations may be applied to the source before the computation. */
+  /** What the computation needs of its source, which limits the random steps that may come before it. `any key`: nothing. `users`: the key is still
+   * the user. `order`: the records are still in their original order. */
   readonly from: keyof typeof stepsFor;
   /** Whether the input is the topic `readings`, whose records are in timestamp order; otherwise it is `clicks`. */
   readonly usesReadings?: true;
   readonly comparesAllValues: boolean;
+  /** Builds the computation. `source.stream` is its input in the streams program, and `source.rows` gives the same records to the plain loop. */
   make(source: Source, topic: string, random: Random, sources: Sources): Pick<Result, "text" | "part" | "expected">;
 }
 
@@ -48,14 +51,15 @@ const emptyEvent: Event = { id: "", user: "", amount: 0 };
 const maxTimestampOf = (rows: readonly Row<unknown>[]): number => rows.reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
 
 /** The event with the greater id. It does not depend on the order of the events. */
-const last = (one: Event, other: Event): Event => (one.id > other.id ? one : other);
-const lastOf = (rows: readonly Row<Event>[]): (readonly [key: string, event: Event])[] =>
-  Array.from(byKey(rows), ([key, own]) => [key, own.map(({ value }) => value).reduce(last)]);
+const laterEvent = (one: Event, other: Event): Event => (one.id > other.id ? one : other);
+const lastEventByKey = (rows: readonly Row<Event>[]): (readonly [key: string, event: Event])[] =>
+  Array.from(byKey(rows), ([key, own]) => [key, own.map(({ value }) => value).reduce(laterEvent)]);
 
 /** Longer than a run, so that no record is late even if one partition is read much earlier than another. */
 const grace = "1h";
 
-/** The computations that a random program is made of. Each is written twice: as a streams program, and as a plain loop for the expected result. */
+/** The computations that a random program is made of. Each is written twice: as a streams program, and as a plain loop for the expected result.
+ * `keyedInOrder` gives the records a new key; they pass through a repartition topic, which is read in timestamp order. */
 const kinds: readonly [Kind, ...Kind[]] = [
   {
     from: "any key",
@@ -183,14 +187,14 @@ const kinds: readonly [Kind, ...Kind[]] = [
       const pair = ({ id }: Event, user: User | null) => ({ id, visits: user?.visits ?? null });
       const joined = stream
         .group()
-        .reduce(last, { name: topic })
+        .reduce(laterEvent, { name: topic })
         .leftJoin(users, ({ user }) => user, pair, { name: `${topic}-users` });
       return {
         text: "last event, joined with its user",
         part: joined.to(topic),
         expected(input) {
           const known = new Map(input.users.map(({ key, value }) => [key, value]));
-          return valuesOf(lastOf(rows(input)).map(([key, event]) => [key, pair(event, known.get(event.user) ?? null)]));
+          return valuesOf(lastEventByKey(rows(input)).map(([key, event]) => [key, pair(event, known.get(event.user) ?? null)]));
         },
       };
     },
@@ -202,13 +206,13 @@ const kinds: readonly [Kind, ...Kind[]] = [
       const subtract = (total: Total, { amount }: Event): Total => ({ count: total.count - 1, sum: total.sum - amount });
       const groups = stream
         .group()
-        .reduce(last, { name: topic })
+        .reduce(laterEvent, { name: topic })
         .groupBy(({ user }) => user);
       return {
         text: "last events, total by user",
         part: groups.aggregate(emptyTotal, add, subtract, { name: `${topic}-users` }).to(topic),
         expected(input) {
-          const events = lastOf(rows(input)).map(([, value]) => ({ key: value.user, value, timestamp: 0, partition: 0 }));
+          const events = lastEventByKey(rows(input)).map(([, value]) => ({ key: value.user, value, timestamp: 0, partition: 0 }));
           return valuesOf([...byKey(events)].map(([key, own]) => [key, totalOf(own)]));
         },
       };
@@ -304,6 +308,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     comparesAllValues: true,
     make(source, topic) {
       const { stream, rows, text } = keyedInOrder(source, "id", ({ id }) => id);
+      // Removes duplicates: the input repeats each reading after about REPEATED_AFTER_MS. `moment` has the state and the timer of the current key.
       const once = stream.process<true, string>({
         name: topic,
         each({ id }, moment) {

@@ -42,7 +42,8 @@ const ASSUMED_VALUE_BYTES = 32 << 10;
 export class Store<V = unknown, K = unknown> {
   readonly #definition: StoreDefinition<V, K>;
   readonly #committedEntries: CommittedEntries;
-  /** Uncommitted changes by encoded key, as latin1 text; null for a deleted key. */
+  /** Uncommitted changes by `id`; null for a deleted key. An `id` is an encoded key as latin1 text, one character for each byte.
+   * `retainedText` turns a key into an `id` that is safe to keep in a Map; `textOf` and `bytesOf` convert between bytes and `id`. */
   readonly #changed = new Map<string, V | null>();
   /** The recent generation of the cache. Dropping a whole generation is faster than removing the first entry of a Map again and again. */
   #recent = new Map<string, V | null>();

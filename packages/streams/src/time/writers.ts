@@ -3,10 +3,10 @@ import type { Layout } from "../run/layout.ts";
 import { ownedTasks, type TaskId } from "../run/placement.ts";
 import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 
-/** Maps each held topic to the stage (sub-topology) that writes it, and each stage to the names of its tasks. A held topic is an internal topic whose
- * readers hold back their stream time until its writers have reached it. */
+/** Maps each held topic to the stage (sub-topology) that writes it, and each stage to the names of its tasks. A held topic is an internal topic
+ * whose reading tasks do not advance their stream time past the stream time of the tasks that write it. */
 export class Writers {
-  /** See {@link heldTopics}. The names are without the program's id. */
+  /** The names of the held topics, without the id of the streams program that is part of their full names. */
   readonly heldTopics: ReadonlySet<string>;
   /** The stages that write held topics. */
   readonly stages: ReadonlySet<Stage>;
@@ -19,6 +19,7 @@ export class Writers {
     this.#writers = heldTopics(plan);
     this.heldTopics = new Set(this.#writers.keys());
     this.stages = new Set(this.#writers.values());
+    // Lists all tasks. The list of group members is empty, because it does not matter here who runs them.
     for (const task of ownedTasks([], layout.inputs)) {
       const tasks = this.#tasks.get(task.stage) ?? [];
       this.#tasks.set(task.stage, [...tasks, this.nameOf(task)]);
@@ -53,7 +54,7 @@ interface StageLink {
   readonly reader: Stage;
 }
 
-/** Finds the "held" internal topics: their readers hold back stream time until the tasks that write the topic have reached it. Two kinds of topics are not
+/** Finds the "held" internal topics: the stream time of their readers waits for that of their writers. Two kinds of topics are not
  * held: those in a cycle of stages, as in a foreign-key join, because the stages would deadlock; and those with no downstream step that uses stream time.
  * @returns the stage that writes each of them */
 export function heldTopics({ stages, topicNames }: Pick<Plan, "stages" | "topicNames">): ReadonlyMap<string, Stage> {
@@ -71,6 +72,7 @@ export function heldTopics({ stages, topicNames }: Pick<Plan, "stages" | "topicN
   };
   // `forward` has the topics that are not part of a cycle of stages.
   const forward = links.filter(({ writer, reader }) => !downstreamOf(reader).has(writer));
+  // A step that uses stream time keeps it in a store, which is recognized by its `meaning`.
   const usesStreamTime = (stage: Stage): boolean =>
     stage.stores.some(({ meaning }) => meaning === STREAM_TIME_MEANING) ||
     forward.some(({ writer, reader }) => writer === stage && usesStreamTime(reader));

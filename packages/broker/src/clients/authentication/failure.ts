@@ -1,3 +1,5 @@
+/** Why authentication failed. `missing`: no credentials. `name`: no user can have this name. `principal`: re-authentication as another user.
+ * `rule`: a pattern in ssl.principal.mapping.rules is unusable. `starting`: this node is not ready. `token keys`: the JWKS could not be read. */
 type FailureKind =
   | "certificate"
   | "malformed"

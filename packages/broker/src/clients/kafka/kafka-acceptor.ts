@@ -31,6 +31,7 @@ export class KafkaAcceptor implements FramedListenOptions {
   readonly maxConnections: number;
   /** Memory for all large requests that are being received. */
   readonly arrivingBytes: Budget;
+  /** Logs warnings about clients. The first argument of `warn` is a kind, and each kind is rate-limited separately. */
   readonly clientWarnings: ClientWarnings;
   readonly #maxPerAddress: number;
   readonly #clock: Clock;
@@ -52,14 +53,17 @@ export class KafkaAcceptor implements FramedListenOptions {
     this.#logger = logger;
   }
 
+  /** The listener takes the size of a large request from this budget before it allocates memory for the request. */
   get largeFrameBudget(): MemoryBudget {
     return this.arrivingBytes;
   }
 
+  /** Called by the listener with the first bytes of data that is not a Kafka request. Returns the reason for closing the connection. */
   describeMalformed(head: Uint8Array): string {
     return describeOtherProtocol(head, this.maxFrameBytes);
   }
 
+  /** What the listener sends before it closes such a connection; null for nothing. */
   malformedReply(head: Uint8Array): Uint8Array | null {
     return responseIfHttp(head);
   }
@@ -72,6 +76,7 @@ export class KafkaAcceptor implements FramedListenOptions {
     );
   }
 
+  /** Takes a new connection. Refuses it if a limit is reached; otherwise passes it to the broker, or lets it wait until {@link serve} is called. */
   accept(listener: string, connection: FramedConnection): void {
     // Each listener limits its own connections; this limits those of all listeners together.
     if (this.#openCount >= this.maxConnections) {

@@ -13,11 +13,14 @@ const PAUSE_MAX_MS = 10_000;
 export const PERCENT_MS = 10;
 
 export interface ClientQuotaOptions {
+  /** The client's share of the broker's memory for responses that have not been read yet. */
   readonly answerBytes: Budget;
   readonly clock: Clock;
   readonly image: ClusterImage;
+  /** Measures the usage of each quota, across all connections that share it. */
   readonly rates: Rates;
-  /** Returns the client's current identity. The client id may change with each request. */
+  /** Returns the client's current identity. The client id may change with each request.
+   * `alias` is a second name of a user with a certificate: the principal name that Kafka would give that user. */
   client(): Pick<RequestContext, "principal" | "alias" | "clientId">;
 }
 
@@ -45,15 +48,18 @@ export class ClientQuota implements Quota {
     if (limit !== null) this.#pause("connection_creation_rate", rates.use(limit, 1));
   }
 
+  /** Whether the client has a quota of this kind. */
   limits(kind: QuotaKind): boolean {
     return this.#limitOf(kind) !== null;
   }
 
+  /** Charges the amount to the client's quota, and throttles the connection if the quota is exceeded. */
   use(kind: QuotaKind, amount: number): void {
     const limit = this.#limitOf(kind);
     if (limit !== null) this.#pause(kind, this.#options.rates.use(limit, amount));
   }
 
+  /** Like {@link use}, but if the quota is already exceeded it only throttles, charges nothing and returns false. The request is then rejected. */
   useIfAllowed(kind: QuotaKind, amount: number): boolean {
     const limit = this.#limitOf(kind);
     if (limit === null) return true;
@@ -63,6 +69,7 @@ export class ClientQuota implements Quota {
     return pauseMs === 0;
   }
 
+  /** The throttle time that is left; 0 if the connection is not throttled. */
   get pauseMs(): number {
     if (this.#pausedUntilMs === 0) return 0;
     const leftMs = this.#pausedUntilMs - this.#options.clock.monotonicMs();

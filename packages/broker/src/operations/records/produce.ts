@@ -49,6 +49,7 @@ export function produce(
   context: RequestContext,
   request: ProduceRequest,
 ): ProducedPartition[] | Promise<ProducedPartition[]> {
+  // `needs.produce` names the quota (producer_byte_rate) and the ACL operations that apply to produce requests.
   context.quota.use(needs.produce.quota, request.bytes);
   const timeoutMs = Math.min(request.timeoutMs, TIMEOUT_MAX_MS);
   // Remembers the refused batches of idempotent producers, so that a producer's later batch is not appended ahead of a refused one.
@@ -94,6 +95,7 @@ export function produce(
         acks: request.acks,
         timeoutMs,
         nowMs,
+        // Looks up whether an earlier batch of the same producer was refused and must be appended first.
         refusedBefore: refusedBatches.before(topic, index),
         transaction,
       });

@@ -6,13 +6,15 @@ import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
 /** Checks the ACLs for the heartbeat of a share group's member, and relays it to the controllers.
- * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, and the errors that the controllers return */
+ * @throws ProtocolError UNSUPPORTED_VERSION if metadata.version is too low for share groups;
+ * GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, and the errors that the controllers return */
 export async function shareHeartbeat(
   parts: BrokerParts,
   context: RequestContext,
   call: pb.ShareHeartbeatCall,
 ): Promise<pb.ShareHeartbeatAnswer> {
   requireShareGroups(parts);
+  // `needs` lists the ACL operations that each call requires: here Read on the group and Describe on each topic.
   requireRight(parts, context, needs.shareHeartbeat, "group", call.group);
   for (const topic of call.topics) requireRight(parts, context, needs.shareHeartbeat, "topic", topic);
   return relay(parts, context, "shareHeartbeat", call);

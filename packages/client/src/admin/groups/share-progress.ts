@@ -33,6 +33,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
     const topic = names.get(uuidFromBytes(one.topicId));
     return topic === undefined || one.startOffset < 0 ? [] : { ...one, topic };
   });
+  // `withTopics` looks up the topics' metadata. Its second argument is the action that its error message names, before the topic.
   return withTopics(cluster, "describe the share group on", started, limits, async (topics) => {
     const requests = started.map((one) => ({
       topic: resolvedTopic(topics, one.topic),
@@ -40,6 +41,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
       timestamp: LATEST,
       stored: one,
     }));
+    // `atOffset` asks for the first record at or after the group's start offset, to learn its timestamp.
     const oldestRequests = requests.map((request) => ({ ...request, atOffset: request.stored.startOffset }));
     // The end offsets (isolation 0, read_uncommitted), the first unfinished records (isolation 1, read_committed), and the leaders' counters.
     const [ends, oldest, activities] = await Promise.all([
@@ -60,6 +62,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
         const hasNoRecord = first !== undefined && !(first instanceof ProtocolError) && first.offset < 0;
         // The group's stored progress covers the offsets below `stored.endOffset`, of which `stored.unfinished` are left. All later records are left too.
         const left = end === null ? null : stored.unfinished + (hasNoRecord ? 0 : Math.max(0, end - stored.endOffset));
+        // The numbers of records that members have locked, that wait for a later delivery, that were redelivered, and that were given up.
         const { taken = null, waiting = null, repeated = null, givenUp = null } = activity ?? {};
         const oldestMs = left === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
         return { group, topic: topic.name, partition, start: stored.startOffset, end, left, taken, waiting, oldestMs, repeated, givenUp };

@@ -21,6 +21,7 @@ export class SimulatedNetwork {
     this.#random = random;
   }
 
+  /** Sends a message. If the network is full, a random message is lost. */
   post(message: SentMessage): void {
     this.#messages.push(message);
     if (this.#messages.length > MAX_MESSAGES) this.#messages.splice(this.#random.below(this.#messages.length), 1);
@@ -34,7 +35,7 @@ export class SimulatedNetwork {
     if (message === undefined) return null;
     // One message in 30 stays in the network and so is repeated. One in 20 is lost.
     if (!this.#random.oneIn(30)) this.#messages.splice(at, 1);
-    return this.passes(message.from.nodeId, message.to.nodeId) && !this.#random.oneIn(20) ? message : null;
+    return this.isLinkUp(message.from.nodeId, message.to.nodeId) && !this.#random.oneIn(20) ? message : null;
   }
 
   takeAll(): SentMessage[] {
@@ -43,7 +44,7 @@ export class SimulatedNetwork {
     return messages;
   }
 
-  passes(from: number, to: number): boolean {
+  isLinkUp(from: number, to: number): boolean {
     return this.#cut.size === 0 || !this.#cut.has(from * 100 + to);
   }
 

@@ -17,7 +17,7 @@ export function restoreCopy(world: World, voter: SimulatedVoter): void {
   world.restoreCopy(voter, copy);
 }
 
-/** Restarts suspended nodes with an empty directory, as their processes do. */
+/** Restarts suspended nodes with an empty directory, as a real node does. A node is suspended when it lacks entries that it had acknowledged. */
 export function restartSuspended(world: World): void {
   for (const voter of world.all) if (voter.suspended) world.wipe(voter);
 }
@@ -26,12 +26,14 @@ export function restartSuspended(world: World): void {
  * committed, and every majority without this voter must include a node that has all of that. */
 function isHarmless(world: World, voter: SimulatedVoter, copy: SimulatedDisk): boolean {
   if (voter.disk.lastIndex > world.checks.committedIndex || !world.canLose(voter)) return false;
+  // The copy must have the same latest set of voters as the disk. `restored()` is the state from which Raft would restart.
   if (copy.restored().voterSets.at(-1)?.index !== voter.disk.restored().voterSets.at(-1)?.index) return false;
   // The other nodes that have all committed entries on disk.
   const completeNodes = world.all.filter((other) => other !== voter && world.checks.hasAllCommitted(other)).map(({ self }) => self);
   const everyMajorityHasCompleteNode = (set: Voters): boolean => {
     const completeCount = set.filter((member) => includes(completeNodes, member)).length;
-    return completeCount + Math.floor(set.length / 2) + 1 > set.length;
+    const majority = Math.floor(set.length / 2) + 1;
+    return completeCount + majority > set.length;
   };
   return world.voterSetsInUse.every((set) => !includes(set, voter.self) || everyMajorityHasCompleteNode(set));
 }

@@ -30,10 +30,10 @@ export function* elementsOf(bytes: Uint8Array): Generator<DerElement, undefined>
 
 /** The fields of the signed part of a certificate (tbsCertificate) or of a certificate revocation list (tbsCertList). */
 export function signedFields(der: Uint8Array): DerElement[] {
-  const signed = elementsOf(der).next().value;
-  const fields = signed && elementsOf(signed.content).next().value;
-  assert(fields, "a certificate or certificate revocation list is empty");
-  return [...elementsOf(fields.content)];
+  const outerSequence = elementsOf(der).next().value;
+  const signedPart = outerSequence && elementsOf(outerSequence.content).next().value;
+  assert(signedPart, "a certificate or certificate revocation list is empty");
+  return [...elementsOf(signedPart.content)];
 }
 
 /** @see RFC 5280, section 4.1 */

@@ -21,6 +21,7 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.DescribeGroupsRequest>,
 ): Promise<kafka.DescribeGroupsResponse> {
   checkItemCount("DescribeGroups", body.groups);
+  // Limits the total size of the error messages in this response.
   const texts = new ErrorTexts();
   const describe = (groupId: string, groupState: string, error: ErrorName = "NONE", text: string | null = null) => {
     const errorCode = countedCode(metrics, "DescribeGroups", version, error);
@@ -40,7 +41,7 @@ async function handle(
         if (group instanceof ProtocolError) return describe(id, "", group.error, group.message);
         // `listed` is the group's entry in ListGroups.
         const state = group?.listed && stateName(group.listed.state);
-        // Only groups that have had members have a record; the others have only committed offsets.
+        // `record` is the group's metadata. Only groups that have had members have it; the others have only committed offsets.
         if (group?.record) return { ...describe(id, state ?? "Stable"), ...membersOf(parts, group.record, group.members) };
         if (state !== undefined) return describe(id, state);
         if (version < FIRST_WITH_NOT_FOUND) return describe(id, "Dead");

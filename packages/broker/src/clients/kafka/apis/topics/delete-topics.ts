@@ -26,7 +26,7 @@ async function handle(
   const { image } = broker.parts;
   // Versions before 6 identify topics only by name.
   const requested: readonly RequestedTopic[] = version >= 6 ? body.topics : body.topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID }));
-  // A client without the right to see a topic must not learn its name from its id.
+  // A client without the right to see a topic must not learn its name from its id. That right is Describe, as for a Metadata request.
   const nameOf = (topicId: Uuid): string | null => {
     const name = image.topic(topicId)?.name;
     return name !== undefined && mayList(broker.parts, context, needs.metadata, "topic", name) ? name : null;

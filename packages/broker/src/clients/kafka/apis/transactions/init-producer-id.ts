@@ -32,6 +32,7 @@ async function handle(broker: KafkaParts, request: Request): Promise<kafka.InitP
   } catch (error) {
     // An idempotent producer's error is sent unchanged, because `initIdempotent` has already chosen its code. Others are mapped by `transactionError`.
     const name = body.transactionalId === null && error instanceof ProtocolError ? error.error : transactionError(error);
+    // An error that this version of the API does not know is replaced by an older one.
     const errorCode = wireCode(kafka.apis.initProducerId.name, version, name);
     metrics.failed("InitProducerId", errorCode);
     // The response has no field for the message, so it is logged here. Authorization failures are already logged by the ACL check.
@@ -59,7 +60,9 @@ function initTransactional(
   transactionalId: string,
 ): Promise<{ producerId: number; producerEpoch: number }> {
   const { transactionTimeoutMs, producerId, producerEpoch } = body;
+  // The id and epoch that a re-initializing producer has had until now.
   const former = producerId < 0 || producerEpoch < 0 ? undefined : { transactionalId, producerId, producerEpoch };
+  // "initProducer" is the operation for transactional producers. `transactionContext` adds the deadline for relaying it to the controllers.
   return operations.call("initProducer", transactionContext(parts, context), {
     transactionalId,
     former,
