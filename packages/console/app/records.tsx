@@ -20,11 +20,14 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   // Incrementing `round` repeats the search.
   const [round, setRound] = useState(0);
   const [result, stop] = useSearch(topic, search, isLive, round);
+  // The record that is being edited in the dialog "Write a record"; null while that dialog is closed.
   const [draft, setDraft] = useState<Draft | null>(null);
-  const [dialog, setDialog] = useState<"return" | "load" | null>(null);
+  const [dialog, setDialog] = useState<"sendBack" | "load" | null>(null);
   const { records, found, isRunning, isStopped, error } = result;
+  // For each dead letter among the records, the record that would send it back to the topic it came from.
   const deadLetters = records.flatMap((record) => parseDeadLetter(record)?.draft ?? []);
   const [outcome, setOutcome] = useState<string | null>(null);
+  // A dialog calls this after it has produced records: its message is shown, and the search is repeated.
   const written = (message: string): void => {
     setOutcome(message);
     setRound(round + 1);
@@ -34,6 +37,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
     setSearch(next);
   };
   const isNewest = !isLive && search.from === FROM_NEWEST && search.text === "" && hasMore(records);
+  // The CSS class `changes` marks buttons that change data. They are hidden when the console is read-only.
   return (
     <>
       <SearchForm isLive={isLive} setLive={setLive} search={find} />
@@ -46,14 +50,14 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
       <div class="toolbar">
         <Progress result={result} isLive={isLive} isNewest={isNewest} stop={stop} />
         {deadLetters.length === 0 ? null : (
-          <button type="button" class="changes" onClick={() => setDialog("return")}>
+          <button type="button" class="changes" onClick={() => setDialog("sendBack")}>
             Send {plural(deadLetters.length, "dead letter")} back…
           </button>
         )}
         <button
           type="button"
           disabled={records.length === 0}
-          onClick={() => save(`${topic}.jsonl`, records.map(({ line }) => `${line}\n`).toReversed())}
+          onClick={() => downloadLines(`${topic}.jsonl`, records.map(({ line }) => `${line}\n`).toReversed())}
         >
           Save these
         </button>
@@ -67,7 +71,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
       {found === 0 && !isRunning && !isStopped && error === null ? <NothingFound topic={topic} search={search} /> : null}
       <RecordList key={`${JSON.stringify(search)} ${isLive} ${round}`} records={records} sendBack={setDraft} />
       {draft === null ? null : <WriteRecord draft={draft} close={() => setDraft(null)} written={written} />}
-      {dialog === "return" ? <SendBackDialog letters={deadLetters} close={() => setDialog(null)} written={written} /> : null}
+      {dialog === "sendBack" ? <SendBackDialog letters={deadLetters} close={() => setDialog(null)} written={written} /> : null}
       {dialog === "load" ? <LoadFile topic={topic} close={() => setDialog(null)} written={written} /> : null}
     </>
   );
@@ -81,7 +85,7 @@ function hasMore(records: readonly DisplayRecord[]): boolean {
 }
 
 /** Downloads the lines as a file, which `ottla produce --format json` can read. */
-function save(name: string, lines: string[]): void {
+function downloadLines(name: string, lines: string[]): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob(lines, { type: "application/x-ndjson" }));
   link.download = name;
@@ -110,7 +114,7 @@ function Progress({
     return (
       // With `aria-busy`, screen readers wait for the final count instead of reading out each update.
       <p class="quiet" role="status" aria-busy={isRunning}>
-        {isRunning ? liveState(result, summary) : isStopped ? `${summary}, stopped after searching${searched}` : summary}
+        {isRunning ? liveStatusText(result, summary) : isStopped ? `${summary}, stopped after searching${searched}` : summary}
       </p>
     );
   return (
@@ -124,7 +128,8 @@ function Progress({
   );
 }
 
-function liveState({ found, isDisconnected, isSampling }: SearchResult, summary: string): string {
+/** The status line of the live view. */
+function liveStatusText({ found, isDisconnected, isSampling }: SearchResult, summary: string): string {
   if (isDisconnected) return `${summary}. This node does not answer; trying again`;
   return isSampling ? `${count(found)} records, too many to show: this is a sample` : `${summary}, waiting for more`;
 }

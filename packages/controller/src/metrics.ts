@@ -1,7 +1,8 @@
 import { gauge, type Metric } from "@ottla/host";
 import type { Replica } from "./replica.ts";
 
-/** The metrics of the controller's state. Where Kafka has the same metric it has Kafka's name, so that dashboards for Kafka work. */
+/** The metrics of the controller's state. Where Kafka has the same metric it has Kafka's name, so that dashboards for Kafka work.
+ * The first argument is this controller's replica of the state. Its `proposer` queues commands and proposes their records to Raft while it leads. */
 export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints }: Replica, sessions: number, fencings: number): Metric[] {
   const brokers = [...state.brokers.values()];
   let offline = 0;
@@ -9,6 +10,7 @@ export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints
     // A partition is offline if its leader is fenced, or if it has none: `get(-1)` finds no broker.
     for (const { leader } of partitions) if (state.brokers.get(leader)?.fenced !== false) offline++;
   }
+  // `after(0)` gives all cluster events that the state still keeps.
   const lastUncleanElection = [...state.events.after(0)].findLast(({ kind }) => kind === "unclean");
   let members = 0;
   for (const group of state.groups.all()) members += group.members.size;

@@ -52,6 +52,7 @@ export class DataDirectory implements AsyncDisposable {
           `Cannot use data directory ${path}: it belongs to node ${found.meta.nodeId}, this is node ${nodeId}; set node.id=${found.meta.nodeId} or another data.dir`,
         );
       const meta = found?.meta ?? { nodeId, clusterId: null };
+      // meta.properties has a backup copy. `damage` says what is wrong with one of the two files; both are then written again.
       if (found?.damage) logger.warn({ dataDir: path }, `${found.damage}; repaired it from its copy`);
       if (!found || found.damage) await writeMetaProperties(disk, path, meta);
       return new DataDirectory(disk, path, lock, meta);

@@ -18,7 +18,7 @@ export class ResponseWatchdog {
   #sinceMs: number | null = null;
   #checkedMs: number;
 
-  /** @param intervalMs the time between two calls of {@link exceeded} */
+  /** @param intervalMs the time between two calls of {@link checkTimedOut} */
   constructor(clock: Clock, intervalMs: number) {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
@@ -40,7 +40,7 @@ export class ResponseWatchdog {
     this.#sinceMs = null;
   }
 
-  /** Whether the controller has not answered for too long. Must be called at regular intervals. */
+  /** Whether the controller has not answered for too long. If so, the limit for the next controller is doubled. Must be called at regular intervals. */
   exceeded(): boolean {
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - this.#checkedMs;

@@ -3,10 +3,10 @@ import type { pb } from "@ottla/protocol";
 /** Observes which records the members of a share group acquire and acknowledge at the leader of one partition, so that a simulation can check the locks.
  * Times are on the broker's monotonic clock. */
 export interface LockObserver {
-  /** The member has acquired these records. */
+  /** The member has acquired the ranges of offsets in `taken`. */
   given(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
   /** The member has acknowledged records.
-   * @param renewedUntilMs when the locks expire that this acknowledgement renews */
+   * @param renewedUntilMs the new expiry time of the locks that this acknowledgement renews */
   acknowledged(member: string, outcomes: readonly pb.ShareOutcome[], renewedUntilMs: number): void;
   /** The member has left, or its process has died. */
   left(member: string): void;

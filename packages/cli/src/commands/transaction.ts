@@ -28,6 +28,7 @@ function listCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         const all = await admin.listTransactions({ signal: context.signal, unfinished: options.open });
+        // Throws an error that names the missing right, if the list is empty because this user may not see any transactional id.
         if (all.length === 0) await explainEmptyList(admin, "transactionalId", context.signal);
         const open = all
           .filter(({ startedMs }) => startedMs !== null)

@@ -11,7 +11,8 @@ export interface Surroundings {
   readonly hostName: string;
   /** The paths on which a disk is mounted. */
   readonly mounts: readonly string[];
-  /** Finds out whether an Ottla node responds at the ZooKeeper address.
+  /** Finds out whether an Ottla node responds at the ZooKeeper address. In a compose file written for Kafka, an Ottla controller can replace the
+   * ZooKeeper service.
    * @param servers the value of `KAFKA_ZOOKEEPER_CONNECT` */
   askZookeeper(servers: string): Promise<ZookeeperAnswer>;
   exists(path: string): boolean;

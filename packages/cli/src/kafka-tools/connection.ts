@@ -7,7 +7,8 @@ import { type ClusterOptions, type CommandContext, withClient } from "../invocat
 import { readSettingsFile, readValue } from "../text-files.ts";
 import type { Options, OptionTable } from "./options.ts";
 
-/** The connection options that Ottla's emulations of Kafka's command-line tools share. */
+/** The connection options that Ottla's emulations of Kafka's command-line tools share. "value" marks an option that takes one value.
+ * `instead` marks an unsupported option, and is the advice that its user gets. */
 export const connectionOptions = {
   "bootstrap-server": "value",
   "command-config": "value",
@@ -49,6 +50,7 @@ async function untilOneAnswers(
   for (let attempt = 1; ; attempt += 1) {
     const problems: string[] = [];
     for (const address of addresses) {
+      // The reason why no Kafka listener responds at the address; null if one does.
       const problem = await kafkaProblem(address, security, AbortSignal.any([signal, AbortSignal.timeout(5_000)]));
       if (problem === null) return;
       problems.push(problem);

@@ -40,7 +40,7 @@ export class AssignedTopics {
     return null;
   }
 
-  /** Returns new partitions, in one list for each topic that is assigned as a whole.
+  /** Returns new partitions, in one list for each topic that is assigned as a whole, which an assignment with `partition: null` does.
    * @param consumed the partitions that are consumed already */
   *newPartitions(consumed: readonly Partition[]): Generator<Partition[]> {
     for (const name of this.#ids.keys()) {

@@ -18,6 +18,7 @@ export class BatchText {
     this.#hasSmallRecords = bytes.length <= SMALL_RECORD_BYTES * recordCount;
   }
 
+  /** Decodes the key or value in the bytes `from` to `until` of the batch. Only the built-in JSON and string codecs can use the shared string. */
   decode<T>(codec: Codec<T>, from: number, until: number): T {
     if (this.#hasSmallRecords) {
       if (readsJson(codec) && this.#isAscii(from, until)) return JSON.parse(this.#text(from, until)) as T;

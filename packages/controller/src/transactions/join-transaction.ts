@@ -10,9 +10,11 @@ import { awaitEnd, isEnding, transactionOf } from "./find.ts";
  * @throws RetryLaterError while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and the errors of
  * {@link transactionOf} */
 export function joinTransaction(context: Context, command: pb.JoinTransactionCommand): pb.JoinTransactionReply {
+  // `draft` is the next entry of the controller's log, which is still being built. A record written to it is applied to `draft.state` at once.
   const { draft, requester } = context;
   const { producer, group, onlyCheck } = command;
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot add to a transaction: the request names no producer");
+  // The stored state of the transactional id, with its current or last transaction.
   const record = transactionOf(context, producer);
   if (isEnding(record)) awaitEnd(context, record);
   const isOpen = record.state === pb.TransactionState.ONGOING;
@@ -26,14 +28,15 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
   const addsSomething = joined.size > sizeBefore || (group !== "" && !groups.includes(group));
   // `number` counts the producer's transactions in its epoch.
   if (isOpen && !addsSomething) return { number: record.number };
-  // With `onlyCheck` the broker only verifies that they were added earlier.
+  // With `onlyCheck` the broker only verifies that the partitions and the group were added earlier.
   if (onlyCheck)
     throw new ProtocolError(
       "INVALID_TXN_STATE",
       `The ${group === "" ? "partition" : "group"} is not part of an open transaction of "${record.transactionalId}": it was not added, or the transaction has ended since`,
     );
   const number = isOpen ? record.number : record.number + 1;
-  // `formerState` keeps how the previous transaction ended, for findOutcomes. Below this metadata.version it is not recorded.
+  // `formerState` keeps how the previous transaction ended, for a partition leader that has lost its marker and asks (findOutcomes).
+  // It is not recorded while the cluster's metadata.version is below LEVEL_OF_NUMBERED_TRANSACTIONS.
   const lastState = metadataVersionOf(draft.state) < LEVEL_OF_NUMBERED_TRANSACTIONS ? pb.TransactionState.NO_TRANSACTION : record.state;
   draft.write({
     case: "transaction",

@@ -12,7 +12,8 @@ type Db = Level<Uint8Array, Uint8Array>;
 /** About how much a scan reads at a time. With LevelDB's default of 16 KiB, a scan of a large store would go to the thread pool thousands of times. */
 const SCAN_BYTES = 1 << 18;
 
-/** The size of LevelDB's write buffer for a cache. With the default of 4 MB, writing a gigabyte of larger values takes seven times as long. */
+/** The size of LevelDB's write buffer for a cache: a store whose data can be rebuilt, and whose writes are not synced.
+ * With the default of 4 MB, writing a gigabyte of larger values takes seven times as long. */
 const CACHE_WRITE_BYTES = 32 << 20;
 
 /** Key-value stores backed by LevelDB. The package `level` is loaded when the first store is opened. */

@@ -8,22 +8,25 @@ import { type DamageRange, logDamage, mergeDamage } from "./damage.ts";
 
 /** Verifies a whole segment after a read found an error in it, and records the damaged ranges. It also rebuilds the index, because a wrong index can cause the
  * same error.
+ * @param core the state of the log that has the segment
  * @returns whether new damage was found */
 export async function rescanSegment(core: LogCore, segment: Segment): Promise<boolean> {
-  const sealed = segment !== core.active;
+  const isRolled = segment !== core.active;
   // The end of the written batches. `inspect` counts invalid bytes before it as damage.
-  const mark = { offset: sealed ? segment.endOffset : core.writtenOffset, position: segment.writtenBytes, headerCrc: null };
+  const mark = { offset: isRolled ? segment.endOffset : core.writtenOffset, position: segment.writtenBytes, headerCrc: null };
   const index = new SegmentIndex(0, core.settings.indexIntervalBytes);
   // `version` increases with every change of the log other than an append. If it changes during the scan, the result is discarded.
   const { version } = core;
+  // The largest timestamp of the batches scanned so far, which each index entry stores.
   let timestampBefore = -1;
   const open = await core.shared.files.acquire(core.filePath(segment), "write").catch((error: unknown) => {
     if (isMissing(error)) return null;
     throw error;
   });
+  // The file is missing. Unless the log has changed meanwhile, the whole segment counts as damaged.
   if (open === null) {
     if (core.version !== version) return false;
-    if (sealed) segment.onDisk = false;
+    if (isRolled) segment.onDisk = false;
     return recordDamage(core, segment, [{ from: segment.base, until: mark.offset, startPosition: 0, endPosition: mark.position }]);
   }
   try {
@@ -34,7 +37,7 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
       from: { offset: segment.base, position: 0, lastEpoch: -1 },
       mark,
       epochs: core.epochs,
-      // Epochs before the start of the log are no longer known, so batches below it are not checked against them.
+      // The leader epoch of every written batch must match the epoch cache. Only batches before the first epoch in the cache are not checked.
       epochsKnownUntil: mark.offset,
       onBatch: (header, _batch, position) => {
         index.add(header.baseOffset - segment.base, position, timestampBefore);
@@ -43,6 +46,7 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
     });
     if (core.version !== version) return false;
     segment.index = segment === core.active ? indexForGrownSegment(core, segment, index, mark.position) : index;
+    // -1 means unknown, so the index files will be written again.
     segment.bytesCoveredByIndexFiles = -1;
     const changed = recordDamage(core, segment, found.damage);
     if (changed) await backUpDamagedFile(core.shared, open.file, core.filePath(segment), sizeBytes);
@@ -62,7 +66,8 @@ function recordDamage(core: LogCore, segment: Segment, damage: readonly DamagedB
   return true;
 }
 
-/** The index for a segment that has grown during the scan. Lookups of the new batches scan forward from the last entry. */
+/** The index for the active segment, which may have grown during the scan. It has the entries of `index`, which end at `endPosition`, and takes new entries
+ * from the present end of the segment on. The batches in between get none: a lookup reaches them by scanning forward from the last entry before them. */
 function indexForGrownSegment(core: LogCore, segment: Segment, index: SegmentIndex, endPosition: number): SegmentIndex {
   if (segment.sizeBytes === endPosition) return index;
   const later = new SegmentIndex(segment.sizeBytes, core.settings.indexIntervalBytes);

@@ -2,7 +2,8 @@ import type { OpenFile } from "../directory/open-files.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
 
-/** Opens the file of a segment for writing or syncing. Creates it, and the directory of the log, if they do not exist. */
+/** Opens the file of a segment for writing or syncing. Creates it, and the directory of the log, if they do not exist.
+ * @param core the state of the log; `core.onDisk` says whether its directory exists */
 export async function openSegment(core: LogCore, segment: Segment): Promise<OpenFile> {
   const { disk, files } = core.shared;
   const path = core.filePath(segment);
@@ -17,7 +18,7 @@ export async function openSegment(core: LogCore, segment: Segment): Promise<Open
   if (!segment.onDisk) {
     segment.onDisk = true;
     core.needsDirectorySync = true;
-    // A log that had no directory at open cannot have leftover files, so the size needs no check.
+    // `isNew`: the log had no directory when it was opened. It cannot have leftover files then, so the size needs no check.
     segment.sizeChecked = core.isNew;
   }
   return open;

@@ -30,6 +30,7 @@ export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy
   return { allowed: !acl.deny, by: "acl", acl };
 }
 
+/** Whether super.users lists the client, by its principal or by `alias`, a second principal name of the same client. */
 export function isSuperUser(
   superUsers: AccessPolicy["superUsers"],
   { principal, alias }: Pick<AuthorizationRequest, "principal" | "alias">,

@@ -18,12 +18,13 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
   return topicConfigNames().map((name) => {
     const found = topicSetting(name);
     if (found === undefined) throw new Error(`Cannot describe topic setting ${name}: it is listed but not in the table`);
+    // `key` is null for an inert setting: one of Kafka's settings that is stored and shown, but has no effect in Ottla.
     const { key } = found;
     const setting = found.setting;
     const override = overrides.get(name);
     const byDefault = setting.format(setting.default);
     const inherited = key === null ? byDefault : setting.format(fromNode[key]);
-    // flush.messages=1 means flush.policy=commit. Otherwise a setting whose `key` is null is a Kafka setting that has no effect in Ottla.
+    // The one exception among the settings without effect: flush.messages=1 means flush.policy=commit, unless the topic has its own flush.policy.
     const viaFlushMessages = name === "flush.policy" && override === undefined && overrides.get("flush.messages") === "1";
     return row(name, setting, {
       value: override ?? (key === null ? byDefault : setting.format(effective[key])),
@@ -54,6 +55,7 @@ export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
     if (entry === undefined) throw new Error(`Cannot describe ${name}: the loaded configuration has no entry for it`);
     const source = entry.source === "default" ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
     const rest = { source, readOnly: true, withoutEffect: false };
+    // `coarser` lists the forms of the same setting in larger units.
     const coarser = (setting.coarser ?? []).map((form) =>
       row(form.name, setting, { value: toLargerUnit(entry.value, form.factor), ...rest }),
     );

@@ -6,7 +6,8 @@ import { didYouMean } from "./nearest.ts";
 import { checkValue, dottedName, type Setting } from "./setting.ts";
 import { inheritedSettings, topicSettingTable, type TopicKey, type TopicSettings } from "./topic-settings.ts";
 
-/** The settings with an effect by dotted name. */
+/** Maps the name of each topic setting that has an effect, such as retention.ms, to its key in {@link TopicSettings}. Kafka's other topic settings are
+ * "inert": they are checked, stored and shown, but have no effect in Ottla. */
 const keys: ReadonlyMap<string, TopicKey> = new Map((Object.keys(topicSettingTable) as TopicKey[]).map((key) => [dottedName(key), key]));
 
 export function topicConfigNames(): string[] {
@@ -26,11 +27,12 @@ export function topicSetting(name: string): { setting: Setting<unknown>; key: To
 export function checkTopicConfig(name: string, value: string): void {
   const found = topicSetting(name);
   if (found === undefined) {
-    const own = topicSettingName(name);
+    // For the name of a node setting, such as log.retention.ms, this gives the name of the matching topic setting; any other name comes back unchanged.
+    const topicLevelName = topicSettingName(name);
     const hint =
-      own === name
+      topicLevelName === name
         ? didYouMean(name, topicConfigNames())
-        : `; that is the name of the node setting, and the topic setting is called ${own}`;
+        : `; that is the name of the node setting, and the topic setting is called ${topicLevelName}`;
     throw new ProtocolError("INVALID_CONFIG", `Topics have no setting "${name}"${hint}`);
   }
   checkValue("Topic setting", name, found.setting, value);
@@ -61,6 +63,7 @@ export function topicSettings(node: NodeConfig, overrides: ReadonlyMap<string, s
   const settings: Record<string, unknown> = { ...inheritedSettings(node) };
   // Kafka's flush.messages=1 means flush.policy=commit. A stored flush.policy replaces it in the loop below.
   if (overrides.get("flush.messages") === "1") settings.flushPolicy = { kind: "commit" };
+  // The second argument of `parse` receives warnings, which are ignored here.
   for (const [name, value] of overrides) {
     const key = keys.get(name);
     if (key !== undefined) settings[key] = topicSettingTable[key].parse(value, () => {});

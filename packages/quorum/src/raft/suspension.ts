@@ -8,9 +8,11 @@ import { includes } from "./voter-sets.ts";
 /** Checks whether a follower has lost entries that it had acknowledged in this term, because an old copy of its disk was restored. A single refusal may be
  * an old message, so the leader sends a heartbeat and decides by the reply to that heartbeat. If the entries are lost, the voter is suspended: it gets no
  * entries and does not count towards a majority as long as it has this directory id.
+ * @param core the Raft state of this node, which is the leader
  * @returns whether the follower was suspended by this call */
 export function hasLostEntries(core: Core, progress: Progress, { matchIndex, round }: AppendReply): boolean {
   const leadership = leadershipOf(core);
+  // `doubt` is the check in progress: the heartbeat round that was started for it, and the index that the follower had acknowledged at that time.
   const { doubt, peer } = progress;
   if (matchIndex >= progress.matchIndex) return false;
   // Start a check, or restart it if the earlier check covered fewer entries than the follower has acknowledged by now.
@@ -19,9 +21,12 @@ export function hasLostEntries(core: Core, progress: Progress, { matchIndex, rou
     heartbeat(core, progress);
     return false;
   }
+  // A reply echoes the leader's heartbeat round. One from before the check began proves nothing.
   if (round < doubt.round) return false;
+  // `holds` is the last entry that the follower may still have.
   const suspension = { voter: peer, acknowledged: progress.matchIndex, holds: matchIndex };
   leadership.suspended.set(peer.directoryId, suspension);
+  // Stops replicating to the suspended voter. A follower that is added in its place starts as if it had been silent for an election timeout.
   updateFollowers(core, core.limits.electionTicks);
   core.outbox.suspended(suspension);
   return true;
@@ -37,7 +42,8 @@ export function notifySuspended(core: Core): void {
       sendWithTerm(core, voter, { kind: "suspended", term: core.term, matchIndex: acknowledged });
 }
 
-/** Stops this node from voting and acknowledging. This holds even if a snapshot has replaced the lost entries, because its votes may be outdated too. */
+/** Handles the leader's message that this node is suspended: the node stops voting and acknowledging.
+ * It does so even if a snapshot has replaced the lost entries, because its votes may be outdated too. */
 export function onSuspended(core: Core, { matchIndex }: Suspended): void {
   const { self, entries } = core;
   core.suspended = true;

@@ -18,7 +18,9 @@ export interface StandbysOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly settings: RunSettings;
+  /** The topics of the program, with the changelog of each store. */
   readonly layout: Layout;
+  /** The local state stores of this process, into which the copies are written. */
   readonly state: State;
   /** The name of this process in the group. */
   readonly name: string;
@@ -46,7 +48,7 @@ export class Standbys implements AsyncDisposable {
   #reading: Promise<void> = Promise.resolve();
   /** Resolves when the latest call of {@link #serialized} has finished. */
   #lastChange: Promise<void> = Promise.resolve();
-  /** The tasks that were ready at the last call of `onPrepared`, joined into a string for comparison. */
+  /** The tasks that were ready at the last call of `onReadyChanged`, joined into a string for comparison. */
   #reported = "";
   #checking: Promise<void> = Promise.resolve();
 
@@ -62,7 +64,7 @@ export class Standbys implements AsyncDisposable {
     if (this.#options.settings.standbys > 0) this.#checking = this.#checkRegularly();
   }
 
-  /** The partitions of a stage that this process could take over at once. */
+  /** The partitions of a stage (a sub-topology, in Kafka Streams) whose tasks this process could take over at once. */
   preparedOf(stage: TaskId["stage"]): number[] {
     return this.#all.flatMap((each) => (each.stage === stage && each.isReady ? [each.partition] : []));
   }
@@ -103,19 +105,21 @@ export class Standbys implements AsyncDisposable {
   async #check(): Promise<void> {
     const { ottla, settings, layout, name, isOwn } = this.#options;
     const [group] = await ottla.admin().describeGroups([settings.id], { signal: this.#ending.signal });
-    const has = (task: TaskId): boolean => this.#find(task) !== undefined;
-    const wanted = standbysOf(name, group?.members ?? [], layout, settings.standbys, has);
+    const hasCopy = (task: TaskId): boolean => this.#find(task) !== undefined;
+    // The tasks that this process should keep copies of. `settings.standbys` is the number of copies per task.
+    const wanted = standbysOf(name, group?.members ?? [], layout, settings.standbys, hasCopy);
     await this.#serialized(async () => {
       const tasks = wanted.filter((task) => !isOwn(task));
-      const isSame = tasks.length === this.#all.length && tasks.every(has);
-      if (!isSame || (this.#reader === null && tasks.length > 0)) await this.#startCopying(tasks);
+      const hasSameTasks = tasks.length === this.#all.length && tasks.every(hasCopy);
+      if (!hasSameTasks || (this.#reader === null && tasks.length > 0)) await this.#startCopying(tasks);
     });
     await this.#measureLag();
-    const prepared = this.#all
+    // A task is named here by its first store and its partition.
+    const ready = this.#all
       .flatMap(({ stage, partition, isReady }) => (isReady ? [`${stage.stores[0]?.name}-${partition}`] : []))
       .join();
-    if (prepared === this.#reported) return;
-    this.#reported = prepared;
+    if (ready === this.#reported) return;
+    this.#reported = ready;
     this.#options.onPrepared();
   }
 
@@ -155,6 +159,8 @@ export class Standbys implements AsyncDisposable {
     if (!this.#ending.signal.aborted) logger.warn({ program: settings.id, error: messageOf(error) }, text);
   }
 
+  /** Applies the changelog records to the copies until `reader` is closed. `copy.source` is the changelog partition of a copy. `copy.take` applies records
+   * and stores the offset after them as the position of the copy. */
   async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreCopy[]): Promise<void> {
     const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
     await forEachPipelined(reader.batches(), async (batch) => {

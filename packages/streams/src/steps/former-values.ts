@@ -8,10 +8,11 @@ import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { sweeper } from "./sweeper.ts";
 
-/** Lookups find former values for records that are at most this much older than the latest record. */
+/** A former value is one that a key of a table had before it was replaced. Lookups find former values for records that are at most this much older than the
+ * latest record. */
 const RETENTION_MS = 86_400_000;
-/** The longest real time that a record is expected to spend in the program's internal topics. Former values are kept this much longer, and an idle stream
- * delays their deletion by at most this long. */
+/** The longest real time that a record is expected to spend in the program's internal topics. Former values are kept this much longer. It is also the longest
+ * time for which a stream without records can delay their deletion. */
 const MAX_TRANSIT_MS = 3_600_000;
 
 /** A page is full when it has `PAGE_VALUES` values, or `PAGE_CHARACTERS` characters in them. */
@@ -37,12 +38,13 @@ interface Page {
 export interface FormerValues {
   /** The step that stores them. Steps that look up values depend on it. */
   readonly step: Step;
-  /** The store of that step's stream time, which follows the timestamps of the records that look up values. */
+  /** The store in which that step keeps its stream time. That time follows the timestamps of the records that look up values, not those of the table. */
   readonly times: StoreDefinition<number, string>;
 }
 
 /** Makes a table versioned by storing its former values. Records may reach a join late, because they pass through internal topics; they are joined with the
- * value that the table had at their timestamp. */
+ * value that the table had at their timestamp.
+ * @param table the internals of a table: the step that emits its changes, its codecs and its lookup */
 export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K> {
   const { name, keys, values } = table;
   // The key of a page has the type of a window's key: its `start` is the page number, and its `end` is always 0.
@@ -64,19 +66,23 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
       /** Values that were replaced before this time are deleted. */
       let deleteBeforeMs = 0;
       /** The next value of `deleteBeforeMs`, and when it was computed. It takes effect after {@link MAX_TRANSIT_MS}. */
-      let next = { deleteBeforeMs, atMs: clock.monotonicMs() };
+      let pending = { deleteBeforeMs, atMs: clock.monotonicMs() };
+      /** Each call removes the expired values from the next few pages of the store. */
       const sweep = sweeper(pages, (page, { start }) => withoutExpired(deleteBeforeMs, page, start));
       const onAdvance = async (): Promise<void> => {
         const atMs = clock.monotonicMs();
-        if (atMs >= next.atMs + MAX_TRANSIT_MS) {
-          ({ deleteBeforeMs } = next);
-          next = { deleteBeforeMs: time.now - RETENTION_MS, atMs };
+        if (atMs >= pending.atMs + MAX_TRANSIT_MS) {
+          ({ deleteBeforeMs } = pending);
+          pending = { deleteBeforeMs: time.now - RETENTION_MS, atMs };
         }
         if (deleteBeforeMs > 0) await sweep();
       };
+      // The stream time of this step. With `waitsForAll` it waits for all topics that the task reads, not only for those of the table.
       const time = context.openTime(times, onAdvance, { waitsForAll: true });
+      // The latest record timestamp that `time` had seen at the previous change of the table, and when it was last found to have advanced.
       let [latest, lastAdvanceAtMs] = [time.latest, clock.monotonicMs()];
       return {
+        // Called for each change of the table.
         take({ key, value, timestamp }: StreamRecord<Change<V>, K>) {
           const nowMs = clock.monotonicMs();
           // Lookups advance this step's stream time. If none has for MAX_TRANSIT_MS, a change of the table does, so that former values still expire.
@@ -119,12 +125,14 @@ class FormerPages<V, K> {
   /** Stores the value that a key had before a change.
    * @param until the time of the change */
   add(key: K, until: number, before: V | null): void {
+    // In the key of a page, `start` is the page number.
     let { values, next = 1 } = this.#page(key, 0) ?? { values: [] };
     let value = before === null ? null : textOf(this.#values.encode(before));
     // A late change has overwritten newer values in the table, so the history after it is dropped.
     for (let last = values.at(-1); last !== undefined && last.until >= until; last = values.at(-1)) {
       value = last.value;
       values = values.slice(0, -1);
+      // If page 0 has become empty, the last full page takes its place.
       if (values.length > 0 || next === 1) continue;
       next--;
       values = this.#page(key, next)?.values ?? [];

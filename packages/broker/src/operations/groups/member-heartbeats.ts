@@ -30,7 +30,8 @@ export class MemberHeartbeats {
   }
 
   /** Adds a member's heartbeat to the current batch, and waits for the reply.
-   * @returns the time until the next heartbeat of a consumer; null if something has changed for the member, so that a full heartbeat must be sent
+   * @returns the heartbeat interval in ms, which applies to members of the consumer protocol (KIP-848); null if something has changed for the member. The
+   * caller must then send its heartbeat as a command of its own
    * @throws ProtocolError when no controller answers */
   async send(member: pb.MemberHeartbeat): Promise<number | null> {
     const batch = (this.#batch ??= this.#startBatch());

@@ -16,7 +16,9 @@ export async function listOffsets(
   context: RequestContext,
   { partitions, isolation }: pb.ListOffsetsCall,
 ): Promise<pb.ListOffsetsAnswer> {
+  // Gives the authorization error for a topic, if any; null without an authorizer. `needs` lists the permissions that each API requires.
   const refusalFor = topicRefusals(parts, context, needs.listOffsets);
+  // `mapInTurns` spreads a long list over several turns of the event loop.
   const earlyErrors = await mapInTurns(parts.clock, partitions, ({ topicId: idBytes, partition }) => {
     const topicId = uuidFromBytes(idBytes);
     return refusalFor?.(topicId) ?? missingReplicaError(parts, topicId, partition);

@@ -6,18 +6,18 @@ const READ_BYTES = 1 << 20;
 
 /** Repairs the log of a leader with records from one follower's log. When both logs are damaged, but in different places, each has what the other has
  * lost. So the leader first copies its lost records from the follower. Only then does the follower truncate its own log at the damage and fetch the rest
- * again. */
+ * again. In all methods `key` identifies the partition. */
 export class LogRepair {
   readonly #sendRequest: (request: pb.ReplicationRepairRequest) => void;
   /** For each partition, the damaged ranges that were requested from the follower, by first offset. "missing" means that the follower does not have these
    * records either. */
   readonly #asked = new Map<string, Map<number, "asked" | "missing">>();
 
-  constructor(ask: (request: pb.ReplicationRepairRequest) => void) {
-    this.#sendRequest = ask;
+  constructor(sendRequest: (request: pb.ReplicationRepairRequest) => void) {
+    this.#sendRequest = sendRequest;
   }
 
-  /** Call this when the follower has stopped replicating the partition. It will not answer any more, and may have other records when it attaches again. */
+  /** Call this when the follower has stopped replicating the partition. It will not answer any more, and may have other records when it resumes. */
   forget(key: string): void {
     this.#asked.delete(key);
   }
@@ -64,6 +64,8 @@ export class LogRepair {
   }
 }
 
+/** Writes the follower's batches into the damaged range at `fromOffset`.
+ * @returns whether the log has accepted them */
 async function repairLog(
   log: Log,
   { fromOffset, lackingFromOffset, lackingBytes }: pb.ReplicationRepairRecords,

@@ -11,6 +11,9 @@ import { describeGroups } from "./groups.ts";
 const LEADER_TIMEOUT_MS = 5_000;
 /** The most requests for committed offsets in flight at a time. */
 const GROUPS_AT_ONCE = 16;
+/** The isolation levels of `listOffsets`. */
+const READ_UNCOMMITTED = 0;
+const READ_COMMITTED = 1;
 
 /** A group's committed offset in one partition, and the member to which the partition is assigned. */
 interface Position extends TopicPartition {
@@ -70,18 +73,18 @@ async function committedOffsets(cluster: Cluster, groups: readonly string[], lim
 /** Adds the end offset and the lag, in records and in time, to each position. */
 function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
   const timeoutMs = Math.min(limits.timeoutMs ?? cluster.requestTimeoutMs, LEADER_TIMEOUT_MS);
+  // `withTopics` fetches the metadata of the topics. The string names the action in its error for a topic or partition that does not exist.
   return withTopics(cluster, "read the lag on", positions, limits, async (topics) => {
     const distinct = new Map(positions.map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]));
     const requests = [...distinct.values()].map(({ topic, partition }) => ({
       topic: resolvedTopic(topics, topic),
       partition,
     }));
-    // The third argument of `listOffsets` is the isolation level: 0 is read_uncommitted, 1 is read_committed.
     const offsetsAt = async (timestamp: number): Promise<Map<string, number>> => {
       const answers = await listOffsets(
         cluster,
         requests.map((request) => ({ ...request, timestamp })),
-        0,
+        READ_UNCOMMITTED,
         { ...limits, timeoutMs },
       );
       const offsets = new Map<string, number>();
@@ -107,7 +110,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
             partition,
             timestamp: LATEST,
             atOffset: nextReadableOffset(committed, starts.get(`${topic}-${partition}`)),
-            row: keyOf({ ...row, topic, partition }),
+            rowKey: keyOf({ ...row, topic, partition }),
           }
         : [],
     );
@@ -116,11 +119,11 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
     /** The positions after which no record is left. Their lag is 0, although transaction markers and aborted records may follow up to the end offset. */
     const caughtUp = new Set<string>();
     if (ages) {
-      for (const [{ row }, found] of await listOffsets(cluster, unread, 1, { ...limits, timeoutMs }))
+      for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, { ...limits, timeoutMs }))
         if (found instanceof ProtocolError) continue;
-        else if (found.offset < 0) caughtUp.add(row);
-        else if (found.timestamp >= 0) agesMs.set(row, Math.max(0, nowMs - found.timestamp));
-    } else for (const { row } of await findCaughtUp(cluster, unread, { ...limits, timeoutMs })) caughtUp.add(row);
+        else if (found.offset < 0) caughtUp.add(rowKey);
+        else if (found.timestamp >= 0) agesMs.set(rowKey, Math.max(0, nowMs - found.timestamp));
+    } else for (const { rowKey } of await findCaughtUp(cluster, unread, { ...limits, timeoutMs })) caughtUp.add(rowKey);
     return rows.map(({ owner, ...row }) => {
       const lag = caughtUp.has(keyOf(row)) ? 0 : row.lag;
       return { ...row, lag, lagMs: lag === 0 ? 0 : (agesMs.get(keyOf(row)) ?? null), owner };

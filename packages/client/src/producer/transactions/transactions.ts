@@ -12,7 +12,9 @@ const MAX_WAITING = 10_000;
 
 export interface TransactionsOptions {
   readonly cluster: Cluster;
+  /** The producer's transactional id and epoch. It sends the requests that begin, commit and abort transactions. */
   readonly id: TransactionalId;
+  /** Sends the records of the transactions. */
   readonly records: RecordSender;
   /** The longest time that a transaction waits for the end of the one before it. */
   readonly timeoutMs: number;
@@ -31,12 +33,13 @@ export class Transactions {
     this.#options = options;
   }
 
-  /** Whether records of a transaction may still come. */
+  /** Whether a transaction is running, so that more records may be sent in it. */
   get isOpen(): boolean {
     return this.#open !== null;
   }
 
-  /** @throws the error of the callback, or of a send in it; TransactionError; the reason of the signal */
+  /** Waits for the earlier transactions, then runs the callback in a new one. Commits it when the callback returns, and aborts it when the callback throws.
+   * @throws the error of the callback, or of a send in it; TransactionError; the reason of the signal */
   async run<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     signal?.throwIfAborted();
     const before = this.#last;
@@ -46,7 +49,7 @@ export class Transactions {
     try {
       await this.#waitForTurn(before, signal);
       await this.#options.id.begin(signal);
-      return await this.#run(callback, signal);
+      return await this.#runAndCommit(callback, signal);
     } finally {
       end();
     }
@@ -84,8 +87,9 @@ export class Transactions {
     if (this.#isClosing || cluster.closing.aborted) throw new ClosedError("begin a transaction", "this producer");
   }
 
-  async #run<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { id, records } = this.#options;
+    // Each transaction has a new producer epoch, in which the sequence numbers begin at 0.
     records.resetSequences();
     const transaction = new OpenTransaction({ producer: id.producer, records });
     this.#open = transaction;
@@ -93,10 +97,13 @@ export class Transactions {
     let result: T;
     try {
       result = await callback(transaction);
+      // Waits until everything in the transaction is acknowledged.
       await transaction.complete();
     } catch (error) {
+      // The error with which the transaction had already failed, if any, such as a send that the cluster refused.
       const refusal = transaction.failure?.error;
       transaction.fail(error);
+      // A transaction in which nothing was sent is unknown to the cluster, and needs neither an abort nor a commit.
       if (transaction.isUsed) await id.abort(refusal);
       throw error;
     } finally {
@@ -104,6 +111,7 @@ export class Transactions {
       stopListening?.();
     }
     if (transaction.isUsed) await id.commit();
+    // Notifies the consumers whose offsets were part of the transaction.
     transaction.committed();
     return result;
   }

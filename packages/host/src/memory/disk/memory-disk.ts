@@ -122,6 +122,7 @@ export class MemoryDisk implements Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile> {
     return this.perform("open", path, () => {
       const entry = this.#content.entryLocation("open", path);
+      // `cached` is the page cache's view, which running programs see: the entries of a directory, or the bytes of a file.
       const found = entry.parent.cached.get(entry.name);
       if (found?.kind === "directory") throw new DiskError("open", path, "EISDIR");
       if (found !== undefined && mode === "create-new") throw new DiskError("open", path, "EEXIST");
@@ -160,6 +161,7 @@ export class MemoryDisk implements Disk {
     return this.perform("removeDirectory", path, () => {
       const node = this.#content.find(path);
       if (node === null) return;
+      // The mode "files" models NTFS, where a directory with an open file cannot be removed.
       if (this.#content.durableNames === "files" && this.#content.isOpen(node)) throw new DiskError("removeDirectory", path, "ENOTEMPTY");
       this.#content.unlink(this.#content.entryLocation("removeDirectory", path));
     });

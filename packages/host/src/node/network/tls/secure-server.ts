@@ -12,7 +12,8 @@ export interface SecuredServer {
  * @returns a handle that must be closed together with the server */
 export function secureServer(server: net.Server, tls: ListenTls, protocol: "http/1.1"): SecuredServer {
   const { maxConnections } = server;
-  const serve = server.listeners("connection");
+  // The server's own listeners get a socket only after its TLS handshake.
+  const connectionListeners = server.listeners("connection");
   const certificates = new WeakMap<net.Socket, PeerCertificate>();
   let open = 0;
   const handshakes = new Handshakes(tls, protocol, (socket, certificate) => {
@@ -20,7 +21,7 @@ export function secureServer(server: net.Server, tls: ListenTls, protocol: "http
     open++;
     if (certificate !== null) certificates.set(socket, certificate);
     socket.once("close", () => open--);
-    for (const listener of serve) listener.call(server, socket);
+    for (const listener of connectionListeners) listener.call(server, socket);
   });
   server.removeAllListeners("connection");
   server.on("connection", (socket) => handshakes.begin(socket));

@@ -20,9 +20,11 @@ const PARTITION_BYTES = 25;
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeLogDirsRequest>): Promise<kafka.DescribeLogDirsResponse> {
   const { version, context, body } = request;
   const { parts } = broker;
+  // `needs` lists the permissions that each API requires. The refusal is the authorization error; null if the client has the permission on the cluster.
   const refusal = clusterRefusalOf(parts, context, needs.describeLogDirs);
   if (refusal !== null)
     return { errorCode: new ResponseErrors(broker, kafka.apis.describeLogDirs, version).fromError(refusal).errorCode, results: [] };
+  // A large response must wait until memory is reserved for it. For a small one `reserveMemory` returns null.
   const reserved = request.pending.reserveMemory(parts.partitions.all().length * PARTITION_BYTES);
   if (reserved !== null) await reserved;
   const wanted = body.topics?.flatMap(({ topic, partitions }) => {
@@ -41,6 +43,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeLo
   }
 }
 
+/** Groups the partitions by topic name, which it looks up in `image`, the broker's copy of the cluster metadata. */
 function byTopic({ parts: { image } }: KafkaParts, partitions: readonly pb.LogDirPartition[]): Directory["topics"] {
   const topics = new Map<string, Directory["topics"][number]["partitions"][number][]>();
   for (const { topicId, partition, sizeBytes, highWatermark, logEndOffset } of partitions) {
