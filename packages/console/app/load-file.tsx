@@ -35,7 +35,8 @@ function kindOf(name: string): Kind {
   return /\.(csv|tsv)$/i.test(name) ? "csv" : "text";
 }
 
-/** The dialog that uploads a JSON, CSV or text file and produces its records to a topic. */
+/** The dialog that uploads a JSON, CSV or text file and produces its records to a topic. After the upload it calls `written` with a message for the
+ * user, which says how many records were written. */
 export function LoadFile({ topic, close, written }: { topic: string; close(): void; written(message: string): void }): JSX.Element {
   const [file, setFile] = useState<File | null>(null);
   const [kind, setKind] = useState<Kind>("json");

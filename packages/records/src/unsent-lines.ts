@@ -22,7 +22,8 @@ export class UnsentLines {
     (outcome === "unknown" ? this.#unknown : this.#failed).push(line);
   }
 
-  /** Tells the user how to resume without losing or duplicating a line. Accurate only once no record is in flight. */
+  /** Tells the user how to resume without losing or duplicating a line. Accurate only once no record is in flight.
+   * The text follows an error message, and the "it" of "Everything before it" is the place in the input where that error occurred. */
   get advice(): string {
     const unread = this.#wanted.from(this.#lastSent + 1);
     if (this.#failed.length + this.#unknown.length === 0)

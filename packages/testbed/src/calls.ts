@@ -48,14 +48,17 @@ export class Calls {
     return send(this.#cluster, topic, records, timeoutMs);
   }
 
+  /** Waits until the topic has at least `count` records, and returns all its records. */
   received(topic: string, count: number, timeoutMs: number): Promise<PlainRecord[]> {
     return received(this.#cluster, topic, count, timeoutMs);
   }
 
+  /** Waits until the group has at least `members` members, which are assigned their partitions and fetch them. */
   ready(group: string, members: number, timeoutMs: number): Promise<void> {
     return ready(this.#cluster, group, members, timeoutMs);
   }
 
+  /** Waits until a consumer group has committed all records of its topics, or a share group has finished all of them. */
   caughtUp(group: string, timeoutMs: number): Promise<void> {
     return caughtUp(this.#cluster, group, timeoutMs);
   }
@@ -64,7 +67,8 @@ export class Calls {
     return leaderOf(this.#cluster, topic, partition, timeoutMs);
   }
 
-  /** @param path of a file on this machine */
+  /** Produces the records of a file that `ottla capture` has created, and returns their number.
+   * @param path of a file on this machine */
   load(path: string): Promise<number> {
     return this.#loader.load(path);
   }
@@ -79,6 +83,7 @@ export class Calls {
     return (await this.#cluster.ottla.admin().describeCluster()).controllerId;
   }
 
+  /** Applies an action, such as `kill`, to one broker. */
   async broker<A extends BrokerAction>(nodeId: number, action: A, argument: BrokerActions[A]): Promise<void> {
     const broker = this.#cluster.broker(nodeId);
     const act = broker[action] as (given: BrokerActions[A]) => void | Promise<void>;
@@ -99,10 +104,12 @@ export class Calls {
     });
   }
 
+  /** Treats existing records, committed offsets and open transactions as `ms` older, and removes those that have then expired. No clock changes. */
   passTime(ms: number): Promise<void> {
     return this.#passedTime.pass(ms);
   }
 
+  /** Empties the cluster for the next test. Topics stay, and those whose retention {@link load} turned off get it back. */
   async reset(): Promise<void> {
     this.#passedTime.clear();
     await reset(this.#cluster);

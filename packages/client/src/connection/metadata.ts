@@ -34,6 +34,7 @@ export class Metadata {
   readonly #watched = new WatchedTopics();
   readonly #listeners = new Set<() => void>();
   #brokers: ReadonlyMap<number, Address> = new Map();
+  /** Repeats the refresh while a partition has no reachable leader. */
   readonly #leaderSearch: LeaderSearch;
   /** The refresh that has not started yet, which later callers share. */
   #queued: Promise<void> | null = null;
@@ -153,6 +154,7 @@ export class Metadata {
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason */
   async resolve(name: string, callerSignal: AbortSignal): Promise<TopicInfo> {
     const { clock, closing } = this.#options;
+    // The child aborts when `callerSignal` does. The listeners of this call go on the child, so that many calls can share one signal.
     using childSignal = follow(callerSignal);
     const { signal } = childSignal;
     this.#notBeforeMs = Number.NEGATIVE_INFINITY; // the minimum interval does not apply to a caller's first refresh
@@ -192,6 +194,7 @@ export class Metadata {
     this.#outdated = false;
     for (const nodeId of this.#avoided) avoid(nodeId);
     this.#avoided.clear();
+    // Topics that may be auto-created need a request of their own, because `allowAutoCreation` applies to a whole request.
     const [toCreate, others] = [this.#watched.namesToRequest(true), this.#watched.namesToRequest(false)];
     try {
       if (toCreate.length > 0) this.#apply(await request(metadataRequest(toCreate, true)));
@@ -214,6 +217,7 @@ export class Metadata {
   #apply(answer: pb.MetadataAnswer): void {
     this.#brokers = new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     const watched = answer.topics.filter(({ name }) => this.#watched.has(name));
+    // `answer.current` means that the broker has confirmed its metadata to be up to date, so a topic that it does not know does not exist.
     this.#topics.apply(watched, answer.current, this.#options.clock.monotonicMs());
   }
 

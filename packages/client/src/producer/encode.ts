@@ -4,8 +4,8 @@ import type { Batch } from "./batch.ts";
 import type { ProducerId } from "./partition-queue.ts";
 import type { ProducerSettings } from "./settings.ts";
 
-/** Encodes the batch with its sequence. With compression, which runs in the background, returns a promise that resolves when the bytes are ready; without
- * it, returns null.
+/** Encodes the batch with its producer id and sequence number, and stores the bytes in `batch.encoded`.
+ * @returns null without compression; otherwise a promise that resolves when the compression, which runs in the background, has finished
  * @throws ProtocolError (also as a rejection) when the package for the compression is not installed */
 export function encode(
   batch: Batch,

@@ -17,6 +17,7 @@ const MAX_IN_FLIGHT_ENTRIES = 1024;
 
 interface DecidedTask {
   readonly task: Task;
+  /** Sends the task's answer. */
   readonly deliver: () => void;
 }
 
@@ -30,9 +31,12 @@ export class Proposer {
   /** The entries that are appended and already applied to the state, but not yet committed. */
   readonly #inFlight: InFlight;
   readonly #quorum: ProposerQuorum;
+  /** Reports an unexpected error, from which the controller cannot recover. */
   readonly #fail: (error: Error) => void;
   readonly #queue = new TaskQueue();
+  /** Holds back the answers of decided tasks until their entries are committed. */
   readonly #answers = new Answers();
+  /** Confirms with a majority that this node still leads (Raft's ReadIndex), before tasks that only read are answered. */
   readonly #confirmations: Confirmations;
   #scheduled: Timer | null = null;
   #leadership: AbortController | null = null;

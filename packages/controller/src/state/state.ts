@@ -15,6 +15,7 @@ import { Transactions } from "./transactions.ts";
  * key, plus lookup tables for decisions. It changes only by replaying and undoing records, both of which are deterministic, so every controller that replays
  * the same records has the same state and digest. */
 export class State extends ClusterTables {
+  /** `factRows` says, for each type of record, which key it sets or removes and how it updates the lookup tables. */
   readonly #facts = new Facts<State>(factRows, this);
   readonly #digest = new Digest();
   readonly partitions = new PartitionIndex();
@@ -23,7 +24,9 @@ export class State extends ClusterTables {
   readonly pendingOffsets = new PendingOffsets();
   readonly shareProgress = new ShareProgress();
   readonly transactions = new Transactions();
+  /** Cached replies to the commands of brokers, for commands that are resent. */
   readonly replies = new Replies();
+  /** The recent events that `ottla cluster events` shows. */
   readonly events = new Events<pb.EventRecord>();
   nextProducerId = 0;
 
@@ -32,6 +35,7 @@ export class State extends ClusterTables {
     return this.changedVoters ?? { voters: [...this.voters], replacing: [] };
   }
 
+  /** The number of facts. */
   get size(): number {
     return this.#facts.all().size;
   }

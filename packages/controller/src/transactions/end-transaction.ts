@@ -8,6 +8,7 @@ import { completePendingOffsets } from "./pending-offsets.ts";
 const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionState;
 
 /** Commits or aborts a producer's transaction. A repeated request waits until the leaders of all its partitions have written the marker.
+ * `context.draft` is the next entry of the controllers' log: a record written to it changes `draft.state` at once.
  * @throws RetryLaterError to have the command retried later; ProtocolError INVALID_TXN_STATE, and the errors of {@link transactionOf} */
 export function endTransaction(context: Context, { producer, commit, raiseEpoch }: pb.EndTransactionCommand): pb.EndTransactionReply {
   const { draft } = context;
@@ -27,6 +28,7 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
   }
   if (raiseEpoch && !isRepeated && !commit) return abortEmptyTransaction(context, record);
   if (record.state === (commit ? COMMITTING : ABORTING)) {
+    // `mayWait` is false once the command has waited long enough; the reply then says `ending`.
     if (context.mayWait) awaitEnd(context, record);
     return { ending: true, ...identityOf(record) };
   }
@@ -43,6 +45,7 @@ function abortEmptyTransaction(context: Context, record: pb.TransactionRecord): 
   const { draft } = context;
   if (isEnding(record)) awaitEnd(context, record);
   const { producerId: formerProducerId, producerEpoch: formerProducerEpoch } = record;
+  // `number` counts the transactions within one producer epoch.
   const next = { ...nextIdentity(draft, record), number: 0, formerProducerId, formerProducerEpoch };
   const after = { ...record, ...next, state: ABORTED, changedMs: draft.decidedAtMs };
   draft.write({ case: "transaction", value: after });

@@ -12,6 +12,7 @@ export interface LogState {
   readonly epochs: readonly EpochEntry[];
   /** The segments at the time of saving. The segment files may contain more batches, after the recovery point. */
   readonly segments: readonly SegmentSummary[];
+  /** The ranges of offsets whose bytes are damaged or missing. */
   readonly damage: readonly DamageRange[];
   /** Whether unsynced batches may have been acknowledged; see `RelaxedDurability`. */
   readonly relaxedDurability: boolean;
@@ -53,6 +54,8 @@ export function encodeState(name: string, state: LogState): Uint8Array {
   return fields.done();
 }
 
+/** `cleanings` are the finished compactions, `sparseTo` is the offset below which compaction may have removed records from batches, and `swap` is the
+ * compacted segment that is replacing older ones right now. */
 function encodeCompaction(fields: FieldWriter, { cleanings, tombstonesRemovedTo, sparseTo, swap }: CompactionState): void {
   fields
     .i64(tombstonesRemovedTo)

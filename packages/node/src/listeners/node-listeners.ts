@@ -38,6 +38,7 @@ export interface NodeListenersOptions {
 /** The listeners for other nodes (node.listeners). Every session must pass the handshake before a service gets it. */
 export class NodeListeners {
   readonly #options: NodeListenersOptions;
+  /** Placeholders for the services, because the listeners open before the broker and the controller exist; see {@link serve}. */
   readonly #services = new LateServices([
     services.session,
     services.metadata,
@@ -118,6 +119,7 @@ export class NodeListeners {
     const { config } = this.#options;
     if (config.nodeSecurityProtocol === "SSL")
       checkNodeCertificate(session.certificate, Number(session.attributes["ottla-node-id"]), service.name);
+    // The peer is answered with the attributes of the handshake and those of the service.
     const answer = this.#checkHandshake(session);
     const accepted = service.accept(session);
     return accepted instanceof Promise ? accepted.then((later) => ({ ...answer, ...later })) : { ...answer, ...accepted };
@@ -128,10 +130,10 @@ export class NodeListeners {
     try {
       return checkHandshake(attributes, { nodeId: config.nodeId, clusterId: clusterId(), address: this.name, processId });
     } catch (error) {
-      const isExpected = attributes["ottla-expected-node-id"] === String(config.nodeId);
+      const peerExpectsThisNodeId = attributes["ottla-expected-node-id"] === String(config.nodeId);
       const cluster = attributes["ottla-cluster-id"] ?? null;
       if (
-        isExpected &&
+        peerExpectsThisNodeId &&
         cluster !== this.#otherCluster &&
         error instanceof NetworkError &&
         error.reason.code === "INCONSISTENT_CLUSTER_ID"

@@ -8,7 +8,8 @@ export function batchCrcMatches(bytes: Uint8Array, at = 0): boolean {
   return bytes.length - at >= BATCH_HEADER_BYTES && crcMatches(bytes, dataView(bytes), at);
 }
 
-/** The same as {@link batchCrcMatches} for a batch whose header is known to be complete. */
+/** The same as {@link batchCrcMatches} for a batch whose header is known to be complete.
+ * @param header a DataView of all of `bytes`, through which the header's fields are read */
 export function crcMatches(bytes: Uint8Array, header: DataView, at: number): boolean {
   const end = at + LENGTH_PREFIX_BYTES + header.getInt32(at + field.batchLength);
   if (end < at + BATCH_HEADER_BYTES || end > bytes.length) return false;

@@ -67,19 +67,21 @@ export function writeResponseHeader(writer: Writer, api: ApiTraits, version: num
   if (flexibleHeader(api, version)) writeTags(writer, header.unknownTags);
 }
 
+/** Reads the tagged fields of a header. A header defines none, so each is kept as an unknown tag with its raw bytes. Undefined if there are none. */
 function readTags(reader: Reader): UnknownTag[] | undefined {
   let kept: UnknownTag[] | undefined;
   let tag = -1;
   for (let left = reader.tagCount("tags"); left > 0; left--) {
     tag = reader.tag(tag, "tags");
-    const outer = reader.enter("tags");
+    // `enter` limits the reader to this field, and `leave` restores the previous end of the input.
+    const previousEnd = reader.enter("tags");
     kept = reader.keep(kept, tag);
-    reader.leave(outer, "tags");
+    reader.leave(previousEnd, "tags");
   }
   return kept;
 }
 
 function writeTags(writer: Writer, tags: readonly UnknownTag[] = []): void {
   writer.uvarint(tags.length);
-  writer.unknownTags(tags, 0, Infinity);
+  writer.unknownTags(tags, 0, Infinity); // all of them: from index 0, with no upper limit on the tag
 }

@@ -12,11 +12,11 @@ interface CommittedBatch {
 }
 
 /** The committed data of one partition: the highest high watermark of any replica, and the batches below it. The batches are taken from observed files,
- * not from what brokers report. */
+ * not from what brokers report. Codes such as P2 and T2 name invariants of docs/invariants.md. */
 export class CommittedLog {
   readonly name: string;
   readonly batches: CommittedBatch[] = [];
-  /** Everything below it is committed. It decreases only when an election loses records (P2 of docs/invariants.md). */
+  /** Everything below it is committed. It decreases only when an election loses records (P2). */
   highWatermark = 0;
   /** The highest last stable offset of any leader (T2). */
   stableOffset = 0;
@@ -121,7 +121,7 @@ export class CommittedLog {
     for (const batch of this.batches) if (batch.baseOffset >= fromOffset && batch.baseOffset < untilOffset) batch.damaged = true;
   }
 
-  /** The offset after the damaged batches that follow `endOffset`, which may be missing in a log that ends there. */
+  /** The end offset that a log is credited with: `endOffset`, advanced past any damaged batches that begin there, because a replica may lack those. */
   afterDamage(endOffset: number): number {
     let offset = endOffset;
     for (

@@ -10,7 +10,7 @@ export class LatestRecords {
   readonly #undecided = new Map<number, KeyedRecord[]>();
   readonly #aborted = new Set<number>();
 
-  /** Adds a committed batch. */
+  /** Adds a committed batch. `transaction` is "part" for records of a transaction, "commit" or "abort" for its marker, and null outside of transactions. */
   commit({ transaction, producerId, records }: Pick<WrittenBatch, "transaction" | "producerId" | "records">): void {
     for (const record of records) this.#records.set(record.offset, record);
     if (transaction === null) return this.#supersede(records);

@@ -33,7 +33,7 @@ export class Input implements TopicPartition {
   /** The offset that this process has committed; -1 before its first commit. The first commit includes all inputs, so that the cluster retains the offsets of
    * idle inputs as long as those of active ones. */
   committed = -1;
-  /** How many times {@link add} has added batches. */
+  /** How many times {@link add} has added batches. A caller compares it before and after a wait, to learn whether records arrived meanwhile. */
   arrivals = 0;
   /** Whether the other inputs wait while this one is empty, because records with earlier timestamps may arrive here shortly; see `OldRecords`. */
   isAwaited = false;

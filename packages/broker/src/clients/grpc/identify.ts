@@ -25,6 +25,7 @@ export function identify(authentication: Authentication, session: Session): Iden
 /** Converts an authentication failure to the error for the client. The message must not reveal whether the user exists. */
 function rejectionFor(error: unknown): unknown {
   if (!(error instanceof AuthenticationFailed)) return error;
+  // `retryMessage` is set if the password could not be checked, so the client should retry.
   if (error.retryMessage !== null) return rejection("BROKER_NOT_AVAILABLE", error.retryMessage);
   const why =
     error.kind === "missing" ? "the node requires a user with a password, a token or a certificate" : "the credentials are not valid";

@@ -28,6 +28,7 @@ export function produce({ operations, metrics }: HandlerParts, frame: Uint8Array
     partitions: batches,
     producer: { transactionalId, addsPartitions: true },
   });
+  // From here on the request only waits, so it no longer counts against the limit on concurrent requests.
   request.releaseSlot();
   // The ids are copied: they are views of the whole request.
   const repeated = partitions.map(({ topicId, partition }) => ({ topicId: topicId.slice(), partition }));

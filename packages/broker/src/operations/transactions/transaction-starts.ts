@@ -18,6 +18,7 @@ export interface ProducerOfBatch {
 interface TransactionStart {
   /** The number of the producer's open transaction (they are numbered within each epoch); null if the controllers were not asked. */
   readonly transaction: number | null;
+  /** Why the batch must not be appended; null if it may be. */
   readonly refusal: ProtocolError | null;
 }
 
@@ -25,11 +26,14 @@ interface TransactionStart {
  * Otherwise a batch that arrives after its transaction has ended would begin a hanging transaction, which is never ended (KIP-890). The batches of one
  * producer for one partition keep their order. */
 export class TransactionStarts {
+  /** For each partition and producer, the last queued append, which the next batch waits for. */
   readonly #queues = new Map<string, Promise<unknown>>();
-  readonly #joins = new AddPartitionsBatcher();
+  readonly #addPartitions = new AddPartitionsBatcher();
 
   /** Appends a batch once its transaction is known.
-   * @returns null when it can be appended at once */
+   * @param parts the components of the broker
+   * @param append called with the result of the verification, which may be a refusal
+   * @returns null when the batch need not wait; `append` is then not called, and the caller appends the batch itself */
   appendInOrder<T>(
     parts: BrokerParts,
     context: RequestContext,
@@ -52,7 +56,7 @@ export class TransactionStarts {
       // An earlier batch has begun the transaction in this partition, so this one needs no verification.
       if (needsNoVerification()) return append({ transaction: null, refusal: null });
       const deadlineMs = parts.clock.monotonicMs() + timeoutMs;
-      return append(await findTransaction(this.#joins, parts, { ...context, deadlineMs }, partition, header, producer));
+      return append(await findTransaction(this.#addPartitions, parts, { ...context, deadlineMs }, partition, header, producer));
     });
     const queueTail = appended
       .catch(() => {})
@@ -83,7 +87,7 @@ function transactionalHeader(batch: Uint8Array): Header | null {
 
 /** Asks the controllers for the producer's open transaction, and adds the partition to it if `addsPartitions` is set. */
 async function findTransaction(
-  joins: AddPartitionsBatcher,
+  batcher: AddPartitionsBatcher,
   parts: BrokerParts,
   context: RequestContext,
   partition: Partition,
@@ -100,14 +104,15 @@ async function findTransaction(
       }),
     );
   const producer: pb.TransactionalProducer = { transactionalId, producerId, producerEpoch };
-  const joined = { topicId: uuidToBytes(topicId), partitions: [index] };
+  const topicPartition = { topicId: uuidToBytes(topicId), partitions: [index] };
   try {
     // A new leader is still asking the controllers whether this producer's open transaction has ended. If it has not, the batch continues it.
     if (leader?.mayHaveEnded(producerId)) {
       await leader.inheritedTransactions.whenAnswered(context.deadlineMs - parts.clock.monotonicMs());
       if (!producers.beginsTransaction(header)) return { transaction: null, refusal: null };
     }
-    const transaction = await joins.join(parts, context, producer, joined, !addsPartitions);
+    const verifyOnly = !addsPartitions;
+    const transaction = await batcher.join(parts, context, producer, topicPartition, verifyOnly);
     return { transaction, refusal: null };
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;

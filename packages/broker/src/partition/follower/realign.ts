@@ -19,6 +19,7 @@ export interface ProducersAt {
 export async function truncateLog(replica: Replica, offset: number, { leader, epoch, topicId }: Following): Promise<void> {
   const { log, producers, environment, index, name, highWatermark } = replica;
   const fromEnd = log.endOffset;
+  // Runs the truncation, and then rebuilds the producers' state (epochs, sequences, open transactions) for the shorter log.
   await producers.reloadAfter(environment.clock.wallMs(), () => log.truncateTo(offset));
   const toEnd = log.endOffset;
   if (toEnd < highWatermark)
@@ -28,6 +29,7 @@ export async function truncateLog(replica: Replica, offset: number, { leader, ep
     );
   replica.clampHighWatermark();
   if (toEnd === fromEnd) return;
+  // The truncation is counted in the metrics, logged, and reported to the controllers, which record it as a cluster event.
   replica.traffic.truncated(fromEnd - toEnd);
   environment.logger.warn(
     { partition: name, leader, leaderEpoch: epoch, fromEnd, toEnd },

@@ -16,15 +16,15 @@ export class Acknowledgements {
   /** The batches with acks=1 or 0 that this replica has not yet stored as durably as the flush policy requires. */
   readonly #awaitingLeader = new CommitQueue();
 
-  constructor(timeouts: Timeouts, name: () => string, tooFew: () => ProtocolError | null) {
+  constructor(timeouts: Timeouts, partitionName: () => string, tooFewInSyncError: () => ProtocolError | null) {
     this.#timeouts = timeouts;
-    this.#partitionName = name;
-    this.#tooFewInSyncError = tooFew;
+    this.#partitionName = partitionName;
+    this.#tooFewInSyncError = tooFewInSyncError;
   }
 
   /** Waits for the acknowledgement of a batch that was just appended. Resolves with null on success, otherwise with the error. */
   appended(endOffset: number, bytes: number, acks: number, timeoutMs: number): Promise<ProtocolError | null> {
-    if (acks !== -1) this.#awaitingCommit.push(endOffset, bytes, null);
+    if (acks !== -1) this.#awaitingCommit.push(endOffset, bytes, null); // without a waiter, only to count the bytes
     return new Promise((resolve) => {
       const queue = acks === -1 ? this.#awaitingCommit : this.#awaitingLeader;
       queue.push(endOffset, bytes, this.#waiter(resolve, endOffset, acks, timeoutMs));
@@ -32,9 +32,9 @@ export class Acknowledgements {
   }
 
   /** Waits for the acknowledgement of a batch that its producer has sent again.
-   * @param reached the offset below which batches with these `acks` are acknowledged already */
-  resent(endOffset: number, acks: number, timeoutMs: number, reached: number): Promise<ProtocolError | null> {
-    if (endOffset <= reached) return ACKNOWLEDGED;
+   * @param acknowledgedOffset the offset below which batches with these `acks` are acknowledged already */
+  resent(endOffset: number, acks: number, timeoutMs: number, acknowledgedOffset: number): Promise<ProtocolError | null> {
+    if (endOffset <= acknowledgedOffset) return ACKNOWLEDGED;
     return new Promise((resolve) => {
       const queue = acks === -1 ? this.#awaitingCommit : this.#awaitingLeader;
       queue.pushResend(endOffset, this.#waiter(resolve, endOffset, acks, timeoutMs));

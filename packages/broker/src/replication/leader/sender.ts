@@ -15,6 +15,7 @@ const THROTTLED_MAX_MS = 1000;
 
 export interface SenderOptions {
   readonly session: Session;
+  /** The replication throttles and reassignment rates that apply to this follower. */
   readonly limits: CatchUpLimits;
   readonly clock: Clock;
   /** Whether the partition is still being sent to the follower. */
@@ -25,11 +26,13 @@ export interface SenderOptions {
   unreadable(attachment: Attachment, error: unknown): void;
 }
 
-/** Sends data frames to one follower. A frame combines the records of all partitions that have some and fit, in round-robin order. */
+/** Sends data frames to one follower. A frame combines the records of all partitions that have some and fit, in round-robin order.
+ * An `Attachment` is the state of sending one partition to this follower, and a `Piece` is one partition's share of a frame. */
 export class Sender implements AttachmentOwner {
   readonly #options: SenderOptions;
+  /** Sends the high watermarks and log start offsets that have moved and were not sent together with data. */
   readonly #watermarks: Watermarks;
-  /** The partitions that may have something to send. An `Attachment` is the state of sending one partition to this follower. */
+  /** The partitions that may have something to send. */
   #queue: Attachment[] = [];
   readonly #throttled = new Set<Attachment>();
   #sendTimer: Timer | null = null;
@@ -48,6 +51,7 @@ export class Sender implements AttachmentOwner {
     return this.#framesSent;
   }
 
+  /** Stops sending for good. */
   end(): void {
     this.#ended = true;
     this.#sendTimer?.cancel();
@@ -56,6 +60,7 @@ export class Sender implements AttachmentOwner {
     this.#queue = [];
   }
 
+  /** Queues a partition that may have something to send. */
   ready(attachment: Attachment): void {
     if (attachment.queued || this.#ended) return;
     attachment.queued = true;
@@ -63,10 +68,12 @@ export class Sender implements AttachmentOwner {
     this.#sendSoon();
   }
 
+  /** Called by an attachment when the high watermark or the log start offset of its partition has moved. */
   watermarksMoved(attachment: Attachment): void {
     this.#watermarks.moved(attachment);
   }
 
+  /** Called by an attachment when this broker's leadership of its partition is over. */
   ended(attachment: Attachment): void {
     this.#options.ended(attachment);
   }

@@ -24,7 +24,7 @@ const response = struct({
           value: nullable(string),
           readOnly: bool,
           isDefault: between(0, 0, bool),
-          configSource: since(1, int8, -1),
+          configSource: since(1, int8, -1), // read as -1 in version 0
           isSensitive: bool,
           synonyms: since(1, array(struct({ name: string, value: nullable(string), source: int8 }))),
           configType: since(3, int8),

@@ -38,6 +38,8 @@ export class World {
   #proposed = 0;
   #reads = 0;
 
+  /** Creates one node more than `voters`: the extra node is not a voter at first.
+   * @param sabotage a deliberate bug of the nodes, such as sending before persisting, which the checks must notice */
   constructor(seed: number, voters: number, sabotage: Sabotage | null) {
     this.random = new SeededRandom(seed);
     const { random } = this;
@@ -93,11 +95,13 @@ export class World {
     if (this.directoryExists(to)) this.step(this.node(to.nodeId), { kind: "message", from, message });
   }
 
+  /** Finishes the node's oldest pending disk write, if it has one. */
   sync(voter: SimulatedVoter): void {
     // Here and in `load` the input only tells the checks the kind of the step; the voter builds the real input.
     if (voter.writing) this.#runChecked(voter, { kind: "persisted", id: 0 }, () => voter.sync());
   }
 
+  /** Finishes the node's oldest pending disk read, of entries that a follower needs and that are no longer in memory. */
   load(voter: SimulatedVoter): void {
     if (voter.loads.length > 0) this.#runChecked(voter, { kind: "loaded", peer: 0, entries: [] }, () => voter.answerLoad());
   }
@@ -109,6 +113,7 @@ export class World {
     this.step(voter, { kind: "propose", proposals });
   }
 
+  /** Starts a linearizable read (ReadIndex) at the node. */
   read(voter: SimulatedVoter): void {
     const id = ++this.#reads;
     this.checks.readBegins(id);
@@ -166,7 +171,7 @@ export class World {
   }
 
   /** Whether a majority of the voters would remain without `lost`. Nodes that were restored from an old copy of their disk do not count, because a leader
-   * will suspend them. */
+   * will suspend them: tell them to stop voting, as they lack entries that they had acknowledged. */
   keepsMajority(voters: readonly Voter[], lost: SimulatedVoter | null): boolean {
     const left = voters.filter(
       (voter) =>

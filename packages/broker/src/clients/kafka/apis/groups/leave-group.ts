@@ -16,11 +16,13 @@ export const leaveGroup = defineApi({
     const leaving = version >= FIRST_WITH_MEMBERS ? body.members : [{ memberId: body.memberId, groupInstanceId: null, reason: null }];
     try {
       requireNonEmptyGroupId(body.groupId);
+      // The controllers ignore the `generation` of a member that leaves.
       const { errorCodes } = await operations.call("leaveGroup", groupContext(parts, context), {
         group: body.groupId,
         members: leaving.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId ?? undefined, generation: 0 })),
         reason: leaving.find(({ reason }) => reason !== null)?.reason ?? "",
       });
+      // `itemError` turns the controllers' code for one member into Kafka's error; `wireCode` gives a code that clients of this version know.
       const codes = errorCodes.map((code) => wireCode("LeaveGroup", version, itemError(code)));
       if (version < FIRST_WITH_MEMBERS) return { errorCode: codes[0] ?? 0, members: [] };
       return {

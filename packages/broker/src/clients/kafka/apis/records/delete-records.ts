@@ -21,6 +21,7 @@ async function handle(
 ): Promise<kafka.DeleteRecordsResponse> {
   const count = checkItemCount("DeleteRecords", body.topics, (topic) => topic.partitions);
   const partitions = body.topics.flatMap(({ name, partitions: requested }) => {
+    // An unknown name gets the all-zero id, for which the operation reports an error.
     const topicId = uuidToBytes(topicIdOf(parts, name));
     return requested.map(({ partitionIndex, offset }): pb.DeleteRecordsPartition => ({
       topicId,
@@ -40,6 +41,8 @@ async function handle(
       assert(result !== undefined, `${deleted.length} answers for ${partitions.length} partitions`);
       if (result.errorCode === 0) return { partitionIndex, lowWatermark: result.logStartOffset, errorCode: 0 };
       metrics.failed("DeleteRecords", result.errorCode);
+      // The operation knows topics by id, so its error is translated for a client that uses names. `needs.deleteRecords` is the required permission:
+      // a client without it must not learn whether the topic exists.
       const error = errorByTopicName(
         parts,
         context,
