@@ -10,9 +10,9 @@ import type { Replication } from "./replication/replication.ts";
 import type { ShareGroups } from "./share-groups/share-groups.ts";
 import type { Timeouts } from "./timeouts.ts";
 
-/** Requests in flight may not use all of the time until the deadline. This share of it, but no more than {@link CLOSING_MAX_MS}, is reserved for
- * telling the controllers and closing the logs. */
-const CLOSING_SHARE = 0.1;
+/** Requests in flight may not use all of the time until the deadline. This fraction of the time, but no more than {@link CLOSING_MAX_MS}, is
+ * reserved for telling the controllers and closing the logs. */
+const CLOSING_FRACTION = 0.1;
 const CLOSING_MAX_MS = 2000;
 
 export interface ShutdownParts {
@@ -22,12 +22,14 @@ export interface ShutdownParts {
   readonly deadlineMs: number;
   readonly clients: ClientConnections;
   readonly shareGroups: ShareGroups;
+  /** Registers the broker with the controllers and follows the cluster metadata. Its `link` is the connection to the controllers. */
   readonly membership: Membership;
   readonly retention: Retention;
   readonly compactor: Compactor;
   readonly replication: Replication;
   readonly partitions: Partitions;
   readonly directory: LogDirectory;
+  /** The timers of requests. */
   readonly timeouts: Timeouts;
   /** Whether the broker has had a fatal error. */
   failed(): boolean;
@@ -53,7 +55,7 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
   const { link } = membership;
   if (!failed()) {
     const leftMs = Math.max(0, deadlineMs - clock.monotonicMs());
-    const answeringMs = leftMs - Math.min(CLOSING_MAX_MS, leftMs * CLOSING_SHARE);
+    const answeringMs = leftMs - Math.min(CLOSING_MAX_MS, leftMs * CLOSING_FRACTION);
     if (!(await doneWithin(clock, answeringMs, clients.drain())))
       logger.warn(
         { answeringMs },
@@ -80,14 +82,14 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
 }
 
 async function doneWithin(clock: Clock, ms: number, work: Promise<unknown>): Promise<boolean> {
-  const waited = new AbortController();
+  const cancelTimer = new AbortController();
   const inTime = await Promise.race([
     work.then(() => true),
-    delay(clock, ms, waited.signal).then(
+    delay(clock, ms, cancelTimer.signal).then(
       () => false,
       () => false,
     ),
   ]);
-  waited.abort();
+  cancelTimer.abort();
   return inTime;
 }

@@ -31,6 +31,7 @@ const sections = [
   ["", "Cluster"],
   ["topics", "Topics"],
   ["groups", "Groups"],
+  // Stream-processing applications.
   ["programs", "Programs"],
   ["transactions", "Transactions"],
   ["access", "Access"],
@@ -43,10 +44,12 @@ function Console(): JSX.Element {
     const title = section === "login" ? "Log in" : sections.find(([path]) => path === section)?.[1];
     document.title = `${name ?? title ?? "Not found"} · Ottla`;
   }, [section, name]);
+  // `visitor` is this browser's authentication state, reloaded every 5 s. The last argument is a key that identifies the polled data.
   const { value: visitor, error } = usePolled(whoAmI, 5000, "visitor");
   // The style sheet hides buttons whose requests the node would refuse.
   useEffect(() => void document.body.classList.toggle("read-only", visitor?.readOnly === true), [visitor?.readOnly]);
   const hasAccess = visitor?.mustLogIn === false;
+  // The pages show `ottla` commands to copy. `address` and `login` (security protocol and user) supply the connection flags of these commands.
   const [address, setAddress] = useState(DEFAULT_CONNECTION.address);
   const [login, setLogin] = useState(DEFAULT_CONNECTION.login);
   useEffect(() => {

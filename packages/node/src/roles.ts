@@ -19,6 +19,7 @@ export interface NodeEnvironment {
   /** The node's settings, with the source of each. */
   readonly loaded: LoadedConfig;
   readonly logger: Logger;
+  /** `fatal.raise` reports an error after which the node must stop. */
   readonly fatal: FatalSignal;
   readonly directory: DataDirectory;
   /** Distinguishes this process from another one with the same node id. */
@@ -48,6 +49,7 @@ export async function startController(environment: NodeEnvironment, listener: No
     dial: ({ nodeId, address }, service, attributes, signal) =>
       dialNode(dialler, address, nodeId === UNKNOWN_NODE ? null : nodeId, service, attributes, signal),
   });
+  // A session is a stream of messages between two nodes. Its attributes are the key-value pairs of the handshake.
   const accept = (session: Session): Attributes => controller.accept(session);
   listener.serve([services.session, services.metadata, services.raft].map((name) => ({ name, accept })));
   return controller;
@@ -81,6 +83,7 @@ export async function startBroker(
     logger: logger.child({ part: "broker" }),
     onFatal: fatal.raise,
     kafka: kafka.acceptor,
+    // When the first of the node's certificates expires.
     certificateEndsMs: () => certificates.endsMs,
     readTokenKeys,
     endpoints: () => [
@@ -90,6 +93,7 @@ export async function startBroker(
       ...(http ? [http.endpoint(host.network.hostName)] : []),
     ],
     ownController: controller && (async (service, attributes) => connectToLocalController(controller, config.nodeId, service, attributes)),
+    // Says why this process's controller has not caught up with the quorum, up to log entry `index`; null once it has.
     controllerBehind: (index) => controller?.whyBehind(index) ?? null,
     dialNode: (address, nodeId, service, attributes, signal) => dialNode(dialler, address, nodeId, service, attributes, signal),
   });

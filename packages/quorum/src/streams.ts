@@ -30,6 +30,7 @@ export class Streams {
 
   /** @param addressesInLog the addresses of the voters according to the log, committed or not */
   constructor(options: QuorumOptions, raft: Raft, addressesInLog: readonly Peer[], listener: StreamsListener) {
+    // `listed` is the setting controller.quorum.voters, and `bootstrap` is controller.quorum.bootstrap.servers.
     const { host, nodeId, logger, listed, bootstrap } = options;
     this.#options = options;
     this.#raft = raft;
@@ -93,6 +94,7 @@ export class Streams {
     await Promise.all([this.inbound.close(), this.outbound.close()]);
   }
 
+  /** What this controller tells another about itself when a stream opens. */
   #handshake(): Handshake {
     const { nodeId, directoryId, listed, metadataVersions } = this.#options;
     const clusterId = this.#options.clusterId();

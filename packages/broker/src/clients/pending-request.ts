@@ -22,8 +22,9 @@ export class PendingRequest {
   readonly arrivedMs: number;
   /** Undefined until the answer is ready; null for a request that gets none, such as Produce with acks=0. */
   answer: Frame | null | undefined = undefined;
-  /** Called when all earlier requests are answered. */
+  /** Called when all earlier requests of the connection are answered. */
   onTurn: (() => void) | null = null;
+  /** The memory that is reserved for the request's own bytes. */
   #heldBytes = 0;
   #holdsSlot = false;
   /** Bytes of the answer for which the handler has reserved memory. */

@@ -17,8 +17,10 @@ const CONCURRENT_OPENS_MAX = 32;
 /** How often to check whether followers lag, and whether the disk has space for what leaders send. */
 const REVIEW_EVERY_MS = 500;
 
-/** The partitions that this broker holds, kept up to date with the metadata image. */
+/** The partitions that this broker holds, kept up to date with the metadata image. A `record` in this file is a partition's metadata in the image: its leader,
+ * replicas and ISR. */
 export class Partitions {
+  /** Remembers which batches of producers were refused, so that their later batches are not accepted out of order. */
   readonly refusedBatches = new RefusedBatches();
   readonly #environment: PartitionEnvironment;
   readonly #config: NodeConfig;
@@ -31,9 +33,13 @@ export class Partitions {
   /** The logs that are being opened, by {@link logName}. */
   readonly #opening = new Map<string, Promise<void>>();
   readonly #topics: LocalTopics;
+  /** A semaphore that limits concurrent disk work. */
   readonly #ioSlots = new Slots(CONCURRENT_OPENS_MAX);
+  /** After a call of `watch`, periodically tries to reopen failed logs and to open missing ones. */
   readonly #failedLogs: FailedLogs;
+  /** Deletes the logs of deleted topics and of reassigned partitions. */
   readonly #removals: Removals;
+  /** Saves the high watermarks to disk, and restores them after a restart. */
   readonly #highWatermarks: HighWatermarks;
   #brokerEpoch = -1;
   /** Whether the image includes this broker's registration. Until then, a partition that the image assigns to this node may be meant for an earlier
@@ -69,6 +75,7 @@ export class Partitions {
     return this.#all;
   }
 
+  /** The traffic metrics of each topic. */
   traffic(): Iterable<TopicTraffic> {
     return this.#topics.traffic();
   }
@@ -86,6 +93,7 @@ export class Partitions {
         );
       return id ?? [];
     });
+    // The topics are not known yet, so a log starts with default settings, and "with id …" stands in for its topic's name.
     const opened = await Promise.allSettled(
       found.map(({ topicId, index }) =>
         this.#ioSlots.run(() => this.#openOne(topicId, index, `with id ${uuidToText(topicId)}`, settings, new TopicTraffic(""))),
@@ -115,6 +123,7 @@ export class Partitions {
     const topics =
       change.configs || hasJustCaughtUp ? [...this.#image.topics()] : [...change.topics].flatMap((id) => this.#image.topic(id) ?? []);
     const opened = topics.flatMap((topic) => this.#applyTopic(topic));
+    // Tells replication that the image has changed, and which brokers have.
     this.#environment.peers.changed(change.brokers);
     await Promise.all(opened);
   }
@@ -184,6 +193,7 @@ export class Partitions {
     if (running) return running;
     const opened = this.#ioSlots
       .run(async () => {
+        // An earlier log of this partition may still be being deleted.
         await this.#removals.done(name);
         await this.#openOne(topic.id, index, topic.name, local.settings, local.traffic);
       })
@@ -229,9 +239,11 @@ export class Partitions {
     if (!record.replicas.includes(nodeId)) this.#removeReassigned(partition, record);
     // A leadership that was given to an earlier process of this node has another broker epoch, and does not count.
     else if (record.leader === nodeId && record.leaderBrokerEpoch === this.#brokerEpoch) partition.lead(record);
-    else if (record.leader >= 0 && record.leader !== nodeId)
-      partition.follow(record, !record.isr.includes(nodeId) && !record.elr.includes(nodeId));
-    else partition.resign();
+    else if (record.leader >= 0 && record.leader !== nodeId) {
+      // Only a replica outside the ISR and the eligible leader replicas (ELR) may truncate a damaged log and fetch the rest again.
+      const mayRefetch = !record.isr.includes(nodeId) && !record.elr.includes(nodeId);
+      partition.follow(record, mayRefetch);
+    } else partition.resign();
   }
 
   /** Removes a partition that was reassigned to other brokers, and its log. */
@@ -241,6 +253,7 @@ export class Partitions {
     this.#removals.removeReassigned(partition, record.replicas);
   }
 
+  /** Periodically lets each leader check whether its followers lag, and each follower whether its disk has space. */
   #scheduleReview(): void {
     this.#reviewTimer = coalescedTimer(this.#environment.clock, REVIEW_EVERY_MS, () => {
       for (const partition of this.all()) partition.review();

@@ -6,7 +6,8 @@ import type { CommandContext } from "../invocation.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { Options } from "./options.ts";
 
-const table = {
+/** The options of kafka-acls. "values" may be given several times. An option with `instead` is refused with that advice. */
+const optionTable = {
   ...connectionOptions,
   add: "flag",
   remove: "flag",
@@ -50,7 +51,7 @@ type Resource = Pick<Acl, "resourceType" | "resource"> & Pick<AclFilter, "prefix
 export async function acls(args: readonly string[], context: CommandContext): Promise<void> {
   // Scripts often write the name of the cluster resource after --cluster, and Kafka's tool ignores it.
   const words = args.filter((word, at) => word !== CLUSTER_RESOURCE || args[at - 1] !== "--cluster");
-  const options = new Options(words, table);
+  const options = new Options(words, optionTable);
   const action = options.action("add", "remove", "list");
   const resources = resourcesOf(options);
   if (action !== "list" && resources.length === 0)

@@ -11,10 +11,11 @@ import { corruptBatchError, UnreadBatch } from "./unread-batch.ts";
 const MIN_RECORDS = 500;
 
 /** Removes at least one fetched batch from the partition's buffer and decodes its records.
+ * @param compression decompresses batches. In contrast, `partition.codecs` decode keys and values
  * @param isLazy whether to return {@link UnreadBatch}es, which decode their records on demand, instead of records
- * @returns the records, and how many bytes were taken from the buffer
+ * @returns a cursor from which the consumer delivers the records, and how many bytes were taken from the buffer
  * @throws ConsumeError if the first batch cannot be decoded */
-export async function decodeNext(partition: Partition, codecs: Codecs, isLazy: boolean): Promise<{ cursor: Cursor; bytes: number }> {
+export async function decodeNext(partition: Partition, compression: Codecs, isLazy: boolean): Promise<{ cursor: Cursor; bytes: number }> {
   const { generation } = partition;
   const records: RawRecord[] = [];
   let [count, bytes] = [0, 0];
@@ -24,7 +25,7 @@ export async function decodeNext(partition: Partition, codecs: Codecs, isLazy: b
     if (batch === undefined) break;
     let decoded: RawRecord[];
     try {
-      decoded = await decodeBatch(partition, batch, codecs, isLazy);
+      decoded = await decodeBatch(partition, batch, compression, isLazy);
     } catch (error) {
       // Earlier batches have already left the buffer, so they are delivered first. The next call then fails at this batch.
       if (bytes > 0) break;
@@ -72,30 +73,30 @@ export function decodeRecords(partition: Partition, records: readonly RawRecord[
   return decoded;
 }
 
-async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch, codecs: Codecs, isLazy: boolean): Promise<RawRecord[]> {
+async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch, compression: Codecs, isLazy: boolean): Promise<RawRecord[]> {
   try {
-    const opened = openBatch(bytes, 0, codecs);
-    const places = opened instanceof Promise ? await opened : opened;
-    // The cursor treats the whole batch as one record, of which it uses nothing but the offset.
-    if (isLazy) return [new UnreadBatch(partition, header, places) as unknown as RawRecord];
-    return toRecords(partition, header.leaderEpoch, places);
+    const opened = openBatch(bytes, 0, compression);
+    const recordCursor = opened instanceof Promise ? await opened : opened;
+    // The cursor that `decodeNext` returns treats the whole batch as one record, of which it uses nothing but the offset.
+    if (isLazy) return [new UnreadBatch(partition, header, recordCursor) as unknown as RawRecord];
+    return toRecords(partition, header.leaderEpoch, recordCursor);
   } catch (cause) {
     throw corruptBatchError(partition, header, cause);
   }
 }
 
 /** Creates the records of a batch that are to be delivered: the batch may begin before the partition's position, and extend beyond its end offset. */
-function toRecords({ topic, partition, codecs, position, endOffset }: Partition, leaderEpoch: number, places: RecordCursor): RawRecord[] {
+function toRecords({ topic, partition, codecs, position, endOffset }: Partition, leaderEpoch: number, recordCursor: RecordCursor): RawRecord[] {
   const records: RawRecord[] = [];
-  // Codecs get a Uint8Array, because its `slice` makes a copy and that of a Buffer does not.
+  // Codecs get a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
   const makeView = codecs === null ? bufferView : view;
-  const { bytes } = places;
-  while (places.next()) {
-    const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil } = places;
+  const { bytes } = recordCursor;
+  while (recordCursor.next()) {
+    const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil } = recordCursor;
     if (offset < position || (endOffset !== null && offset >= endOffset)) continue;
     const key = keyFrom < 0 ? null : makeView(bytes, keyFrom, keyUntil);
     const value = valueFrom < 0 ? null : makeView(bytes, valueFrom, valueUntil);
-    const headers = headerBuffers(places.headers);
+    const headers = headerBuffers(recordCursor.headers);
     records.push(new Received({ topic: topic.name, partition, offset, timestamp, key, value, headers, leaderEpoch }));
   }
   return records;

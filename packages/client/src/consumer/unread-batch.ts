@@ -16,20 +16,20 @@ export class UnreadBatch {
   readonly sizeBytes: number;
   readonly #partition: Partition;
   readonly #header: BatchHeader;
-  /** A cursor over the encoded records. */
-  readonly #places: RecordCursor;
+  readonly #recordCursor: RecordCursor;
   /** The consumer's position: records before this offset are skipped. */
   readonly #from: number;
+  /** The fields that all records of the batch share. */
   readonly #origin: Origin;
 
-  constructor(partition: Partition, header: BatchHeader, places: RecordCursor) {
-    const { bytes } = places;
+  constructor(partition: Partition, header: BatchHeader, recordCursor: RecordCursor) {
+    const { bytes } = recordCursor;
     this.offset = header.lastOffset;
     this.recordCount = header.recordCount;
     this.sizeBytes = bytes.length;
     this.#partition = partition;
     this.#header = header;
-    this.#places = places;
+    this.#recordCursor = recordCursor;
     this.#from = partition.position;
     this.#origin = {
       topic: partition.topic.name,
@@ -42,9 +42,9 @@ export class UnreadBatch {
   /** Returns the next record; null after the last one.
    * @throws ConsumeError CORRUPT_MESSAGE */
   next(): UnreadRecord | null {
-    const places = this.#places;
+    const recordCursor = this.#recordCursor;
     try {
-      while (places.next()) if (places.offset >= this.#from) return new UnreadRecord(this.#origin, places);
+      while (recordCursor.next()) if (recordCursor.offset >= this.#from) return new UnreadRecord(this.#origin, recordCursor);
       return null;
     } catch (cause) {
       throw corruptBatchError(this.#partition, this.#header, cause);

@@ -66,6 +66,7 @@ export class TopicQueues {
   /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are acknowledged or have failed. */
   async drained(): Promise<void> {
     const calls = [...this.#topicQueues.values()].flatMap((topicQueue) => [...topicQueue.calls]);
+    // `call.admitted` is a callback that runs once all records of the call are buffered or refused. It is wrapped here, to wait for that.
     const admissions = calls.map((call) => {
       const { admitted } = call;
       return new Promise<void>((resolve) => {
@@ -89,6 +90,7 @@ export class TopicQueues {
       const error = metadata.topicError(topicQueue.name);
       const info = metadata.topic(topicQueue.name);
       if (error !== null) {
+        // Rejects all waiting calls, whenever they were made.
         topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
         for (const queue of topicQueue.queues) this.#pipeline.fail(queue, error);
       } else if (info !== undefined) {

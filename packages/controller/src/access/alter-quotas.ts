@@ -16,9 +16,11 @@ const quotaKinds: ReadonlyMap<string, readonly string[]> = new Map<string, reado
   ["ip", addressQuotaKinds],
 ]);
 
-/** Sets and removes the quotas of users, client ids and addresses. If one change of an entity is invalid, none of its changes is made. */
+/** Sets and removes the quotas of users, client ids and addresses. If one change of an entity is invalid, none of its changes is made.
+ * `draft` is the log entry that the controller is building; `draft.state` includes what has been written to it. */
 export function alterQuotas({ draft }: Context, { changes, validateOnly }: pb.AlterQuotasCall): pb.AlterQuotasAnswer {
-  requireLevel(draft.state, LEVEL_OF_ACCESS, "Quotas are kept");
+  // Quotas need the metadata.version that introduced access control.
+  requireLevel(draft.state, LEVEL_OF_ACCESS, "Quotas are supported");
   return {
     outcomes: changes.map((change) =>
       outcomeOf(() => {

@@ -6,8 +6,8 @@ import { nameOf, writeEvent } from "../cluster/events.ts";
 import { changePartition, minInSyncOf, type PartitionChange } from "./partition-change.ts";
 
 /** A leaderless partition waits for its candidates (`lastEligible`): the replicas that were last known to have all committed records. A candidate that
- * returns and may have lost records reports where its log ends. Returns how many candidates have reported; "enough" means at least min.insync.replicas
- * (P21 in docs/invariants.md). */
+ * returns and may have lost records reports where its log ends (`reports`). Returns how many candidates have reported; "enough" means at least
+ * min.insync.replicas (P21 in docs/invariants.md). */
 function recoveryStage(state: State, environment: Environment, partition: pb.PartitionRecord): "too few" | "enough" | "all" {
   const { reports, lastEligible, leader } = partition;
   const reportCount = reports.filter(({ nodeId }) => lastEligible.includes(nodeId)).length;
@@ -20,6 +20,7 @@ function recoveryStage(state: State, environment: Environment, partition: pb.Par
  * longest log is the one with the latest epoch and then the highest end offset; a damaged log counts up to its first damage. Replicas that lost records
  * earlier take part too, because a longer log contains everything that was committed in the others. Candidates that are not elected truncate to the new
  * leader's log.
+ * @param draft the log entry that the controller is building
  * @param isWaitOver elect now, even if reports are missing or the broker with the longest log is not live
  * @returns null when no replica can be elected yet */
 export function electLongestLog(

@@ -3,8 +3,9 @@ import { DIGEST_BYTES } from "@ottla/quorum";
 /** The digest is split into 32-bit words, called lanes. */
 const LANES = DIGEST_BYTES / 4;
 
-/** A hash of the whole state that does not depend on the order of changes and is cheap to update: the sum, lane by lane modulo 2^32, of a nonlinear
- * hash of every key and value. (An XOR of checksums would not notice two values that swapped their keys.) */
+/** A hash of the controller's whole state. It does not depend on the order of changes and is cheap to update.
+ * The state is a set of facts; a fact is a key with its value. The digest is the sum of the hashes of all facts, lane by lane modulo 2^32.
+ * The hash is nonlinear, because an XOR of checksums would not notice two values that swapped their keys. */
 export class Digest {
   readonly #lanes = new Uint32Array(LANES);
 

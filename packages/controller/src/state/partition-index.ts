@@ -44,6 +44,7 @@ export class PartitionIndex {
     return this.#loads.get(nodeId) ?? noLoad;
   }
 
+  /** Updates the index when a partition's metadata changes. A new partition has no `before`, and a deleted one has no `after`. */
   change({ before, after }: Pick<FactChange<pb.PartitionRecord>, "before" | "after">): void {
     if (before) {
       for (const nodeId of before.replicas) this.#byNode.get(nodeId)?.delete(before);

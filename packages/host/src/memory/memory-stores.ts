@@ -5,7 +5,9 @@ import type { MemoryDisk } from "./disk/memory-disk.ts";
 import { FileNode } from "./disk/file-node.ts";
 import { StoreContent } from "./store-content.ts";
 
-/** Simulated LevelDB stores, each in a directory of a {@link MemoryDisk}. The disk's faults, latency and power failures apply to them. */
+/** Simulated LevelDB stores, each in a directory of a {@link MemoryDisk}. The disk's faults, latency and power failures apply to them.
+ * `disk.content` is the disk's tree of files; a `StoreContent` holds the entries of one store. To commit a file, or the names in a directory, makes them
+ * durable, as fsync does. `disk.perform` calls its first function at once, and the second after the simulated latency. */
 export class MemoryStores implements StoreFactory {
   readonly #disk: MemoryDisk;
   readonly #open = new Set<StoreContent>();
@@ -20,15 +22,18 @@ export class MemoryStores implements StoreFactory {
       if (create && (existing !== null || this.#holdsData(directory))) throw new DiskError("create store", directory, "EEXIST");
       if (!create && existing === null) throw new DiskError("open store", directory, "ENOENT");
       const content = existing ?? this.#create(directory);
-      return this.#openHandle(directory, content, true);
+      const syncs = true;
+      return this.#openHandle(directory, content, syncs);
     };
     return this.#disk.perform("store open", directory, begin, () => {
       if (create) this.#commitCreation(directory);
     });
   }
 
+  /** Opens or creates a store whose batches are not synced. */
   openCache(directory: string): Promise<Store> {
-    const begin = (): Store => this.#openHandle(directory, this.#find(directory) ?? this.#create(directory), false);
+    const syncs = false;
+    const begin = (): Store => this.#openHandle(directory, this.#find(directory) ?? this.#create(directory), syncs);
     return this.#disk.perform("store open", directory, begin, () => this.#commitCreation(directory));
   }
 

@@ -36,7 +36,8 @@ function durationMs(text: string): number | null {
   return Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000);
 }
 
-/** The per-group settings. They are stored in the cluster metadata, changed by command, and apply at once. */
+/** The per-group settings. They are stored in the cluster metadata, changed by command, and apply at once.
+ * A key is the setting's name in camel case. `defaultText` is what the docs show as the default: here, the node setting that the group inherits. */
 const groupSettingTable = {
   consumerSessionTimeoutMs: {
     ...int({
@@ -121,6 +122,7 @@ type NodeDefaultsForGroups = Pick<
 
 export interface GroupConfig extends ValuesOf<typeof groupSettingTable> {}
 
+/** The per-group settings by their dotted names, such as share.isolation.level. */
 export const groupSettingRows: ReadonlyMap<string, Setting<unknown>> = new Map<string, Setting<unknown>>(
   Object.entries(groupSettingTable).map(([key, setting]) => [dottedName(key), setting as Setting<unknown>]),
 );
@@ -128,6 +130,7 @@ export const groupSettingRows: ReadonlyMap<string, Setting<unknown>> = new Map<s
 /** Checks a setting of a group before it is stored.
  * @throws ProtocolError INVALID_CONFIG when the setting does not exist or the value is invalid */
 export function checkGroupConfig(name: string, value: string): void {
+  // Inert settings are those of Kafka that are accepted and stored, but have no effect in Ottla.
   const setting: Setting<unknown> | undefined = groupSettingRows.get(name) ?? inertGroupSettings.get(name);
   if (setting === undefined) {
     const knownNames = [...groupSettingRows.keys(), ...inertGroupSettings.keys()];
@@ -145,9 +148,10 @@ export function checkGroupConfig(name: string, value: string): void {
  * @param own the overrides stored for the group, which were validated when they were stored */
 export function groupConfig(node: NodeDefaultsForGroups, own: ReadonlyMap<string, string>): GroupConfig {
   const table = groupSettingTable;
+  const ignoreWarning = (): void => {};
   const valueOf = <T>(key: keyof GroupConfig, setting: Setting<T>, inherited = setting.default): T => {
     const text = own.get(dottedName(key));
-    return text === undefined ? inherited : setting.parse(text, () => {});
+    return text === undefined ? inherited : setting.parse(text, ignoreWarning);
   };
   return {
     consumerSessionTimeoutMs: valueOf("consumerSessionTimeoutMs", table.consumerSessionTimeoutMs, node.groupConsumerSessionTimeoutMs),

@@ -4,6 +4,7 @@ import type { WrittenBatch } from "../disk/replica-log.ts";
 
 /** Adjacent batches that are damaged in every replica. */
 export interface DamagedRange {
+  /** The name of the partition's log. */
   readonly log: string;
   readonly fromOffset: number;
   /** Exclusive. */
@@ -12,7 +13,8 @@ export interface DamagedRange {
 
 const MAX_BATCHES = 3;
 
-/** Chooses a few adjacent committed batches that every replica has. Null when there are none. */
+/** Chooses a few adjacent committed batches that every replica has. Null when there are none.
+ * @param copies the batches on the disk of each replica */
 export function drawDamagedRange(
   log: string,
   committed: { readonly startOffset: number; readonly highWatermark: number },
@@ -47,6 +49,7 @@ export async function damageAllCopies(
       ({ baseOffset }) => baseOffset >= fromOffset && baseOffset < untilOffset,
     );
     machine.damaged = true;
+    // The callback runs before the node starts.
     await cluster.start(nodeId, async ({ disk }: MemoryHost) => {
       for (const { path, position, sizeBytes } of chosen) disk.flipBit(path, position + random.below(sizeBytes), random.below(8));
     });

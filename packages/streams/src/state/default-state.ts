@@ -10,10 +10,11 @@ const NAME = "ottla-streams";
 
 export interface DefaultStateOptions {
   readonly host: Pick<Host, "disk" | "stores" | "random" | "codecs">;
-  /** The id of the program. */
+  /** The id of the stream-processing program, like `application.id` in Kafka Streams. */
   readonly program: string;
-  /** See {@link LevelState.open}. */
+  /** The name for this process, which is stored in the state directory if that has no name yet. */
   readonly newName: string;
+  /** Called with a text for the log when a damaged state was deleted. */
   readonly onDamaged: (text: string) => void;
 }
 

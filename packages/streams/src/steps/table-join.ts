@@ -8,6 +8,8 @@ import { retainedText } from "../state/latin1.ts";
 import { inheritedWindows } from "./computed-table.ts";
 
 /** Joins two tables that have the same keys. The result has no store: lookups pair the values again.
+ * A step is a node of the topology, like a processor in Kafka Streams; its `take` handles one record.
+ * @param kind the name of the operation, for the step and for error messages
  * @param pairOf pairs the two values of a key. A null argument means that the table has no value; a null result means that the join has none */
 export function joinTables<V, W, R, K>(
   kind: string,
@@ -18,6 +20,7 @@ export function joinTables<V, W, R, K>(
   checkKeys(left, right);
   retainForEachOther(left.windowed ?? [], right.windowed ?? []);
   const { name, keys, topicKeys = keys } = left;
+  // `synchronous` throws if the user's function returns a promise.
   const pair = (value: V | null, match: W | null): R | null => synchronous(pairOf(value, match), kind);
   const step = new Step({
     kind,
@@ -54,6 +57,7 @@ export function joinTables<V, W, R, K>(
     store: null,
     // If both tables derive from one topic, a single record changes both, and the join forwards two changes.
     changesTwice: hasCommonTopic || tables.some((table) => table.changesTwice),
+    // The value histories of the underlying tables that are read by time.
     former: tables.flatMap(({ former = [] }) => former),
     ...inheritedWindows(tables, lookup),
     async *scan(stores, fromMs, toMs) {
@@ -61,6 +65,7 @@ export function joinTables<V, W, R, K>(
       const seen = new Set<string>();
       for (const { scan } of tables)
         for await (const [key] of scan(stores, fromMs, toMs)) {
+          // The encoded key, as a string that is safe to keep in the set.
           const id = retainedText(keys, key);
           const value = seen.has(id) ? null : results.get(key);
           seen.add(id);
@@ -70,7 +75,9 @@ export function joinTables<V, W, R, K>(
   };
 }
 
-/** Makes joined windowed tables retain their results for each other. One table may lag in stream time, so that its window closes much later. */
+/** Makes joined windowed tables retain their results for each other. One table may lag in stream time, so that its window closes much later.
+ * A table with `onClose` emits a result, and looks up the other table, only when the window closes. `times` is the store of a table's stream time.
+ * A table keeps a result until all stream times in its `neededBy` have passed the window. */
 function retainForEachOther(tables: readonly WindowedTable[], others: readonly WindowedTable[]): void {
   for (const one of tables)
     for (const other of others) {

@@ -6,16 +6,19 @@ export function timeWindows<A, V, K>(windows: TimeWindows): WindowShape<A, V, K>
   const { sizeMs, everyMs } = windows;
   return {
     ...windows,
+    // This text is recorded with the store of results, to detect incompatible changes of the program.
     meaning: `windows of ${sizeMs} ms every ${everyMs} ms`,
     endOf: (start) => start + sizeMs,
     includesEnd: false,
     earliestStartContaining: (ms) => ms - sizeMs + 1,
+    // These windows need no stores besides that of the results.
     stores: [],
-    open: (_, windows, next) => ({
+    // Creates the processor for one task. `aggregate` computes a window's next result from its previous result and a record.
+    open: (_stores, openWindows, aggregate) => ({
       // Adds the record to each open window that contains it. Returns false if there is none.
       take(record, key) {
         const { timestamp } = record;
-        const { openFrom } = windows;
+        const { openFrom } = openWindows; // the start of the earliest window that still accepts records
         let isInTime = false;
         // Goes from the latest window that contains the record back to the earliest one that is still open and does not begin before 1970.
         for (
@@ -24,12 +27,13 @@ export function timeWindows<A, V, K>(windows: TimeWindows): WindowShape<A, V, K>
           start -= everyMs
         ) {
           isInTime = true;
-          windows.change(record, key, start, (before) => next(before, record));
+          openWindows.change(record, key, start, (before) => aggregate(before, record));
         }
         return isInTime;
       },
     }),
-    *startsOf(_, _key, fromMs, toMs) {
+    // Yields the start times of the windows that begin between `fromMs` and `toMs`.
+    *startsOf(_stores, _key, fromMs, toMs) {
       for (let start = Math.ceil(fromMs / everyMs) * everyMs; start <= toMs; start += everyMs) yield start;
     },
   };

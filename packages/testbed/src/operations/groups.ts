@@ -58,7 +58,8 @@ async function describe({ ottla }: BrokerCluster, group: string, signal: AbortSi
   return description;
 }
 
-/** Whether the group is stable, and each Kafka client among its members has begun to read its partitions. */
+/** Whether the group is stable, and each Kafka client among its members has begun to read its partitions.
+ * `fetched` tracks which partitions the clients that speak Kafka's protocol have fetched. */
 async function isFetching({ ottla, fetched }: BrokerCluster, description: GroupDescription, signal: AbortSignal): Promise<boolean> {
   const { group, type, state: groupState, members } = description;
   const assigned = members.flatMap(({ clientId, assigned: partitions }) => partitions.map((each) => ({ clientId, ...each })));

@@ -3,7 +3,7 @@ import { AuthenticationFailed } from "./failure.ts";
 import { identityOf } from "./identity.ts";
 import type { Passwords } from "./passwords.ts";
 
-/** PLAIN (RFC 4616): the client sends name and password. */
+/** PLAIN (RFC 4616): the client sends name and password. The error texts are for the broker's log; "it" in them is the client. */
 export class PlainExchange implements Exchange {
   readonly #passwords: Passwords;
 
@@ -11,6 +11,7 @@ export class PlainExchange implements Exchange {
     this.#passwords = passwords;
   }
 
+  /** The user that the message names, so that the caller can limit the attempts per user. */
   userOf(message: Uint8Array): string | null {
     return textOf(message)?.split("\0")[1] ?? null;
   }

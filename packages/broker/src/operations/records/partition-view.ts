@@ -43,6 +43,7 @@ export function viewPartition(
   try {
     if (refusal !== null) throw refusal;
     partition = findPartition(parts, wanted.topicId, wanted.partition);
+    // A follower serves only clients in its own rack (KIP-392). Both `require…` methods return how far the client may read, or throw.
     if (partition.role === "follower" && rack !== "" && rack === parts.config.brokerRack)
       return viewOf(partition, partition.requireFollowing(wanted.leaderEpoch, wanted.fetchOffset, wanted.lastFetchedEpoch), isolation);
     const readable = partition.requireReadable(wanted.leaderEpoch, wanted.fetchOffset);
@@ -52,6 +53,7 @@ export function viewPartition(
     if (diverging === null && wanted.fetchOffset > endOffset) throw outOfRange(partition, wanted);
     const view = viewOf(partition, readable, isolation);
     if (diverging !== null) return { ...view, diverging };
+    // `partition.leader` is this replica's state as the leader; null if it does not lead.
     const nearest = partition.leader === null ? -1 : nearestReplica(parts, context, partition.leader, rack, wanted.fetchOffset);
     return nearest < 0 ? view : { ...view, end: -1, preferredReplica: nearest };
   } catch (cause) {

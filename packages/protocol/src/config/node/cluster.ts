@@ -29,7 +29,9 @@ export const clusterSettings = {
   }),
   controllerQuorumBootstrapServers: addresses({
     default: [],
+    // The listener names that may stand before `://`.
     names: ["NODE", "PLAINTEXT"],
+    // These are addresses to connect to, not to listen on.
     use: "advertise",
     allowEmpty: true,
     doc: "For a node that joins an existing cluster: the node listener addresses at which it finds the cluster. Listing some of the controllers is enough.",

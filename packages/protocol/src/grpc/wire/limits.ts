@@ -1,11 +1,13 @@
 /** The maximum nesting of messages. Those of Ottla are at most 6 deep. */
 export const MAX_DEPTH = 32;
 
-/** The maximum number of list items in a decoded message, including nested ones. It limits the memory, because an item of two bytes becomes an object of about 100. */
+/** The maximum number of list items in a decoded message, including nested ones.
+ * It limits the memory, because an item of two bytes becomes an object of about 100 bytes. */
 export const MAX_ITEMS = 1_000_000;
 
 export const MAX_UINT32 = 0xffff_ffff;
 
+// The wire types of Protocol Buffers.
 export const WIRE_VARINT = 0;
 export const WIRE_64_BIT = 1;
 export const WIRE_BYTES = 2;

@@ -17,7 +17,8 @@ const PARTITION_BYTES = 32;
 /** A replica is listed twice: among all replicas and among those in sync. */
 const REPLICA_BYTES = 8;
 
-/** Handles Kafka's Metadata request: calls the protocol-independent `metadata` operation and converts its result to Kafka's response. */
+/** Handles Kafka's Metadata request: calls the protocol-independent `metadata` operation and converts its result to Kafka's response.
+ * `parts` are the components of the broker, such as its metadata image. */
 export const metadata = defineApi({ api: kafka.apis.metadata, versions: [0, 13], handle });
 
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.MetadataRequest>): Promise<kafka.MetadataResponse> {
@@ -40,6 +41,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.MetadataRe
       rack: rack === "" ? null : rack,
     })),
     clusterId: answer.clusterId,
+    // Kafka's tools send admin requests to this node, so it is one of the listed brokers, which relays them to the controllers.
     controllerId: controllerAmong(brokers, parts),
     topics: answer.topics.map((topic) => {
       if (topic.errorCode !== 0) metrics.failed("Metadata", topic.errorCode);
