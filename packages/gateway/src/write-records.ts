@@ -59,11 +59,13 @@ export async function writeRecords(
   const source = { name: "the request", ...(await sourceBytesOf(body, format)) };
   const hints: string[] = [];
   const written = new WrittenOffsets();
+  // Tracks which input lines were not stored, so that an error can say how to resume. `format.lines` are the lines that the client chose to write.
   const unsent = new UnsentLines(format.lines);
   const inFlight = new InFlight();
   const failed = new AbortController();
   try {
     for await (const { line, record } of inputRecords([source], format, AbortSignal.any([signal, failed.signal]), (text) => {
+      // Hints are worded for `ottla produce`; `asParameters` rewrites its options (`--key-column id`) as URL parameters (`key-column=id`).
       if (hints.length < MAX_HINTS) hints.push(asParameters(text.trim()));
     })) {
       await inFlight.waitForRoom();
@@ -95,7 +97,7 @@ export async function writeRecords(
   return { written: result, failure: { ...failure, message: `${failure.message}${adviceOn(failed.signal.reason)}` } };
 
   function adviceOn(reason: unknown): string {
-    // A client that retried the whole request would write these records twice.
+    // Some records are stored, and retrying the whole request would duplicate them. The advice says how to resume; it is reworded here for HTTP.
     if (result.written > 0) return `. ${unsent.advice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
     const isForm = request.headers["content-type"]?.startsWith("application/x-www-form-urlencoded") === true;
     if (!isForm || !(reason instanceof InputError) || !reason.message.includes("is not valid JSON")) return "";

@@ -21,6 +21,7 @@ export interface FoundingOptions {
   /** Whether controller.quorum.bootstrap.servers is set. */
   readonly joins: boolean;
   readonly metadataVersions: MetadataVersions;
+  /** The connections to the other controllers, by node id. A link's `handshake` is what the peer said about itself; null while it is not connected. */
   links(): ReadonlyMap<number, Link>;
 }
 

@@ -51,12 +51,13 @@ export function csvReader(
       );
     // In tab-separated text a quote may be an ordinary character. `asCsv` escapes such quotes for the CSV parser.
     const csv = hasQuotes && layout.delimiter === "\t" ? asCsv(beginning, all, columns?.length, warnOfQuotes) : all;
-    const parserOf = (header: readonly string[], number: number): RowParser => {
+    const parserOf = (header: readonly string[], headerLine: number): RowParser => {
       const missing = typeof numbers === "object" ? numbers.find((name) => !header.some((column) => column.trim() === name)) : undefined;
       if (missing !== undefined)
         throw new InputError(`${nameOf(source)} has no column "${missing}" for numbers; it has ${header.join(", ")}`);
-      return rowParser(header, keyColumn, { source, number }, write);
+      return rowParser(header, keyColumn, { source, number: headerLine }, write);
     };
+    // Line 0 stands for column names that come from the options. Without them, the parser is created from the first row.
     let parseRow = columns === undefined ? null : parserOf(columns, 0);
     for await (const row of csvRows(source, csv, layout)) {
       const { line, cells } = row;
@@ -85,10 +86,10 @@ type RowParser = (cells: readonly string[], place: string) => { value: string; k
 function rowParser(
   header: readonly string[],
   keyColumn: string | undefined,
-  { source, number }: Pick<Line, "source" | "number">,
+  { source, number: headerLine }: Pick<Line, "source" | "number">,
   write: WriteCell,
 ): RowParser {
-  const skipHeader = `leave out the header with --lines ${number + 1}-`;
+  const skipHeader = `leave out the header with --lines ${headerLine + 1}-`;
   const columns = header.map((name) => name.trim());
   const named = columns.filter((column) => column !== "");
   // A spreadsheet pads a title row with empty cells, so a wide row with at most one name is not a header.

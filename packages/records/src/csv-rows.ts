@@ -29,15 +29,16 @@ const parserErrorTexts: Partial<Record<CsvErrorCode, string>> = {
 export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layout: CsvLayout): AsyncIterable<CsvRow> {
   /** Rows that the parser has found and that are not yielded yet. */
   const parsedRows: CsvRow[] = [];
-  /** The line after the last row, and how many empty lines the parser had skipped by then. */
-  let next = layout.firstLine;
+  let lineAfterLastRow = layout.firstLine;
+  /** How many empty lines the parser had skipped up to the last row. */
   let emptyBefore = 0;
   let quoted = false;
   /** The line where the next row begins, given the total number of empty lines that the parser has skipped. */
-  const nextRowLine = (emptyLines: number): number => next + emptyLines - emptyBefore;
+  const nextRowLine = (emptyLines: number): number => lineAfterLastRow + emptyLines - emptyBefore;
   const parser = parse({
     delimiter: layout.delimiter,
     ...(layout.hasQuotes ? {} : { quote: false }),
+    // `spaced`: each delimiter is followed by a space that is not part of the cell.
     ltrim: layout.spaced,
     from_line: layout.firstLine,
     encoding: null,
@@ -56,7 +57,7 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
       const line = nextRowLine(empty_lines);
       emptyBefore = empty_lines;
       // The parser's own line numbers count a CRLF within a cell twice.
-      next = line + 1 + cells.reduce((lines, cell) => lines + lineFeedsIn(cell), 0);
+      lineAfterLastRow = line + 1 + cells.reduce((lines, cell) => lines + lineFeedsIn(cell), 0);
       parsedRows.push({ line, cells, quoted });
       quoted = false;
       return null;

@@ -9,12 +9,13 @@ import { inOneLine } from "./json-parts.ts";
  * collapsed to one line */
 export function recordJson({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord, isExact = false): string {
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestamp}`;
-  const pairs = headers.map((header) => `[${JSON.stringify(header.key)},${text(header.value)}]`);
-  return `{${place},"key":${text(key)},"value":${json(value, isExact) ?? text(value)}${pairs.length === 0 ? "" : `,"headers":[${pairs.join(",")}]`}}`;
+  const pairs = headers.map((header) => `[${JSON.stringify(header.key)},${stringOrBase64(header.value)}]`);
+  const valueJson = embeddedJson(value, isExact) ?? stringOrBase64(value);
+  return `{${place},"key":${stringOrBase64(key)},"value":${valueJson}${pairs.length === 0 ? "" : `,"headers":[${pairs.join(",")}]`}}`;
 }
 
 /** The bytes as one line of JSON to embed. Null if they are not JSON, or are a JSON string or null, which would be read back as different bytes. */
-function json(bytes: Uint8Array | null, isExact: boolean): string | null {
+function embeddedJson(bytes: Uint8Array | null, isExact: boolean): string | null {
   if (bytes === null || !isUtf8(bytes)) return null;
   const written = asBuffer(bytes).toString();
   // The first character of a number, an object, an array, true or false.
@@ -30,7 +31,7 @@ function json(bytes: Uint8Array | null, isExact: boolean): string | null {
   return isExact && line !== written ? null : line;
 }
 
-function text(bytes: Uint8Array | null): string {
+function stringOrBase64(bytes: Uint8Array | null): string {
   if (bytes === null) return "null";
   return JSON.stringify(isUtf8(bytes) ? asBuffer(bytes).toString() : { base64: asBuffer(bytes).toString("base64") });
 }

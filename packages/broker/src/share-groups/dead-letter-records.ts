@@ -23,17 +23,18 @@ const NO_CONTENT: Original = { key: null, value: null, headers: [] };
 /** Reads the records that a group has given up, to copy them into dead letters. Records that compaction or retention has removed meanwhile are missing from
  * `originals`. `count` is how many of `dead` fit into one read. */
 export async function readOriginals(
-  reading: ShareRecordReader,
+  reader: ShareRecordReader,
   codecs: Codecs,
   { partition }: SharePartition,
   dead: readonly DeadRecord[],
 ): Promise<{ readonly originals: ReadonlyMap<number, Original>; readonly count: number }> {
-  const { parts, count } = await reading.readAcquired(partition, dead, READ_BYTES);
+  const { parts: batches, count } = await reader.readAcquired(partition, dead, READ_BYTES);
   const originals = new Map<number, Original>();
-  for (const part of parts) {
-    const cursor = await openBatch(part, 0, codecs);
+  for (const batch of batches) {
+    const cursor = await openBatch(batch, 0, codecs);
     while (cursor.next()) {
       const { bytes, offset, headers, keyFrom, keyUntil, valueFrom, valueUntil } = cursor;
+      // `…From` and `…Until` are positions in `bytes`. A negative `…From` means a null key or value.
       const key = keyFrom < 0 ? null : bytes.subarray(keyFrom, keyUntil);
       originals.set(offset, { key, value: valueFrom < 0 ? null : bytes.subarray(valueFrom, valueUntil), headers });
     }

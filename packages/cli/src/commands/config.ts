@@ -31,6 +31,7 @@ function listCommand({ terminal }: CommandContext): Command {
         default: value ?? null,
         documentation,
       }));
+      // With JSON output, `show` ignores the table layout in its last argument.
       if (json) return show(terminal, true, settings, { empty: "", columns: [], row: () => [] });
       for (const { name, default: value, documentation } of settings)
         await terminal.write(`${name}=${value ?? ""}\n    ${documentation}\n`);
@@ -45,7 +46,8 @@ function checkCommand({ terminal, env }: CommandContext): Command {
       const { warnings, entries } = await nodeConfig({}, file, env);
       for (const warning of warnings) terminal.error(`Warning: ${warning}\n`);
       const set = [...entries].filter(([, { source }]) => source !== "default");
-      await show(terminal, false, set, {
+      const asJson = false;
+      await show(terminal, asJson, set, {
         empty: `${file} is valid and sets nothing`,
         columns: [{ title: "SETTING" }, { title: "VALUE" }, { title: "FROM" }],
         row: ([name, { value, source }]) => [name, value, source],
@@ -111,6 +113,7 @@ export function showConfigs(
   return show(terminal, json, configs, {
     empty: "Everything is at its default (--all shows it)",
     columns: [{ title: "SETTING" }, { title: "VALUE" }, { title: "FROM" }, { title: "" }],
+    // `withoutEffect`: the setting is only stored, for compatibility with Kafka.
     row: ({ name, value, source, withoutEffect }) => [name, value, source, withoutEffect ? "without effect here" : ""],
   });
 }

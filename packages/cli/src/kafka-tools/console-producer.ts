@@ -5,7 +5,8 @@ import { keyValues } from "../option-values.ts";
 import { clusterAt, connectionOptions, securityIn } from "./connection.ts";
 import { Options } from "./options.ts";
 
-const table = {
+/** The options of Kafka's tool. "value" takes one value, "values" may be repeated, and `instead` refuses the option and names an alternative. */
+const optionKinds = {
   ...connectionOptions,
   "broker-list": "value",
   topic: "value",
@@ -26,36 +27,37 @@ const table = {
   "line-reader": { instead: "ottla produce reads JSON and CSV (--format)" },
 } as const;
 
-const lineProperties = ["parse.key", "key.separator", "ignore.error"];
+const supportedReaderProperties = ["parse.key", "key.separator", "ignore.error"];
 
 /** Emulates kafka-console-producer by running `ottla produce`: each line of the input becomes a record. */
 export async function consoleProducer(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, table);
-  const line = keyValues("--property", [...options.all("property"), ...options.all("reader-property")]);
-  const producer = keyValues("--producer-property", [...options.all("producer-property"), ...options.all("command-property")]);
-  const unknown = [...line.keys()].find((name) => !lineProperties.includes(name));
+  const options = new Options(args, optionKinds);
+  const readerProperties = keyValues("--property", [...options.all("property"), ...options.all("reader-property")]);
+  const producerProperties = keyValues("--producer-property", [...options.all("producer-property"), ...options.all("command-property")]);
+  const unknown = [...readerProperties.keys()].find((name) => !supportedReaderProperties.includes(name));
   if (unknown !== undefined)
     throw new UsageError(
-      `--property ${unknown} is not supported; the supported properties are ${lineProperties.join(", ")}. For headers, timestamps and null values use ottla produce --format json`,
+      `--property ${unknown} is not supported; the supported properties are ${supportedReaderProperties.join(", ")}. For headers, timestamps and null values use ottla produce --format json`,
     );
   const topic = options.need("topic");
   const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
   const file = options.get("command-config") ?? options.get("producer.config");
   const security = file === undefined ? {} : await securityIn(file);
+  // `servers` are Kafka listeners. Waits until one responds; `bootstrap` has the gRPC addresses of the same hosts, which `ottla produce` uses.
   const { bootstrap } = await clusterAt(servers, security, context);
-  const codec = options.get("compression-codec") ?? producer.get("compression.type");
-  const acks = options.get("request-required-acks") ?? producer.get("acks");
-  const words = [
+  const codec = options.get("compression-codec") ?? producerProperties.get("compression.type");
+  const acks = options.get("request-required-acks") ?? producerProperties.get("acks");
+  const produceArgs = [
     topic,
     "--bootstrap",
     bootstrap.join(","),
-    ...(line.get("parse.key") === "true" ? ["--key-separator", line.get("key.separator") ?? "\\t"] : []),
+    ...(readerProperties.get("parse.key") === "true" ? ["--key-separator", readerProperties.get("key.separator") ?? "\\t"] : []),
     ...(codec === undefined ? [] : ["--compression", codec]),
     ...(acks === undefined ? [] : ["--acks", acks === "-1" ? "all" : acks]),
   ];
   await produceCommand({ ...context, env: { ...context.env, ...variablesOf(security) } })
     .exitOverride()
-    .parseAsync(words, { from: "user" });
+    .parseAsync(produceArgs, { from: "user" });
 }
 
 /** The environment variables that pass the credentials and the TLS option to `ottla produce`. */

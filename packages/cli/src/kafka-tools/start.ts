@@ -6,7 +6,7 @@ import type { CommandContext } from "../invocation.ts";
 import { REPLACES_KAFKA } from "../security-flags.ts";
 import { redpandaEnvironment } from "./redpanda.ts";
 
-/** Runs `ottla start`, which then reads the KAFKA_… variables in `env` as Kafka's images do. */
+/** Runs `ottla start`. The variable REPLACES_KAFKA makes it read the KAFKA_… variables in `env` as Kafka's container images do. */
 async function start(env: CommandContext["env"], context: CommandContext): Promise<void> {
   await startCommand({ ...context, env: { ...env, [REPLACES_KAFKA]: "true" } })
     .exitOverride()
@@ -20,13 +20,15 @@ export async function serverStart(args: readonly string[], context: CommandConte
   if (unknown !== undefined) throw new UsageError(`${unknown} is not supported; use kafka-server-start FILE --override name=value`);
   const file = words.find((word) => !word.includes("="));
   const overrides = words.filter((word) => word !== file);
-  const given = Object.fromEntries(
+  const overrideVariables = Object.fromEntries(
     overrides.map((word) => [
       `KAFKA_${word.slice(0, word.indexOf("=")).toUpperCase().replaceAll(".", "_")}`,
       word.slice(word.indexOf("=") + 1),
     ]),
   );
-  await start({ ...(file !== undefined && existsSync(file) ? variablesIn(file) : {}), ...context.env, ...given }, context);
+  // The settings of the file become KAFKA_… variables too.
+  const fileVariables = file !== undefined && existsSync(file) ? variablesIn(file) : {};
+  await start({ ...fileVariables, ...context.env, ...overrideVariables }, context);
 }
 
 /** Emulates `redpanda start`. A compose file may pass the whole command line as one argument, so arguments are split at spaces. */

@@ -51,7 +51,8 @@ type Kind = Exclude<NonNullable<AnyCommand["case"]>, "register">;
 type CommandOf<K extends Kind> = Extract<AnyCommand, { case: K }>["value"];
 type ReplyOf<K extends Kind> = Extract<AnyReply, { case: K }>["value"];
 
-/** The handler of each broker command. A handler, called a decision, reads the state and writes records.
+/** The handler of each command that a broker sends to the controller. A handler, called a decision, reads the state and writes metadata records.
+ * Unlike in Kafka, the controller is also the group coordinator and the transaction coordinator.
  * @throws ProtocolError that refuses the command */
 const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K>) => ReplyOf<K> } = {
   createTopics,
@@ -60,43 +61,43 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   alterConfigs,
   allocateProducerIds,
   commitOffsets,
-  commitTopicOffsets,
+  commitTopicOffsets, // commitOffsets in a compact form, with arrays per topic
   fetchOffsets,
   listGroups,
   deleteGroups,
   deleteOffsets,
-  confirmDeletion,
-  shutdown,
+  confirmDeletion, // a broker has removed the logs of deleted topics
+  shutdown, // a broker's controlled shutdown
   alterPartitions,
   reassignPartitions,
   electLeaders,
-  drainBroker,
+  drainBroker, // moves every replica off a broker
   removeBroker,
   alterReplicationFactor,
   changeVoters,
   updateFeatures,
-  describeEvents,
+  describeEvents, // the history of the cluster
   describeQuorum,
-  reportTruncations,
+  reportTruncations, // followers have truncated logs that diverged from their leaders'
   joinGroup,
-  awaitGroup,
+  awaitGroup, // the second half of JoinGroup: waits until all members have joined
   syncGroup,
-  heartbeatGroup,
-  heartbeats,
+  heartbeatGroup, // the heartbeat of one member of a classic group
+  heartbeats, // a batch of heartbeats from group members that report no change
   leaveGroup,
   describeGroups,
   consumerHeartbeat,
   groupHistory,
   initProducer,
-  joinTransaction,
+  joinTransaction, // Kafka's AddPartitionsToTxn and AddOffsetsToTxn
   endTransaction,
-  confirmMarkers,
+  confirmMarkers, // partitions have written a transaction's commit or abort marker
   describeTransactions,
-  abortTransaction,
-  findOutcomes,
-  endSession,
+  abortTransaction, // at an operator's request
+  findOutcomes, // how transactions ended whose markers a partition's log may have lost
+  endSession, // removes a group member whose connection broke
   shareHeartbeat,
-  readShareProgress,
+  readShareProgress, // which records a share group has finished
   writeShareProgress,
   describeShareOffsets,
   alterShareOffsets,

@@ -26,6 +26,7 @@ export function requireMember(
   { memberId, instanceId }: Pick<pb.GroupMember, "memberId" | "instanceId">,
   generation?: number,
 ): { group: Group; member: pb.GroupMemberRecord } {
+  // `draft` is the metadata log entry that the controller is building; its `state` includes the changes made so far.
   const group = draft.state.groups.get(groupId);
   const member = group?.members.get(memberId);
   if (group && instanceId !== undefined) {
@@ -33,7 +34,8 @@ export function requireMember(
     if (instance && instance.memberId !== memberId) throw fencedInstance(groupId, instanceId);
   }
   if (!group || !member) throw unknownMember(groupId, memberId);
-  // In a group whose partitions the controllers assign (KIP-848), each member has its own epoch. Only members of the classic protocol have `protocols`.
+  // `member.consumer` is set in a group whose partitions the controllers assign (KIP-848). There each member has its own epoch, `member.generation`.
+  // `group.record` is the group's metadata record. Only members of the classic protocol have `protocols`.
   const expected = member.consumer ? member.generation : group.record.generation;
   if (generation !== undefined && generation !== expected)
     throw new ProtocolError(

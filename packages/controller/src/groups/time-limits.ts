@@ -11,10 +11,13 @@ import { removeMember } from "./remove-member.ts";
 const { PREPARING, COMPLETING } = pb.GroupRecord_Phase;
 const { TIMED_OUT, TOO_SLOW } = pb.GroupEvent_Kind;
 
-/** The timeouts of groups: each member's session and revocation timeouts, the rebalance timeout, and the periodic expiry of offsets. */
+/** The timeouts of groups: each member's session and revocation timeouts, the rebalance timeout, and the periodic expiry of offsets.
+ * The timer of a limit runs as long as the state yields a limit with its `key`. After `ms`, the controller calls `decide`, which writes the consequences
+ * into `draft`, the metadata log entry that is being built. `decide` returns whether work is left for another entry. */
 export function* groupTimeLimits(state: State, config: NodeConfig): Iterable<TimeLimit> {
   for (const group of state.groups.all()) {
     for (const member of group.members.values()) yield* memberLimits(member);
+    // `record` is the group's metadata record. The two phases are Kafka's PreparingRebalance and CompletingRebalance.
     const { phase } = group.record;
     if (phase === PREPARING || phase === COMPLETING) yield rebalanceLimit(group);
   }
@@ -33,7 +36,6 @@ export function sessionKey({ group, memberId }: Pick<pb.GroupMemberRecord, "grou
 
 function* memberLimits(member: pb.GroupMemberRecord): Iterable<TimeLimit> {
   const { group, memberId, sessionTimeoutMs, rebalanceTimeoutMs } = member;
-  // Returns false, which tells the caller of `decide` that no work is left.
   const evict = (draft: Draft, kind: pb.GroupEvent_Kind, why: string): false => {
     removeMember(draft, group, memberId, kind, why);
     return false;

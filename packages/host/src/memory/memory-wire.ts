@@ -2,11 +2,11 @@ import type { Clock } from "../clock.ts";
 
 /** A fault that a test injects into the simulated network, in the direction from one machine to another. */
 export interface NetworkFault {
-  /** The delay of every frame, and of both directions of a dial. */
+  /** The delay of every message, and of both directions of an attempt to connect. */
   readonly delayMs?: number | (() => number);
   /** While true, messages in this direction are held back; they are all delivered when the stall ends. */
   readonly stalled?: boolean;
-  /** New sessions and probes are refused, as if the port were closed. */
+  /** New sessions (connections) and probes (checks whether something listens) are refused, as if the port were closed. */
   readonly refused?: boolean;
 }
 

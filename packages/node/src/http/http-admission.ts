@@ -24,6 +24,7 @@ export class HttpAdmission {
     const { config } = loaded;
     this.#requiresCertificate = speaksTls(config.httpSecurityProtocol) && clientAuthOf(config, "http") === "required";
     this.#broker = broker;
+    // `Access` reads the ACLs from the metadata image; this object stands in for the image.
     const image = {
       get acls(): Acls {
         return broker()?.acls ?? controller()?.acls ?? new Acls();
@@ -56,7 +57,9 @@ export class HttpAdmission {
     const peer = `${host}:${port}`;
     try {
       const identity = await authentication.identify(authorization, certificate, { peer, host, listener: "HTTP" });
+      // `alias` is a second principal that ACLs may name: the one that Kafka would derive from the client's certificate.
       const { principal = null, alias } = identity ?? {};
+      // `needs` lists the permissions that each operation requires. The result is null if the client has the permission on the cluster.
       const refusal = clusterRefusalOf({ access: this.#access }, { principal, alias, peer }, needs.readMetrics);
       if (refusal === null) return null;
       return principal === null ? unauthenticated : { status: 403, text: refusal.message };

@@ -53,6 +53,7 @@ function readRequest(request: Uint8Array): ReflectionRequest {
 }
 
 function answer({ fileName, services, types, descriptor }: Contract, kind: ReflectionRequest["kind"], name: string): Uint8Array {
+  // ListServiceResponse.service, ServiceResponse.name and FileDescriptorResponse.file_descriptor_proto are each field 1. ErrorResponse.error_message is 2.
   if (kind === "services") return field(LIST_SERVICES_RESPONSE, ...services.map((service) => field(1, field(1, Buffer.from(service)))));
   // A method or a field is looked up by the service or message that contains it.
   const owner = name.slice(0, Math.max(0, name.lastIndexOf(".")));

@@ -28,6 +28,7 @@ export interface ProgramProcessOptions {
 /** One process of a streams program, with its state on the machine's disk. It is killed, loses power or its disk, is closed, frozen or cut off, and
  * is always started again. */
 export class ProgramProcess {
+  /** How often the program has exited with each error message. */
   readonly errors = new Map<string, number>();
   readonly #options: ProgramProcessOptions;
   readonly #faultsEnded = new AbortController();
@@ -44,7 +45,7 @@ export class ProgramProcess {
     this.#running = this.#run();
   }
 
-  /** Describes the partitions that the process works on, for the text of a finding. */
+  /** Describes the partitions that the process works on, for the report of a failed run. */
   get state(): string {
     const { hostName } = this.#options.machine;
     if (this.#app === null) return `${hostName} has not started`;
@@ -89,6 +90,7 @@ export class ProgramProcess {
     const { machine, cluster, trace, random, program, commitMs, onEnded } = this.#options;
     // `#endCount` rises when this process is killed. Its results and errors after that are ignored.
     const endCount = this.#endCount;
+    // Starts a new process on the machine; `host` is its simulated clock, disk and network.
     const host = machine.begin();
     const delayMs = this.#haveFaultsEnded ? 0 : (delaysMs[random.below(delaysMs.length)] ?? 0);
     cluster.delay(machine.hostName, delayMs);
@@ -120,6 +122,7 @@ export class ProgramProcess {
     switch (random.below(10)) {
       case 0:
         this.#note("loses power");
+        // Chance decides how much of its unsynced data the disk keeps.
         machine.losePower(drawKeepUnsynced(random));
         return false;
       case 1:
@@ -137,6 +140,7 @@ export class ProgramProcess {
         cluster.links.processFrozen(hostName);
         await this.#wait(this.#drawFaultMs());
         machine.thaw();
+        // Tells the simulated network that the process runs again.
         cluster.links.apply();
         return true;
       case 5:

@@ -29,11 +29,13 @@ export interface StreamsLoadOptions {
 /** Runs a random program of `@ottla/streams` in several processes, and compares its results with those of a plain loop over the whole input.
  * E1 (the results are correct) and E2 (the program does not exit with an error) are invariants of docs/invariants.md. */
 export class StreamsLoad {
+  /** Measured durations with their limits, for the report of the run. */
   readonly figures: Figure[] = [];
   readonly #options: StreamsLoadOptions;
+  /** The program's one to three random computations, each with its output topic and a function that computes the expected content. */
   readonly #results: readonly Result[];
   readonly #writer: InputWriter;
-  /** A finding for each time that the program has exited with an error (E2). */
+  /** A finding (a violated invariant) for each time that the program has exited with an error (E2). */
   readonly #exitFindings: SimulationReport["findings"][number][] = [];
   #processes: readonly ProgramProcess[] = [];
   #partitions = 0;
@@ -54,6 +56,7 @@ export class StreamsLoad {
     const { cluster, random } = this.#options;
     this.#partitions = 2 + random.below(2);
     await this.#withClient(async (ottla) => {
+      // The four input topics, and the output topics.
       const names = [clicks, purchases, users, readings, ...this.#results.map(({ topic }) => ({ name: topic }))].map(({ name }) => name);
       await ottla.admin().createTopics(names.map((name) => ({ name, partitions: this.#partitions, configs: topicSettings })));
     });

@@ -9,7 +9,9 @@ import { checkStoreNames } from "./store-names.ts";
  * topic. */
 export type Program = ProgramPart | readonly ProgramPart[];
 
+/** A stream or a table. */
 export interface ProgramPart {
+  // `parts` holds the internals; `step` is the processing step that computes this stream or table.
   /** @internal */
   readonly parts: { readonly step: Step };
 }
@@ -22,7 +24,7 @@ export interface Stage {
   /** The source steps of the stage, by the name of the topic that they read. */
   readonly reads: ReadonlyMap<string, readonly Step[]>;
   readonly stores: readonly StoreDefinition[];
-  /** See {@link Loops.convertingLoops}. */
+  /** The loops (from a topic back to the same topic) whose steps only convert records, by their first step. See {@link Loops.convertingLoops}. */
   readonly convertingLoops: Loops["convertingLoops"];
 }
 
@@ -31,7 +33,7 @@ export interface Plan {
   /** The names of all topics. Names of internal topics are not yet prefixed with the program's id. */
   readonly topicNames: ReadonlyMap<TopicUse, string>;
   readonly globalTables: ReadonlySet<GlobalTable<unknown, unknown>>;
-  /** See {@link Loops.topics}. */
+  /** The topics of the other loops that may be endless. The program logs a warning for each. */
   readonly loopTopics: readonly string[];
 }
 
@@ -57,10 +59,11 @@ export function planOf(program: Program): Plan {
     );
   }
   checkStoreNames(stages.flatMap(({ stores }) => stores));
+  // `looksIn` is the global table in which a step looks up values, if any.
   return { stages, topicNames, globalTables: new Set(steps.flatMap(({ looksIn }) => looksIn ?? [])), loopTopics: loops.topics };
 }
 
-/** Finds all steps that are connected to `ends`, directly or through internal topics. */
+/** Finds all steps that are connected to `ends`, directly or through internal topics. Each step comes after its inputs. */
 function connectedSteps(ends: readonly Step[]): Step[] {
   const found = new Set(ends);
   // `topicPeer` is the step at the other end of an internal topic. The loop also visits the steps that it adds.

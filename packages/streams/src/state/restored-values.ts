@@ -39,7 +39,7 @@ export class RestoredValues {
   #synced: number;
   /** The size that the latest sync covers, even if it is still in progress. */
   #syncedOrSyncing: number;
-  /** Resolves once the position of the partition is stored, as of the latest sync. */
+  /** Set by the store whenever it starts a {@link sync}. Resolves once that sync is done and LevelDB has the changelog position as of that sync. */
   positionSaved: Promise<void> = Promise.resolve();
 
   private constructor({ id, size, until }: RestoredFile, file: DiskFile, hasChecksums: boolean) {

@@ -16,10 +16,12 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
   // A late record can open a window that contains earlier records, so records are stored for as long as windows are.
   const store: StoreDefinition<readonly StoredRecord[], Windowed<K>> = {
     name: `${name}-records`,
+    // The text is recorded with the store, to detect incompatible changes of the program.
     meaning: `records in sliding windows of ${sizeMs} ms`,
     key: windowedKey(keys),
     value: json(),
   };
+  // `RecordPages` divides time into intervals of this length, and stores a key's records of each interval in pages (arrays of limited size).
   const intervalMs = sizeMs + 1;
   return {
     ...windows,
@@ -27,10 +29,12 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
     endOf: (start) => start + sizeMs,
     includesEnd: true,
     earliestStartContaining: (ms) => ms - sizeMs,
+    // A window may begin at any millisecond.
     everyMs: 1,
     stores: [store],
     open: (stores, openWindows, next) =>
       new SlidingWorker(sizeMs, values, new RecordPages(stores.store(store), intervalMs), openWindows, next),
+    /** The start times of the key's windows from `fromMs` to `toMs`. Some of these windows may have no result. */
     startsOf(stores, key, fromMs, toMs) {
       const starts = new Set<number>();
       for (const [, page] of new RecordPages(stores.store(store), intervalMs).between(key, fromMs - 1, toMs + sizeMs))
@@ -40,12 +44,14 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
   };
 }
 
+/** Adds records to their sliding windows. `A` is the type of the aggregate, `V` of the values and `K` of the keys. */
 class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
   readonly #sizeMs: number;
   readonly #values: Codec<V>;
   readonly #records: RecordPages<StoredRecord, K>;
   readonly #windows: OpenWindows<A, K>;
-  readonly #next: Result<A, V, K>["next"];
+  /** Returns a window's next aggregate from the former one (null at first) and a record. */
+  readonly #aggregate: Result<A, V, K>["next"];
   /** Values of recent records, which need not be decoded again. */
   readonly #decoded = new WeakMap<StoredRecord, V>();
 
@@ -60,27 +66,31 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     this.#values = values;
     this.#records = records;
     this.#windows = windows;
-    this.#next = next;
+    this.#aggregate = next;
   }
 
+  /** Adds a record to its windows.
+   * @returns false if the record is too late for all windows */
   take(record: StreamRecord<V, K>, key: K): boolean {
     const { timestamp, value } = record;
+    // The start of the earliest window that still accepts records.
     const { openFrom } = this.#windows;
     // The latest window that can contain the record begins at its timestamp; if that window is closed, the record is late.
     if (timestamp < openFrom) return false;
     const near = this.#near(key, timestamp);
     // The windows that contain the record: the one that ends at it, those that end at a later record, and those that begin 1 ms after an earlier record.
-    const starts = new Set([this.#startBefore(timestamp)]);
+    const starts = new Set([this.#startOfWindowEndingAt(timestamp)]);
     for (const { timestamp: other } of near)
       if (other < timestamp) starts.add(other + 1);
-      else if (other <= timestamp + this.#sizeMs) starts.add(this.#startBefore(other));
+      else if (other <= timestamp + this.#sizeMs) starts.add(this.#startOfWindowEndingAt(other));
+    // The encoded bytes are stored as latin1 text, because pages are JSON.
     const stored = { timestamp, value: textOf(this.#values.encode(value)) };
     this.#decoded.set(stored, value);
     // A new window is computed from all stored records in it; an existing one only adds this record.
     for (const start of starts)
       if (start >= openFrom)
         this.#windows.change(record, key, start, (before) =>
-          before === null ? this.#resultOf(key, [...near, stored], start) : this.#next(before, this.#recordOf(key, stored)),
+          before === null ? this.#resultOf(key, [...near, stored], start) : this.#aggregate(before, this.#recordOf(key, stored)),
         );
     // If a later record falls into the window that begins 1 ms after this one, that window is created.
     const after = timestamp + 1;
@@ -94,8 +104,9 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
    * Records in a page, and the windows that contain them, reach up to two window sizes beyond its start. */
   async onWindowsDeleted(fromMs: number, untilMs: number): Promise<void> {
     const { store } = this.#records;
-    const before = (ms: number): Buffer => startBytes(Math.max(0, ms - 2 * this.#sizeMs - 2));
-    for await (const [at] of store.scan(before(fromMs), before(untilMs))) store.set(at, null);
+    // The key of a page begins with its start time, which `startBytes` encodes.
+    const scanBound = (ms: number): Buffer => startBytes(Math.max(0, ms - 2 * this.#sizeMs - 2));
+    for await (const [pageKey] of store.scan(scanBound(fromMs), scanBound(untilMs))) store.set(pageKey, null);
   }
 
   /** The stored records that can share a window with a record at `timestamp`, or affect the window that begins right after it; the earliest first. */
@@ -106,8 +117,8 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
       .sort((one, other) => one.timestamp - other.timestamp);
   }
 
-  /** The start of the window that ends with a record. No window begins before 1970. */
-  #startBefore(timestamp: number): number {
+  /** No window begins before 1970. */
+  #startOfWindowEndingAt(timestamp: number): number {
     return Math.max(0, timestamp - this.#sizeMs);
   }
 
@@ -115,7 +126,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
   #resultOf(key: K, records: readonly StoredRecord[], start: number): A | null {
     return records
       .filter(({ timestamp }) => timestamp >= start && timestamp <= start + this.#sizeMs)
-      .reduce<A | null>((all, stored) => this.#next(all, this.#recordOf(key, stored)), null);
+      .reduce<A | null>((all, stored) => this.#aggregate(all, this.#recordOf(key, stored)), null);
   }
 
   /** The record for the user's `add` function. Headers are not stored, so it has none. */

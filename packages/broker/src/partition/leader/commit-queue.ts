@@ -71,7 +71,7 @@ export class CommitQueue {
     return bytes;
   }
 
-  /** Fails the producers of the batches that end within this range of offsets. */
+  /** Fails the producers of the batches whose end offset is above `from` and at most `until`. */
   settleWithin(from: number, until: number, error: ProtocolError): void {
     const within = ({ endOffset }: { readonly endOffset: number }): boolean => endOffset > from && endOffset <= until;
     for (let at = this.#head; at < this.#entries.length; at++) {

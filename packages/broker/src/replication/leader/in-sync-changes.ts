@@ -10,6 +10,7 @@ const RETRY_MS = 500;
 export interface InSyncChangesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Sends one AlterPartitions command to the controllers. */
   command(value: pb.AlterPartitionsCommand, timeoutMs: number): Promise<pb.AlterPartitionsReply>;
 }
 
@@ -48,6 +49,7 @@ export class InSyncChanges {
 
   async #send(): Promise<void> {
     const { clock, logger, command } = this.#options;
+    // A proposal is open as long as its outcome matters to its leader.
     this.#queue = this.#queue.filter((proposal) => proposal.isOpen());
     const proposals = this.#queue.splice(0, PROPOSALS_MAX);
     if (proposals.length === 0) return;
@@ -71,6 +73,7 @@ export class InSyncChanges {
   }
 }
 
+/** `damaged` lists the replicas that leave the ISR because they have lost records. */
 function encode({ replica, leaderEpoch, partitionEpoch, isr, damaged, reason }: InSyncProposal): pb.AlterPartition {
   const topicId = uuidToBytes(replica.topicId);
   return { topicId, partition: replica.index, leaderEpoch, partitionEpoch, isr: [...isr], damaged: [...damaged], reason };

@@ -92,10 +92,12 @@ export class HeartbeatRequests {
       subscription: undefined,
       held: undefined,
       waitMs: 0,
+      // A `same…` flag that is true tells the controller to keep that part of the former subscription.
       sameTopics: false,
       samePattern: false,
       sameAssignor: false,
       takesOver: false,
+      // How long after a broken connection the member's partitions go to others; 0: only when its session expires.
       disconnectTimeoutMs,
       transactionalId: this.transactionalId,
       tasks: undefined,

@@ -27,7 +27,7 @@ export interface MemberTasks {
 
 export interface TopicToAssign {
   readonly id: Uuid;
-  /** For each partition, the rack of its preferred leader; empty if unknown. */
+  /** For each partition, the rack of its preferred leader; empty if unknown. So the length is the number of partitions. */
   readonly racks: readonly string[];
 }
 
@@ -78,7 +78,7 @@ const range: Assignor = (members, topics) => {
   return result;
 };
 
-/** The name of the assignor for stateful stream programs. It needs metadata.version {@link LEVEL_OF_TASKS}. */
+/** The name of the assignor for stateful stream programs. It needs metadata.version 6 ({@link LEVEL_OF_TASKS}). */
 export const TASKS_ASSIGNOR = "tasks";
 
 /** The assignors by the names that consumers use. The first one is the default. */

@@ -2,13 +2,15 @@ import { defineApi } from "../api.ts";
 import type { Infer, Input } from "../infer.ts";
 import { array, bool, int16, int32, int64, since, string, struct, tagged } from "../schema.ts";
 
-/** New in version 3: flexible, with the name of the client; features. 4: features whose minimum version is 0. The response header is never flexible. */
+/** Version 3 is the first flexible one. It adds the client's software to the request, and features to the response.
+ * Version 4 allows features whose minimum version is 0. The response header is never flexible. */
 const request = struct({ clientSoftwareName: since(3, string), clientSoftwareVersion: since(3, string) });
 
 const response = struct({
   errorCode: int16,
   apiKeys: array(struct({ apiKey: int16, minVersion: int16, maxVersion: int16 })),
   throttleTimeMs: since(1, int32),
+  // The arguments of `tagged` are the tag, the first version, the type and the default.
   supportedFeatures: tagged(0, 3, array(struct({ name: string, minVersion: int16, maxVersion: int16 }))),
   finalizedFeaturesEpoch: tagged(1, 3, int64, -1),
   finalizedFeatures: tagged(2, 3, array(struct({ name: string, maxVersionLevel: int16, minVersionLevel: int16 }))),
@@ -16,5 +18,6 @@ const response = struct({
 });
 
 export const apiVersions = defineApi({ key: 18, name: "ApiVersions", versions: [0, 4], flexibleFrom: 3, request, response });
+// `Infer` is the type of a decoded message. `Input` is the type of a message to encode, in which fields with a default may be left out.
 export type ApiVersionsRequest = Infer<typeof request>;
 export type ApiVersionsResponse = Input<typeof response>;

@@ -1,5 +1,6 @@
 import { simulate, type Outcome, type SimulationOptions } from "./simulation.ts";
 
+// A sabotage is a deliberate bug in Raft's caller, such as sending before persisting. The simulation's checks must notice each one.
 export { SABOTAGES, type Sabotage } from "./sabotage.ts";
 
 export type SeedResult = Outcome | { readonly failure: string; readonly replay: string };

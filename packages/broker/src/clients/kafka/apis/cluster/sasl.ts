@@ -11,6 +11,7 @@ export const saslHandshake = defineApi({
     // After a handshake of version 0, tokens would come without a request header. Only `authenticate.ts` can read those.
     if (session === null || version === 0) return { errorCode: errors.ILLEGAL_SASL_STATE.code, mechanisms: [] };
     const answer = session.handshake(mechanism);
+    // `drain` closes the connection after the requests in flight, this one included, are answered.
     if (session.failed) void pending.connection.drain();
     return answer;
   },
@@ -32,6 +33,7 @@ export const saslAuthenticate = defineApi({
   },
 });
 
+/** The SASL session of the connection on which a pending request arrived; null if the connection has none. */
 function sessionOf({ connection: { authSession } }: KafkaRequest<unknown>["pending"]): SaslSession | null {
   return authSession instanceof SaslSession ? authSession : null;
 }

@@ -33,6 +33,7 @@ async function handle(
   const requested: pb.ListOffsetsPartition[] = [];
   const [seen, repeated] = [new PartitionSet(), new PartitionSet()];
   for (const { name, partitions } of body.topics) {
+    // `parts` are the broker's components. An unknown name gives the all-zero id, for which the operation returns an error.
     const topicId = uuidToBytes(topicIdOf(parts, name));
     for (const { partitionIndex: partition, timestamp, currentLeaderEpoch: leaderEpoch } of partitions) {
       if (!seen.add(name, partition)) repeated.add(name, partition);
@@ -53,6 +54,8 @@ async function handle(
       if (refusal === null && errorCode === 0) return { partitionIndex, errorCode, offset, timestamp: foundMs, leaderEpoch };
       metrics.failed("ListOffsets", refusal?.code ?? errorCode);
       const error = refusal ?? { error: errorName(errorCode), message: errorMessage };
+      // The operation works with topic ids, so its error is translated for a client that sent a name. `needs.listOffsets` is the required permission:
+      // a client without it gets the same error whether the topic exists or not.
       const clientError = errorByTopicName(parts, context, needs.listOffsets, error, name);
       return { partitionIndex, errorCode: wireCode(kafka.apis.listOffsets.name, version, clientError.error), timestamp: -1, offset: -1 };
     }),

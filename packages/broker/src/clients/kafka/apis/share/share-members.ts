@@ -12,6 +12,7 @@ const MEMBER_ID_MAX = 36;
  * @throws ProtocolError UNSUPPORTED_VERSION, GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
 export function checkMember(parts: BrokerParts, context: RequestContext, group: string, member: string): void {
   requireShareGroups(parts);
+  // `parts` are the broker's components. `needs` lists the permissions that each operation requires.
   requireRight(parts, context, needs.shareFetch, "group", group);
   if (group === "" || member === "" || member.length > MEMBER_ID_MAX)
     throw new ProtocolError(
@@ -24,7 +25,8 @@ export function checkMember(parts: BrokerParts, context: RequestContext, group: 
  * consumer after an exception. */
 export function endSession(sessions: ShareSessions, { shareGroups }: BrokerParts, group: string, member: string): void {
   sessions.close(group, member);
-  shareGroups.leave(group, member, true);
+  const countsAsDelivery = true;
+  shareGroups.leave(group, member, countsAsDelivery);
 }
 
 /** How long the lock on a record lasts in a group. */
