@@ -13,6 +13,7 @@ export interface BrokerOptions {
   readonly nodeId: number;
   /** The log directory: one directory per partition below it. */
   readonly directory: string;
+  /** The version of Ottla that this node runs. */
   readonly version: string;
   readonly logger: Logger;
   /** Called when the broker cannot continue: the process must exit. */
@@ -27,7 +28,8 @@ export interface BrokerOptions {
   endpoints(): pb.Endpoint[];
   /** The cluster to which the data directory belongs; null at the very first start. */
   readonly clusterId: string | null;
-  /** Opens a session with the controller in this process; null if the process has no controller. */
+  /** Opens a session with the controller in this process; null if the process has no controller. `attributes` are the key-value pairs with which
+   * the dialling side says who it is. */
   readonly ownController: ((service: string, attributes: Attributes) => Promise<Session>) | null;
   /** Says why the controller in this process has not caught up with the quorum. Returns null once it has, or if the process has no controller.
    * @param index the entry of the controllers' log that this controller must have applied: one that was committed after this process started */

@@ -31,6 +31,7 @@ export function ResetOffsetsDialog({
   /** The partitions that the group reads. */
   partitions: readonly { readonly topic: string; readonly partition: number }[];
   close(): void;
+  /** Called when the offsets have been reset. */
   done(): void;
 }): JSX.Element {
   const [target, setTarget] = useState<Target>("beginning");
@@ -44,6 +45,7 @@ export function ResetOffsetsDialog({
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const [topic = "", partition] = selection.split("/");
   const chosen = selection === "" ? topics : partition === undefined ? [topic] : [{ topic, partition: Number(partition) }];
+  // `to` is the position for the admin call, null while the input is invalid. `flag` says the same in the CLI command that the dialog shows.
   const { to, flag } = {
     beginning: { to: "beginning" as const, flag: "--to-earliest" },
     end: { to: "end" as const, flag: "--to-latest" },
@@ -52,7 +54,7 @@ export function ResetOffsetsDialog({
     shift: { to: /^-?\d+$/.test(shift) ? { shift: Number(shift) } : null, flag: `--shift-by ${shift || "COUNT"}` },
   }[target] satisfies { to: ResetPosition | null; flag: string };
   /** Applies a change to the form, and clears the preview, which is then outdated. */
-  const choose = (change: () => void): void => {
+  const changeForm = (change: () => void): void => {
     change();
     setPlan(null);
     setError(null);
@@ -85,9 +87,9 @@ export function ResetOffsetsDialog({
         title="Topics and partitions"
         of={options.map(([value = "", title = ""]) => [value, title] as const)}
         value={selection}
-        choose={(value) => choose(() => setSelection(value))}
+        choose={(value) => changeForm(() => setSelection(value))}
       />
-      <Choice title="Reset to" of={targets} value={target} choose={(value) => choose(() => setTarget(value as Target))} />
+      <Choice title="Reset to" of={targets} value={target} choose={(value) => changeForm(() => setTarget(value as Target))} />
       {target === "time" ? (
         <label>
           Time
@@ -95,20 +97,20 @@ export function ResetOffsetsDialog({
             type="datetime-local"
             required
             value={dateTime}
-            onInput={(event) => choose(() => setDateTime(event.currentTarget.value))}
+            onInput={(event) => changeForm(() => setDateTime(event.currentTarget.value))}
           />
         </label>
       ) : null}
       {target === "offset" ? (
         <label>
           Offset
-          <input type="number" min={0} required value={offset} onInput={(event) => choose(() => setOffset(event.currentTarget.value))} />
+          <input type="number" min={0} required value={offset} onInput={(event) => changeForm(() => setOffset(event.currentTarget.value))} />
         </label>
       ) : null}
       {target === "shift" ? (
         <label>
           Shift by; 1 skips the next record, -100 reads the last hundred again
-          <input type="number" required value={shift} onInput={(event) => choose(() => setShift(event.currentTarget.value))} />
+          <input type="number" required value={shift} onInput={(event) => changeForm(() => setShift(event.currentTarget.value))} />
         </label>
       ) : null}
       <button type="button" disabled={to === null} onClick={() => void preview().catch((cause: unknown) => setError(messageOf(cause)))}>

@@ -132,7 +132,7 @@ export class ClusterImage {
     assert(delta.index >= this.#index, `a delta ends at index ${delta.index}, but the image is already at ${this.#index}`);
     if (delta.snapshot) return this.#applySnapshot(delta);
     this.#incoming = null;
-    const change = new ChangeCollector(false);
+    const change = new ChangeCollector(/* snapshot */ false);
     this.#content.replay(delta.records, change);
     this.#advance(delta);
     return change;
@@ -153,8 +153,8 @@ export class ClusterImage {
     incoming.parts++;
     const { content } = incoming;
     // The changes of a single part are discarded. Callers see no change until the last part, and then the whole image as replaced.
-    content.replay(delta.records, new ChangeCollector(true));
-    if (!delta.complete) return new ChangeCollector(false);
+    content.replay(delta.records, new ChangeCollector(/* snapshot */ true));
+    if (!delta.complete) return new ChangeCollector(/* snapshot */ false);
     const former = this.#content;
     this.#content = content;
     this.#incoming = null;
@@ -169,13 +169,14 @@ export class ClusterImage {
   }
 }
 
+/** The change to report when a snapshot has replaced the content: everything counts as changed. */
 function snapshotChange(former: Content, content: Content): ImageChange {
-  const change = new ChangeCollector(true);
+  const change = new ChangeCollector(/* snapshot */ true);
   for (const { id } of content.topics.all()) change.topics.add(id);
   for (const { id } of former.topics.all()) if (!content.topics.get(id)) change.deleted.add(id);
   for (const id of [...former.brokers.keys(), ...content.brokers.keys()]) change.brokers.add(id);
   for (const id of [...former.markers.keys(), ...content.markers.keys()]) change.markers.add(id);
   change.configs = true;
-  change.access = true;
+  change.access = true; // ACLs, credentials and quotas
   return change;
 }

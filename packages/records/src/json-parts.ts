@@ -53,6 +53,7 @@ export function inOneLine(json: string): string {
   return tokens.join("");
 }
 
+/** Whether the token ends an object, an array or the whole text. */
 function closes(token: string): boolean {
   return token === "}" || token === "]" || token === "";
 }

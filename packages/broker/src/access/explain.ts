@@ -31,15 +31,16 @@ const describeAdvice: ReadonlyMap<number, string> = new Map([
 export function explain(question: AuthorizationRequest, { allowed, by, acl }: Verdict): string {
   const { principal, alias, host, operation, resourceType, resource } = question;
   const what = resourceType === resourceTypes.cluster ? "the cluster" : `${resourceTypeWord(resourceType)} '${visible(resource)}'`;
+  // `alias` is a second name of a user with a certificate: the principal name that Kafka would give it.
   const who = alias === undefined ? visible(principal) : `${visible(principal)} (in Kafka ${visible(alias)})`;
   const answer = `${who}${host === "" ? "" : ` at ${host}`} may ${allowed ? "" : "not "}${operationWord(operation)} ${what}`;
   if (by === "superUsers") return `${answer}: super.users names this user`;
   if (acl !== null && allowed) return `${answer}: a rule allows it, ${aclWords(acl)}`;
   if (acl !== null) return `${answer}: a rule denies it. Remove it with: ottla acl remove ${aclWords(acl)}`;
   if (allowed) return `${answer}: there is no rule for it, and allow.everyone.if.no.acl.found is set`;
-  const missing = { principal, host: WILDCARD, operation, resourceType, resource, prefixed: false, deny: false };
+  const missingAcl = { principal, host: WILDCARD, operation, resourceType, resource, prefixed: false, deny: false };
   const advice = operation === accessOperations.describe ? (describeAdvice.get(resourceType) ?? "") : "";
-  return `${answer}: no rule allows it. ${advice}Allow it with: ottla acl ${aclWords(missing)}`;
+  return `${answer}: no rule allows it. ${advice}Allow it with: ottla acl ${aclWords(missingAcl)}`;
 }
 
 /** If the question names no client host, an ACL for one particular host may reverse the decision. Returns a sentence that names such a host and ACL, or
@@ -48,9 +49,9 @@ export function hostExceptionNote(acls: Acls, question: AuthorizationRequest, ve
   const { host, operation, resourceType, resource } = question;
   if (host !== "" || verdict.by === "superUsers" || verdict.acl?.deny === true) return "";
   // Looks for host-specific ACLs with the opposite effect: those that deny if the verdict allows, and those that allow if it denies.
-  const any = { principal: undefined, host: undefined, operation: undefined };
+  const unfiltered = { principal: undefined, host: undefined, operation: undefined };
   const others = acls
-    .matching({ ...any, resourceType, resource, patternType: patternTypes.match, deny: verdict.allowed })
+    .matching({ ...unfiltered, resourceType, resource, patternType: patternTypes.match, deny: verdict.allowed })
     .filter((acl) => acl.host !== WILDCARD && principalsOf(question).includes(acl.principal) && coversOperation(acl, operation));
   const [first] = others;
   return first === undefined ? "" : `. From ${first.host} a rule ${first.deny ? "denies" : "allows"} it: ${aclWords(first)}`;

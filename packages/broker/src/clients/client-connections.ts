@@ -27,7 +27,9 @@ export interface ClientLoad {
   /** The number of gRPC sessions. */
   readonly sessions: number;
   readonly kafkaConnections: number;
+  /** The memory of requests in flight. */
   readonly requestBytes: number;
+  /** The memory of responses that clients have not read yet. */
   readonly answerBytes: number;
 }
 
@@ -63,7 +65,8 @@ export class ClientConnections {
   #timer: Timer | null = null;
   #closed = false;
 
-  /** @param clusterId the cluster id; or why the broker cannot serve clients yet, such as "is starting" */
+  /** @param brokerParts the components of the broker; the memory budget for responses (`answerBytes`) is created here and added to them
+   * @param clusterId returns the cluster id; or why the broker cannot serve clients yet, such as "is starting" */
   constructor(
     brokerParts: Omit<BrokerParts, "answerBytes">,
     acceptor: KafkaAcceptor,
@@ -74,6 +77,7 @@ export class ClientConnections {
     const { metrics, answerBytes } = this.#shared;
     const parts = { ...brokerParts, answerBytes };
     const operations = new Operations(parts);
+    // `arrivingBytes` is the memory budget for large requests that are still being received.
     const { clientWarnings, arrivingBytes } = acceptor;
     this.#broker = { operations, metrics, parts, clientWarnings, apis: kafkaApis(parts) };
     this.#kafka = kafkaProtocol(this.#broker, arrivingBytes);
@@ -100,10 +104,12 @@ export class ClientConnections {
   countWork(client: Pick<ClientIdentity, "principal" | "alias" | "clientId">, ms: number): number {
     const { clock, image, rates, answerBytes } = this.#shared;
     const quota = new ClientQuota({ answerBytes, clock, image, rates, client: () => client });
+    // Kafka's quota counts in percent of a second; PERCENT_MS is one such percent in milliseconds.
     quota.use("request_percentage", ms / PERCENT_MS);
     return quota.pauseMs;
   }
 
+  /** The current values of the metrics of requests and quotas. */
   samples(): Metric[] {
     return [...this.#shared.metrics.samples(), ...this.#shared.rates.samples()];
   }
@@ -119,9 +125,11 @@ export class ClientConnections {
 
   /** Serves a client of a listener without SASL, which is authenticated by its certificate or not at all. */
   #serveWithoutSasl(listener: string, connection: FramedConnection): void {
+    // `dialled` is the address under which the client has reached this node.
     const { peer, remote, certificate, local: dialled } = connection;
     try {
       const identity = this.#broker.parts.authentication.identifyByCertificate(certificate, { peer, host: remote.host, listener });
+      // `alias` is a second name of the user in ACLs and quotas: the principal name that Kafka would derive from the certificate.
       const { principal = null, alias } = identity ?? {};
       this.#serve(this.#kafka, connection, { principal, alias, authSession: null, listener, clientId: "", dialled });
     } catch (error) {

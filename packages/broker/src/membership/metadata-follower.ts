@@ -12,13 +12,17 @@ export interface MetadataFollowerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: ClusterImage;
+  /** The index up to which changes are in the image and also applied to the partitions. It can be behind `image.index`. */
   readonly applied: AppliedIndex;
+  /** The key-value pairs with which this broker identifies itself when it dials a controller. */
   attributes(): Attributes;
+  /** The controllers that can be dialled. */
   candidates(): Candidate[];
   /** Applies a change to the partitions; resolves when they are open. */
   applyToPartitions(change: ImageChange): Promise<void>;
   /** Called with the controllers' leader, according to the metadata. */
   onLeader(nodeId: number, term: number): void;
+  /** Called when every controller rejects this broker with a permanent error, and none has served it before. */
   onRefused(error: NetworkError): void;
   onFatal(error: Error): void;
 }

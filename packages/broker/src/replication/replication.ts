@@ -15,12 +15,14 @@ export interface ReplicationOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: ClusterImage;
+  /** Looks up this broker's replica of a partition. */
   find(topicId: Uuid, index: number): Partition | undefined;
   /** The attributes with which this broker identifies itself to other nodes. */
   attributes(): Attributes;
   dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   /** Whether the controllers have been silent for so long that this broker may have been fenced. */
   controllersLost(): boolean;
+  /** Sends proposed ISR changes to the controllers. */
   alterPartitions(value: pb.AlterPartitionsCommand, timeoutMs: number): Promise<pb.AlterPartitionsReply>;
   reportTruncations(value: pb.ReportTruncationsCommand, timeoutMs: number): Promise<unknown>;
 }
@@ -28,48 +30,51 @@ export interface ReplicationOptions {
 /** Replicates partitions between brokers: sends the partitions that this broker leads to their followers, and receives those that it follows from
  * their leaders. */
 export class Replication implements PartitionPeers {
+  /** The network service that other brokers dial in order to follow the partitions that this broker leads. */
   readonly service: Service;
   readonly #clock: Clock;
   readonly #image: ClusterImage;
   readonly #controllersLost: () => boolean;
-  readonly #followers: Followers;
-  readonly #leaders: Leaders;
-  readonly #changes: InSyncChanges;
+  /** Sessions with the brokers that follow this one. */
+  readonly #leaderSide: Followers;
+  /** Sessions with the brokers that this one follows. */
+  readonly #followerSide: Leaders;
+  readonly #isrChanges: InSyncChanges;
   readonly #truncations: Truncations;
   #changedBrokers = new Set<number>();
-  #changing: Timer | null = null;
+  #changeTimer: Timer | null = null;
 
   constructor(options: ReplicationOptions) {
     const { clock, logger } = options;
     this.#clock = clock;
     this.#image = options.image;
     this.#controllersLost = () => options.controllersLost();
-    this.#followers = new Followers(options);
-    this.#leaders = new Leaders(options);
-    this.#changes = new InSyncChanges({ clock, logger, command: (value, timeoutMs) => options.alterPartitions(value, timeoutMs) });
+    this.#leaderSide = new Followers(options);
+    this.#followerSide = new Leaders(options);
+    this.#isrChanges = new InSyncChanges({ clock, logger, command: (value, timeoutMs) => options.alterPartitions(value, timeoutMs) });
     this.#truncations = new Truncations({ clock, logger, command: (value, timeoutMs) => options.reportTruncations(value, timeoutMs) });
-    this.service = this.#followers.service;
+    this.service = this.#leaderSide.service;
   }
 
   /** Call this when the metadata image or a leadership has changed. The calls of one turn of the event loop are handled together.
-   * @param brokers the brokers whose records have changed */
+   * @param brokers the brokers whose registration in the metadata has changed */
   changed(brokers: Iterable<number>): void {
     for (const broker of brokers) this.#changedBrokers.add(broker);
-    this.#changing ??= this.#clock.soon(() => {
-      this.#changing = null;
+    this.#changeTimer ??= this.#clock.soon(() => {
+      this.#changeTimer = null;
       const changed = this.#changedBrokers;
       this.#changedBrokers = new Set();
-      this.#followers.changed();
-      this.#leaders.changed(changed);
+      this.#leaderSide.changed();
+      this.#followerSide.changed(changed);
     });
   }
 
   async close(): Promise<void> {
-    this.#changing?.cancel();
-    this.#followers.close();
-    this.#changes.close();
+    this.#changeTimer?.cancel();
+    this.#leaderSide.close();
+    this.#isrChanges.close();
     this.#truncations.close();
-    await this.#leaders.close();
+    await this.#followerSide.close();
   }
 
   get controllersLost(): boolean {
@@ -86,30 +91,36 @@ export class Replication implements PartitionPeers {
     return broker !== undefined && broker.brokerEpoch === brokerEpoch && !broker.fenced && !broker.shuttingDown;
   }
 
+  /** Sends a leader's proposal of a new ISR to the controllers. */
   propose(proposal: InSyncProposal): void {
-    this.#changes.propose(proposal);
+    this.#isrChanges.propose(proposal);
   }
 
+  /** Attaches a replica on this broker to its leader, so that the leader starts to send it records. */
   follow(follower: Follower): void {
-    this.#leaders.follow(follower);
+    this.#followerSide.follow(follower);
   }
 
   stopFollowing(follower: Follower): void {
-    this.#leaders.stopFollowing(follower);
+    this.#followerSide.stopFollowing(follower);
   }
 
+  /** Why the follower's leader cannot be reached; null while it can, as far as is known. */
   whyUnreachable(follower: Follower): string | null {
-    return this.#leaders.whyUnreachable(follower);
+    return this.#followerSide.whyUnreachable(follower);
   }
 
+  /** Reports the changed state of a follower's log to its leader. */
   progressed(follower: Follower): void {
-    this.#leaders.progressed(follower);
+    this.#followerSide.progressed(follower);
   }
 
+  /** Asks the leader anew from which offset the follower's replication continues. */
   attachAgain(follower: Follower): void {
-    this.#leaders.attachAgain(follower);
+    this.#followerSide.attachAgain(follower);
   }
 
+  /** Tells the controllers that a log was truncated; they record it as a cluster event. */
   reportTruncation(truncation: pb.Truncation): void {
     this.#truncations.add(truncation);
   }

@@ -34,6 +34,7 @@ export interface DeadLetterParts {
   readonly image: ClusterImage;
   readonly link: Pick<ControllerLink, "command">;
   readonly logger: Logger;
+  /** Reads the original records, whose content may be copied into the dead letters. */
   readonly records: ShareRecordReader;
   /** Sends requests with the identity of this broker, which may write into every topic. */
   readonly askBroker: AskBroker;
@@ -44,6 +45,7 @@ export interface DeadLetterParts {
 export class DeadLetters {
   readonly #parts: DeadLetterParts;
   readonly #warnings: ClientWarnings;
+  /** The partitions whose dead letters are being written. */
   readonly #busy = new Set<SharePartition>();
   readonly #closed = new AbortController();
 
@@ -68,6 +70,7 @@ export class DeadLetters {
   async #collect(from: SharePartition, onFinished: () => void): Promise<void> {
     let failures = 0;
     while (from.isOpen && !this.#closed.signal.aborted) {
+      // The records that the group has given up and that still need a dead letter.
       const dead = from.dead(RECORDS_MAX);
       if (dead.length === 0) return;
       let written = dead.length;
@@ -92,7 +95,7 @@ export class DeadLetters {
    * @returns how many records were written
    * @throws ProtocolError, NetworkError */
   async #write(from: SharePartition, dead: readonly DeadRecord[]): Promise<number> {
-    const { clock, codecs, config, image, records: reading } = this.#parts;
+    const { clock, codecs, config, image, records: recordReader } = this.#parts;
     const settings = groupConfig(config, image.groupConfigs(from.group));
     const name = settings.errorsDeadletterqueueTopicName;
     // The group no longer has a dead-letter topic, so the records are finished without a dead letter.
@@ -101,7 +104,7 @@ export class DeadLetters {
     const topic = deadLetterTopic(config, image, name);
     const { maxMessageBytes } = effectiveSettings(config, image, topic);
     const copiesContent = settings.errorsDeadletterqueueCopyRecordEnable;
-    const { originals, count } = copiesContent ? await readOriginals(reading, codecs, from, dead) : { originals: null, count: dead.length };
+    const { originals, count } = copiesContent ? await readOriginals(recordReader, codecs, from, dead) : { originals: null, count: dead.length };
     const letters = dead.slice(0, count).map((one) => deadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
     // Halves the number of dead letters until their batch fits the topic's max.message.bytes.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {

@@ -56,8 +56,9 @@ export class CertificateDirectory {
     return { ...issued, isRevoked: true };
   }
 
-  async #writeRevocationList(authority: Authority, added: readonly string[]): Promise<void> {
-    await replaceFile(this.revocationsFile, await authority.revoke(await readIfThere(this.revocationsFile), added), 0o644);
+  async #writeRevocationList(authority: Authority, addedSerialNumbers: readonly string[]): Promise<void> {
+    const formerList = await readIfThere(this.revocationsFile);
+    await replaceFile(this.revocationsFile, await authority.revoke(formerList, addedSerialNumbers), 0o644);
   }
 
   /** @returns null for a directory without an authority and certificates */

@@ -44,15 +44,16 @@ export function clusterStartCommand(context: CommandContext): Command {
     .allowUnknownOption()
     .action(async (settings: string[], options: Options) => {
       for (const name of Object.keys(settingFlags(settings))) throwIfReserved(name);
-      const found = await countNodesIn(options.dataDir);
-      const nodes = options.nodes === undefined ? Math.max(found, 1) : wholeNumber("--nodes", options.nodes, 1, maxNodes);
-      if (nodes < found)
+      const existingNodes = await countNodesIn(options.dataDir);
+      const nodes = options.nodes === undefined ? Math.max(existingNodes, 1) : wholeNumber("--nodes", options.nodes, 1, maxNodes);
+      if (nodes < existingNodes)
         throw new UsageError(
-          `--nodes is ${nodes}; ${options.dataDir} holds ${found} nodes. To run fewer, remove the last node from the cluster, then delete its directory`,
+          `--nodes is ${nodes}; ${options.dataDir} holds ${existingNodes} nodes. To run fewer, remove the last node from the cluster, then delete its directory`,
         );
+      // One plan for each node: its id, ports, directory and settings.
       const plans = plan({
         dataDir: options.dataDir,
-        nodes: options.nodes === undefined && found === 0 ? defaultNodes : nodes,
+        nodes: options.nodes === undefined && existingNodes === 0 ? defaultNodes : nodes,
         basePort: wholeNumber("--base-port", options.basePort, 1, 65_535),
         settings,
       });
@@ -84,7 +85,7 @@ function throwIfReserved(name: string): void {
 
 async function run(options: Options, plans: ReturnType<typeof plan>, context: CommandContext): Promise<void> {
   const { terminal, signal } = context;
-  context.runsUntilStopped();
+  context.runsUntilStopped(); // makes an interrupt exit with code 0 instead of 130
   const screen = new Screen(terminal);
   const startedMs = performance.now();
   /** True from when all nodes are ready until the shutdown begins. Only then does the report of a crashed node say how to restart it. */

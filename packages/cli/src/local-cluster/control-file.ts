@@ -7,6 +7,7 @@ export const defaultClusterDirectory = "./ottla-cluster";
 /** Written to the data directory by the process that runs the cluster, so that commands in other terminals find it. */
 export interface ControlFile {
   readonly pid: number;
+  /** The path of the local socket on which the process accepts `ottla cluster kill`, `stop` and `restart`. */
   readonly socket: string;
   /** The addresses of the nodes for clients. */
   readonly bootstrap: readonly string[];

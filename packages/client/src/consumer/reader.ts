@@ -17,6 +17,7 @@ import { exactlyOnceSettings, runSettings, type RunSettings } from "./run/settin
 export interface ReaderOptions {
   readonly cluster: Cluster;
   readonly group: string | null;
+  /** Decides which partitions the consumer reads: those that the program names, or those that its group assigns. */
   readonly source: PartitionSource;
   /** The maximum number of records to deliver. */
   readonly count: number;
@@ -35,6 +36,7 @@ export interface ReaderOptions {
 /** Implements the ways to read from a consumer: `for await` loops, `run` and `runExactlyOnce`. Only one of them may be active at a time. */
 export class Reader<R> {
   readonly #options: ReaderOptions;
+  /** How many of the `count` records may still be delivered. */
   readonly #budget: RecordBudget;
   readonly #delivery: DeliveryTracker;
   #reading = false;
@@ -125,6 +127,7 @@ export class Reader<R> {
           const pending = callback(next);
           if (isThenable(pending)) await pending;
         } catch (error) {
+          // The record or batch will be delivered again.
           this.#delivery.undo();
           throw error;
         }
@@ -138,13 +141,14 @@ export class Reader<R> {
   async #runInParallel(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { cluster, group, closing, source } = this.#options;
     const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetters(cluster, settings.deadLetterTopic, group);
+    // Runs the callback with retries, and passes records that keep failing to the dead-letter topic, if there is one.
     const attempts = new Attempts(cluster, settings, deadLetters);
     const run = new ParallelRun({
       source,
       settings,
       budget: this.#budget,
       signals: signal === undefined ? [closing] : [closing, signal],
-      process: (task, ending) => attempts.process(task, ending),
+      process: (task, runEnding) => attempts.process(task, runEnding),
     });
     this.#parallel = true;
     try {
@@ -172,6 +176,7 @@ export class Reader<R> {
   }
 
   #end(): void {
+    // Keeps the undelivered records for the next loop or run.
     this.#delivery.release();
     this.#reading = false;
     this.#options.onActiveChange(false);

@@ -10,6 +10,7 @@ function notSent(error: ProduceError["error"], topic: string, why: string, cause
   return new ProduceError(error, topic, null, "not-appended", `Cannot send to "${topic}"${why}`, cause);
 }
 
+/** The error of sends that still wait to be batched when their topic cannot be written to, or their transaction is aborted. */
 export function unusableTopic(topic: string, reason: { error: ProduceError["error"]; message: string }): ProduceError {
   return notSent(reason.error, topic, `: ${reason.message}`, reason);
 }

@@ -13,7 +13,8 @@ export interface Snapshot {
   readonly records: readonly pb.MetadataRecord[];
 }
 
-/** Sends cluster metadata to one broker: first a snapshot, unless the broker is up to date, then every delta. */
+/** Sends cluster metadata to one broker: first a snapshot, unless the broker is up to date, then every delta. An index is the position of an entry in
+ * the controllers' Raft log. */
 export class MetadataStream {
   readonly nodeId: number;
   readonly #session: Session;
@@ -42,14 +43,14 @@ export class MetadataStream {
   }
 
   /** Starts the stream.
-   * @param appliedIndex the index that the broker has applied
-   * @param index the index that this controller has applied */
-  begin(appliedIndex: number, index: number): void {
-    this.#minIndex = appliedIndex;
-    this.#needsSnapshot = appliedIndex !== index || index === 0;
-    this.#sentIndex = appliedIndex;
+   * @param brokerIndex the index that the broker has applied
+   * @param controllerIndex the index that this controller has applied */
+  begin(brokerIndex: number, controllerIndex: number): void {
+    this.#minIndex = brokerIndex;
+    this.#needsSnapshot = brokerIndex !== controllerIndex || controllerIndex === 0;
+    this.#sentIndex = brokerIndex;
     // With index 0 this controller has applied nothing yet, so the snapshot waits for the next `push`.
-    if (this.#needsSnapshot && index > 0) this.#send();
+    if (this.#needsSnapshot && controllerIndex > 0) this.#send();
   }
 
   /** Queues an encoded MetadataDelta that leads to `index`. */
@@ -68,7 +69,7 @@ export class MetadataStream {
     this.#send();
   }
 
-  /** Whether the broker should get a message without records, to learn the applied index. */
+  /** Whether the broker has yet to be told that this controller has applied `index`. If so, the caller pushes a delta without records. */
   isBehind(index: number): boolean {
     return this.#open && (this.#needsSnapshot ? index >= this.#minIndex : index > this.#sentIndex);
   }
@@ -78,6 +79,7 @@ export class MetadataStream {
     this.#session.close();
   }
 
+  /** Closes the stream with an error for the broker. */
   reject(code: string, message: string): void {
     this.#open = false;
     this.#session.close({ code, message });

@@ -4,7 +4,7 @@ import ipaddr from "ipaddr.js";
 type Address = ReturnType<typeof ipaddr.parse>;
 
 /** The host of an ACL: an address and a prefix length in bits. */
-export type Network = readonly [Address, number];
+export type Network = readonly [address: Address, prefixBits: number];
 
 /** Reads an address, or a network such as 10.0.0.0/8 or fd00::/8. Returns null for any other text. */
 export function parseNetwork(text: string): Network | null {

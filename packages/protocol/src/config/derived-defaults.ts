@@ -10,10 +10,10 @@ const KAFKA_PORT = 9092;
 export function withDerivedDefaults(config: NodeConfig): NodeConfig {
   const { nodeId, controllerQuorumVoters: configuredVoters } = config;
   const joinsCluster = configuredVoters.length === 0 && config.controllerQuorumBootstrapServers.length > 0;
-  const self = configuredVoters.find((voter) => voter.nodeId === nodeId)?.address;
-  const isController = self !== undefined || (configuredVoters.length === 0 && !joinsCluster);
+  const ownVoterAddress = configuredVoters.find((voter) => voter.nodeId === nodeId)?.address;
+  const isController = ownVoterAddress !== undefined || (configuredVoters.length === 0 && !joinsCluster);
   const processRoles = config.processRoles.length > 0 ? config.processRoles : isController ? ["controller", "broker"] : ["broker"];
-  const nodeListeners = config.nodeListeners.length > 0 ? config.nodeListeners : [defaultNodeListener(config, self)];
+  const nodeListeners = config.nodeListeners.length > 0 ? config.nodeListeners : [defaultNodeListener(config, ownVoterAddress)];
   const [firstNodeListener] = nodeListeners;
   const isOnlyVoter = configuredVoters.length === 0 && !joinsCluster && processRoles.includes("controller");
   // The port may be 0 here, because no other node dials the only voter of a cluster.
@@ -24,8 +24,9 @@ export function withDerivedDefaults(config: NodeConfig): NodeConfig {
   return { ...config, processRoles, listeners, nodeListeners, controllerQuorumVoters };
 }
 
-function defaultNodeListener({ grpcListeners }: NodeConfig, self: Address | undefined): Address {
-  if (self !== undefined) return { host: isLoopback(self.host) ? self.host : "0.0.0.0", port: self.port };
+/** @param voterAddress this node's address in controller.quorum.voters, if it is listed there */
+function defaultNodeListener({ grpcListeners }: NodeConfig, voterAddress: Address | undefined): Address {
+  if (voterAddress !== undefined) return { host: isLoopback(voterAddress.host) ? voterAddress.host : "0.0.0.0", port: voterAddress.port };
   return { host: "127.0.0.1", port: usesOtherPort(grpcListeners) ? 0 : NODE_PORT };
 }
 
@@ -39,7 +40,8 @@ function defaultKafkaListener({ grpcListeners }: NodeConfig): NamedListener {
   return { name: "PLAINTEXT", host: "127.0.0.1", port: usesOtherPort(grpcListeners) ? 0 : KAFKA_PORT };
 }
 
-/** Whether grpc.listeners has another port than the default. Then there is probably another node on this machine that uses the default ports. */
+/** Whether grpc.listeners has another port than the default. Then there is probably another node on this machine that uses the default ports, so
+ * the other listeners default to port 0 (any free port). */
 function usesOtherPort(grpcListeners: readonly Address[]): boolean {
   return grpcListeners[0]?.port !== GRPC_PORT;
 }

@@ -33,13 +33,14 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
   const { problems, warnings } = collected;
   const values: Record<string, unknown> = {};
   const setBy = new Map<string, Entry>();
-  for (const [key, setting] of rows) {
+  for (const [key, setting] of allSettings) {
     values[key] = setting.default;
     const found = entryInFinestUnit(dottedName(key), setting, collected);
     if (found === null) continue;
     setBy.set(key, found.entry);
     parseEntry(found.entry, found.parse, collected, (value) => (values[key] = value));
   }
+  // Settings for one listener only (listener.name.<listener>.<setting>), by the name of the listener.
   const ofListeners = new Map<string, ListenerSettings>();
   const listenerEntries = new Map<string, ConfigEntry>();
   const { listeners } = values as unknown as NodeConfig;
@@ -49,6 +50,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     const found = listenerSetting(entry.name);
     if (found === null) continue;
     const { key, setting } = found;
+    // In a variable's name the listener SASL_SSL arrives as `sasl.ssl`, so it is matched against the configured listeners.
     const listener = entry.source === "environment" ? listenerOfVariable(found.listener, listeners) : found.listener;
     parseEntry(
       entry,
@@ -75,7 +77,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
   );
   if (problems.length > 0) throw new ConfigError(problems);
   const entries = new Map<string, ConfigEntry>([
-    ...rows.map(
+    ...allSettings.map(
       ([key]) => [dottedName(key), { value: format(key), source: setBy.get(key)?.source ?? "default", where: whereOf(key) }] as const,
     ),
     ...listenerEntries,
@@ -113,7 +115,7 @@ function parseEntry(
   }
 }
 
-const rows = Object.entries(nodeSettings) as [NodeKey, Setting<unknown>][];
+const allSettings = Object.entries(nodeSettings) as [NodeKey, Setting<unknown>][];
 
 /** Finds the entry that applies to a setting with several units. As in Kafka the finest unit wins, whatever its source: log.retention.ms before .minutes before
  * .hours. */

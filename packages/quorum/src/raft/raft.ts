@@ -119,7 +119,8 @@ export class Raft {
     return this.#core.entries.slice(from, until, maxBytes);
   }
 
-  /** Must be called when the caller removes the entries before `index` from its log. The last delivered entry must stay. */
+  /** Must be called when the caller removes the entries before `index` from its log. The last entry that was delivered (returned to the caller
+   * as committed) must stay. */
   trimmed(index: number): void {
     assert(
       index <= this.#core.deliveredIndex,
@@ -142,18 +143,24 @@ export class Raft {
         return receive(core, input.from, input.message);
       case "propose":
         return proposeEntries(core, input.proposals);
+      // The write with this id and all earlier writes are on disk.
       case "persisted":
         return this.#persisted(input.id);
+      // The connection to the peer broke, so the last messages may be lost.
       case "broken":
         return brokenConnection(core, input.peer);
+      // The connection broke, and the first attempt to reconnect failed too.
       case "lost":
         return lostPeer(core, input.peer);
+      // A connection to the peer works, for the first time or again.
       case "reached":
         return core.role === "leader" ? reachedFollower(core, input.peer) : reachedPeer(core, input.peer);
+      // The caller has read entries from disk that a slow follower needs and that were no longer in memory.
       case "loaded":
         return onLoaded(core, input.peer, input.entries);
       case "read":
         return onRead(core, input.id);
+      // "To found": bootstrap a new cluster, with `data` as its first entry.
       case "found":
         return startFounding(core, input.voters, input.data, input.term);
       case "learners":
@@ -194,6 +201,7 @@ export class Raft {
     const to = Math.min(core.commitIndex, core.entries.durableIndex);
     const committed = to > core.deliveredIndex ? { from: core.deliveredIndex + 1, to } : null;
     core.deliveredIndex = Math.max(core.deliveredIndex, to);
+    // A new leader tells the caller once that it leads: when the first entry of its term has been delivered.
     const announcesLeadership = leadership !== null && !leadership.announced && core.deliveredIndex >= leadership.firstIndex;
     if (announcesLeadership) leadership.announced = true;
     return core.outbox.take(committed, announcesLeadership ? core.term : null);

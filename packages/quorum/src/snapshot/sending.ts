@@ -24,8 +24,7 @@ export class SnapshotSender {
   readonly #facts: Iterator<Uint8Array>;
   /** The next fact (encoded record of the state) to send; null at the end. It is read ahead, so that the last chunk can be marked as such. */
   #next: Uint8Array | null;
-  /** How many bytes were acknowledged. */
-  #position = 0;
+  #acknowledgedBytes = 0;
   /** How many bytes were sent. */
   #sent = 0;
   #done = false;
@@ -48,13 +47,14 @@ export class SnapshotSender {
     return this.#sent;
   }
 
+  /** Handles the receiver's reply to a chunk: sends the next chunk, or ends the transfer. */
   acknowledged({ lastIndex, received, done, refused }: pb.SnapshotReply): void {
     if (this.#done || lastIndex !== this.lastIndex) return;
     // `refused` is the receiver's error message, and empty if it has stored the chunk.
     if (refused !== "") return this.end(refused);
     if (received !== this.#sent) return;
     if (done) return this.end(null);
-    this.#position = received;
+    this.#acknowledgedBytes = received;
     this.#sendChunk();
   }
 
@@ -68,18 +68,19 @@ export class SnapshotSender {
   #sendChunk(): void {
     const { clock, term, source } = this.#options;
     const facts: Uint8Array[] = [];
-    let bytes = this.#position === 0 ? DIGEST_BYTES : 0;
+    // The first chunk begins with the digest: a hash of the state, with which the receiver verifies the snapshot.
+    let bytes = this.#acknowledgedBytes === 0 ? DIGEST_BYTES : 0;
     for (; this.#next !== null && bytes < CHUNK_BYTES; this.#next = this.#nextFact()) {
       facts.push(this.#next);
       bytes += this.#next.length;
     }
-    const data = packFacts(this.#position === 0 ? source.digest : null, facts);
-    this.#sent = this.#position + data.length;
+    const data = packFacts(this.#acknowledgedBytes === 0 ? source.digest : null, facts);
+    this.#sent = this.#acknowledgedBytes + data.length;
     const { index: lastIndex, term: lastTerm } = source.last;
     const chunk: pb.SnapshotChunk = pb.SnapshotChunk.create({
       lastIndex,
       lastTerm,
-      position: this.#position,
+      position: this.#acknowledgedBytes,
       data,
       done: this.#next === null,
     });

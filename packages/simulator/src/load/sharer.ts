@@ -13,6 +13,7 @@ export interface Place {
 }
 
 export interface SharerOptions extends RestartingProgramOptions {
+  /** Whether records with the same key are processed in order. */
   readonly keepsOrder: boolean;
   /** Called when the program begins to process a record of the jobs topic. */
   onJob(place: Place, key: string, value: string): void;
@@ -22,14 +23,14 @@ export interface SharerOptions extends RestartingProgramOptions {
   onAnswered(place: Place): void;
 }
 
-/** A simulated share consumer that reads the main topic, the jobs topic and the compacted topic. At times it fails, takes longer than its lock lasts,
- * leaves and rejoins, or loses its connection. */
+/** A simulated share consumer that reads the main topic, the topic `JOBS` and the compacted topic `TABLE`. At times it fails, takes longer than its
+ * lock lasts, leaves and rejoins, or loses its connection. */
 export class Sharer extends RestartingProgram<SharerOptions> {
   constructor(options: SharerOptions) {
-    super(options, "share");
+    super(options, /* prefix of its errors */ "share");
   }
 
-  protected async work(ottla: Ottla, _: string, leavesAtMs: number): Promise<void> {
+  protected async work(ottla: Ottla, _clientId: string, leavesAtMs: number): Promise<void> {
     const { host, random, topic, keepsOrder, onJob, onWorked, onAnswered } = this.options;
     const leaving = new AbortController();
     await using consumer = ottla.consumer({

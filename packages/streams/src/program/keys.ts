@@ -1,6 +1,7 @@
 import { type Codec, OptionError } from "@ottla/client";
 import { synchronous } from "./synchronous.ts";
 
+/** A stream or table: its name, and the codec of its keys. */
 interface Keyed {
   readonly name: string;
   readonly keys: Codec<unknown>;
@@ -17,9 +18,10 @@ export function checkKeys(one: Keyed, other: Keyed): void {
 }
 
 /** Checks and returns the key that a user's function has returned; null means that the record has no key.
- * @throws TypeError if it is undefined, or a promise */
+ * @param step the name of the operator for error messages, such as "keyBy"
+ * @throws TypeError if the key is undefined, or a promise */
 export function checkedKey<K>(key: K | null | undefined, step: string): K | null {
-  synchronous(key, step);
+  synchronous(key, step); // throws for a promise
   if (key === undefined) throw new TypeError("The key function returned undefined; return null to leave a record out");
   return key;
 }

@@ -14,7 +14,9 @@ const CONFIGS = {
 
 /** A record of the topic: the progress of a task, or the announcement of a process. */
 interface WrittenNote {
+  /** The task's watermark: it will write no records with an earlier time, unless its input has late records. 0 in an announcement. */
   readonly time: number;
+  /** The end offsets of the task's input partitions if it has read them all; otherwise null. */
   readonly ends: TaskNote["ends"];
   /** Only in an announcement: the member id of the process in the group. Its name is not enough, because a process of an earlier version may take over the
    * name. */
@@ -97,7 +99,7 @@ export class NoteLog implements AsyncDisposable {
     this.#ownNotes = own;
     if (this.#writing !== null || this.#isClosed) return;
     if (this.#announcedMember !== this.#options.memberId()) void this.#announce().catch(this.#options.onFailed);
-    const changedNotes = [...own].filter(([task, note]) => !isSame(note, this.#written.get(task)));
+    const changedNotes = [...own].filter(([task, note]) => !isSameNote(note, this.#written.get(task)));
     if (changedNotes.length === 0) return;
     const records = changedNotes.map(([key, { timeMs, ends }]) => ({ key, value: { time: timeMs, ends } }));
     this.#writing = this.#producer.sendAll(this.#topic, records).then(() => {
@@ -138,10 +140,10 @@ export class NoteLog implements AsyncDisposable {
    * then removed from `#written`, so that its current note is published again. */
   #onNoteRead(task: string, note: TaskNote): void {
     this.notes.set(task, note);
-    if (this.#writing === null && !isSame(note, this.#written.get(task))) this.#written.delete(task);
+    if (this.#writing === null && !isSameNote(note, this.#written.get(task))) this.#written.delete(task);
   }
 }
 
-function isSame(one: TaskNote, other: TaskNote | undefined): boolean {
+function isSameNote(one: TaskNote, other: TaskNote | undefined): boolean {
   return one.timeMs === other?.timeMs && JSON.stringify(one.ends) === JSON.stringify(other.ends);
 }

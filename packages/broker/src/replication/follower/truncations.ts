@@ -8,6 +8,7 @@ const TIMEOUT_MS = 10_000;
 export interface TruncationsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Sends the report to the controllers. */
   command(value: pb.ReportTruncationsCommand, timeoutMs: number): Promise<unknown>;
 }
 

@@ -8,8 +8,8 @@ import { GrpcSession, type Stream } from "./grpc-session.ts";
 import type { Grpc } from "./grpc.ts";
 import { reasonOf } from "./status.ts";
 
-/** The attribute that announces the close token of a session. A gRPC client cannot send an error when it ends a stream. Instead, Ottla's client sends the error
- * as a last message that begins with this random token, which no other message begins with by chance. */
+/** The attribute (gRPC metadata key) that announces the close token of a session. A gRPC client cannot send an error when it ends a stream. Instead,
+ * Ottla's client sends the error as a last message that begins with this random token, which no other message begins with by chance. */
 export const CLOSE_TOKEN_ATTRIBUTE = "ottla-farewell";
 export const CLOSE_TOKEN_BYTES = 16;
 
@@ -105,6 +105,7 @@ class DialledStream implements Stream {
     if (this.#pendingWrites === 0) this.#call.halfClose();
   }
 
+  /** Ends the stream with an error, which is sent as a last message that begins with the close token. */
   fail(reason: { code: string; message: string }): void {
     const closeMessage = [this.#token, Buffer.from(JSON.stringify([reason.code, reason.message]))];
     this.write(new MessageParts(closeMessage, () => {}), () => {});

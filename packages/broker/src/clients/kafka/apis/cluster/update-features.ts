@@ -13,9 +13,10 @@ export const updateFeatures = defineApi({
   handle(broker, { version, context, body }) {
     const responseErrors = new ResponseErrors(broker, kafka.apis.updateFeatures, version);
     try {
+      // `needs` is the table of the ACL operations that each API requires.
       requireClusterRight(broker.parts, context, needs.updateFeatures);
       const features = kafkaFeatures(broker.parts);
-      for (const { feature, maxVersionLevel } of body.featureUpdates) requireLevel(features, feature, maxVersionLevel);
+      for (const { feature, maxVersionLevel } of body.featureUpdates) requireUnchangedLevel(features, feature, maxVersionLevel);
       return { ...noError, results: body.featureUpdates.map(({ feature }) => ({ feature, ...noError })) };
     } catch (error) {
       return { ...responseErrors.fromCaught(error), results: [] };
@@ -25,7 +26,7 @@ export const updateFeatures = defineApi({
 
 /** Requires that a feature exists and has this level already.
  * @throws ProtocolError INVALID_UPDATE_VERSION */
-function requireLevel(features: readonly KafkaFeature[], name: string, level: number): void {
+function requireUnchangedLevel(features: readonly KafkaFeature[], name: string, level: number): void {
   const existing = features.find((feature) => feature.name === name);
   if (existing === undefined)
     throw new ProtocolError(

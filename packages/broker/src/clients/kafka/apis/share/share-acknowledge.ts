@@ -21,6 +21,7 @@ export async function handleShareAcknowledge(
   const group = body.groupId ?? "";
   const member = body.memberId ?? "";
   try {
+    // Checks that share groups are supported, that the client may read from the group, and that both ids are valid.
     checkMember(parts, context, group, member);
     if (body.shareSessionEpoch === INITIAL_EPOCH)
       throw new ProtocolError("INVALID_SHARE_SESSION_EPOCH", "ShareAcknowledge cannot open a share session: send a ShareFetch first");
@@ -29,6 +30,7 @@ export async function handleShareAcknowledge(
     else sessions.next({ group, member, epoch: body.shareSessionEpoch }, context.signal);
     const acknowledged = await acknowledge(broker, request);
     if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, parts, group, member);
+    // Supplies the hints that tell a client which broker leads a partition now (KIP-951).
     const leaders = new CurrentLeaders(parts);
     const responses = byTopic(acknowledged).map(([topicId, ofTopic]) => ({
       topicId,

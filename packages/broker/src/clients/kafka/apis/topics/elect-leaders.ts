@@ -23,19 +23,21 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.ElectLeadersRequest>,
 ): Promise<kafka.ElectLeadersResponse> {
   const { electionType, topicPartitions, timeoutMs } = body;
-  const count = checkItemCount("ElectLeaders", topicPartitions ?? [], (topic) => topic.partitions);
+  const partitionCount = checkItemCount("ElectLeaders", topicPartitions ?? [], (topic) => topic.partitions);
   const responseErrors = new ResponseErrors(broker, kafka.apis.electLeaders, version);
   const partitionResults = new PartitionResults(broker, responseErrors);
   try {
+    // `needs` is the table of the ACL operations that each API requires.
     requireClusterRight(broker.parts, context, needs.electLeaders);
     if (electionType !== PREFERRED && electionType !== UNCLEAN)
       throw new ProtocolError(
         "INVALID_REQUEST",
         `Cannot hold an election of type ${electionType}: the type must be ${PREFERRED} (preferred) or ${UNCLEAN} (unclean)`,
       );
-    const partitions = withCheapErrors(count, () =>
+    const partitions = withCheapErrors(partitionCount, () =>
       topicPartitions?.flatMap(({ topic, partitions: indexes }) =>
         indexes.flatMap((partition): pb.TopicPartition[] => {
+          // Null for a partition that does not exist or is named twice; its error is then recorded in `partitionResults`.
           const topicId = partitionResults.topicIdOf(topic, partition);
           return topicId === null ? [] : [{ topicId, partition }];
         }),
