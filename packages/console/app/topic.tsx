@@ -32,7 +32,7 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
         </nav>
       </div>
       {view === "partitions" ? <Partitions topic={topic} /> : null}
-      {view === "settings" ? <Settings topic={topic} remove={() => setDeleting(true)} /> : null}
+      {view === "settings" ? <Settings topic={topic} openDeleteDialog={() => setDeleting(true)} /> : null}
       {view === "records" ? <RecordsView topic={topic} /> : null}
       {isDeleting ? (
         <Dialog
@@ -55,6 +55,7 @@ interface PartitionsData {
   readonly disks: AdminResult<"describeLogDirs">;
 }
 
+/** The table of a topic's partitions. The CSS classes `fenced` and `draining` only lend their colours: those of a failure and of a warning. */
 function Partitions({ topic }: { topic: string }): JSX.Element {
   const load = async (): Promise<PartitionsData> => {
     const [described] = await callAdmin("describeTopics", [topic]);
@@ -73,6 +74,7 @@ function Partitions({ topic }: { topic: string }): JSX.Element {
     ]);
     return { partitions, starts, ends, disks };
   };
+  // The last argument identifies the data: when it changes, the value that was loaded before is dropped.
   const { value, error } = usePolled(load, 3000, `partitions of ${topic}`);
   const columns = [
     { title: "Partition" },
@@ -116,7 +118,9 @@ function Partitions({ topic }: { topic: string }): JSX.Element {
 
 type Setting = AdminResult<"describeConfigs">[number]["configs"][number];
 
-function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Element {
+/** The table of a topic's settings. Settings that are stored only for compatibility with Kafka (`withoutEffect`) are left out.
+ * Buttons with the CSS class `changes` are hidden in a read-only console. On a phone, a table with `stacks` shows the cells of a row below each other. */
+function Settings({ topic, openDeleteDialog }: { topic: string; openDeleteDialog(): void }): JSX.Element {
   const load = async (): Promise<readonly Setting[]> => (await callAdmin("describeConfigs", [{ topic }]))[0]?.configs ?? [];
   const { value, error, reload } = usePolled(load, 10_000, `settings of ${topic}`);
   const [editedSetting, setEditedSetting] = useState<Setting | null>(null);
@@ -155,7 +159,7 @@ function Settings({ topic, remove }: { topic: string; remove(): void }): JSX.Ele
         </Table>
       )}
       <p>
-        <button type="button" class="danger changes" onClick={remove}>
+        <button type="button" class="danger changes" onClick={openDeleteDialog}>
           Delete topic…
         </button>
       </p>

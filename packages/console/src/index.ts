@@ -2,6 +2,7 @@ import { page } from "./built-page.js";
 
 /** A static file of the web console, compressed with gzip. */
 export interface PageFile {
+  /** The MIME type. */
   readonly type: string;
   readonly gzip: Uint8Array;
 }

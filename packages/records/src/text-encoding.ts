@@ -4,6 +4,7 @@ import { mayBeIncompleteBom, markedEncoding } from "./byte-order-mark.ts";
 import { peek } from "./peek.ts";
 
 /** Returns the canonical name of an encoding.
+ * @param option the name of the command-line option, for the error message
  * @throws UsageError when Node does not know the encoding */
 export function checkedEncoding(option: string, name: string): string {
   try {
@@ -21,9 +22,11 @@ const SAMPLE_BYTES = 64;
 /** Converts text to UTF-8 from the encoding that its byte-order mark names, else from the encoding `named`. With neither, the bytes pass through unchanged.
  * @throws Error if no encoding is known and the input looks like UTF-16: each letter would be stored with a zero byte */
 export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | undefined): AsyncIterable<Buffer> {
+  // Reads ahead until a byte-order mark can be recognized. `all` is the whole input, including `beginning`.
   const [beginning, all] = await peek(input, mayBeIncompleteBom);
   const marked = markedEncoding(beginning);
   const unmarked = marked === null && named === undefined ? unmarkedUtf16(beginning) : null;
+  // The caller puts "Cannot read <file>: " before the message.
   if (unmarked !== null)
     throw new Error(
       `it looks like UTF-16 without a byte-order mark. Convert it with --encoding ${unmarked}; to keep the bytes unchanged, use --encoding utf-8`,

@@ -45,15 +45,18 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
 
 /** One run. Its client programs (the load) are: `programs`, which send and read; `workers`, the members of a consumer group; `processors`, which
  * write a result for each record in transactions; `sharers`, the members of a share group; and the writers of a compacted table and of jobs for the
- * share group. */
+ * share group. Some programs also fail or disconnect on purpose, until their `endFaults` is called. */
 class Simulation {
   readonly #options: SimulationOptions;
   readonly #scenario: Scenario;
   /** The host whose virtual clock drives the whole run. */
   readonly #driver: MemoryHost;
   readonly #trace: Trace;
+  /** Records the requests of the client programs and their results, for the check of the history. */
   readonly #recorder: Recorder;
   readonly #cluster: Cluster;
+  /** Checks the invariants after each step. Its `decisions` track the committed metadata and the groups.
+   * Its `committed` tracks the committed records of each partition. */
   readonly #invariants: Invariants;
   readonly #programs: readonly Program[];
   readonly #table: Table;
@@ -65,24 +68,31 @@ class Simulation {
   #sharers: readonly Sharer[] = [];
   readonly #jobSender: JobSender | null;
   readonly #streams: StreamsLoad | null;
+  /** Measures how soon the cluster works again after a fault. */
   readonly #liveness: Liveness;
   readonly #metadataLag: MetadataLag;
+  /** Tells whether the cluster has recovered. `until(invariant, limitMs, after, condition)` waits for the condition, and throws a Violation after the limit.
+   * `after` names the event that the wait follows, for the violation's message. */
   readonly #health: Health;
+  /** Ends all faults, and checks that the cluster recovers in time. */
   readonly #healing: Healing;
   readonly #faultSchedule: FaultSchedule;
   readonly #stepLimit: StepLimit;
+  /** Everything that went wrong in the run. A run that passes has no findings. */
   readonly #findings: { kind: string; text: string }[] = [];
   #history: SimulationReport["history"] = null;
 
   constructor(options: SimulationOptions) {
     this.#options = options;
-    const { seed, listen = false, without = new Set() } = options;
+    // `without` holds the indexes of the scenario's faults that are skipped.
+    const { seed, listen: keepsLogLines = false, without = new Set() } = options;
     const scenario = (this.#scenario = scenarioOf(options));
     this.#driver = memoryHost({ seed, hostName: "driver" });
     const { clock } = this.#driver;
     const random = this.#driver.random.fork();
     this.#stepLimit = new StepLimit(clock);
-    const trace = (this.#trace = new Trace(clock, listen ? "lines" : "hash"));
+    // The trace keeps a hash of the run, by which two runs are compared, and on request also readable lines.
+    const trace = (this.#trace = new Trace(clock, keepsLogLines ? "lines" : "hash"));
     const recorder = (this.#recorder = new Recorder(clock));
     const invariants = (this.#invariants = new Invariants(
       observe(() => this.#cluster, scenario.acknowledgesUnsynced),
@@ -114,6 +124,7 @@ class Simulation {
     const { partitions } = scenario;
     const groups = scenario.workers === 0 ? [GROUP] : [GROUP, WORKERS];
     const note = (text: string): void => trace.note(text);
+    // Runs admin operations on the cluster, as a human operator would.
     const operator = new Operator({ cluster, clock, random: random.fork(), topic: TOPIC, partitions, groups, note });
     const { acknowledgesUnsynced } = scenario;
     const healing = (this.#healing = new Healing({
@@ -160,6 +171,7 @@ class Simulation {
     const virtualMs = clock.monotonicMs();
     const { events } = this.#recorder;
     const hasPassed = isOver && this.#findings.length === 0;
+    // The measurements of the run.
     const figures = [this.#healing, this.#liveness, this.#metadataLag, this.#streams].flatMap((measured) => measured?.figures ?? []);
     for (const machine of [...this.#cluster.allMachines, ...this.#cluster.programMachines]) machine.kill();
     const sends = events.filter((event) => event.kind === "send");
@@ -238,14 +250,16 @@ class Simulation {
   async #awaitWorkers(): Promise<void> {
     const { groups } = this.#invariants.decisions;
     for (const worker of this.#workers) worker.endFaults();
+    // `logOf` returns the key by which the invariants know a partition: its topic id and its number.
     const logs = Array.from({ length: this.#scenario.partitions }, (_, partition) => this.#invariants.logOf(`${TOPIC}-${partition}`));
     const ends = logs.map((log) => this.#invariants.committed.get(log)?.highWatermark ?? 0);
     const isEven = (): boolean => {
-      const { shares } = groups;
       // `shares` has the number of partitions of each worker.
+      const { shares } = groups;
       const assigned = shares.reduce((sum, share) => sum + share, 0);
       return shares.length === this.#workers.length && assigned === logs.length && Math.max(...shares) - Math.min(...shares) <= 1;
     };
+    // `groups.next` is the offset after the last record that a worker got.
     const hasCaughtUp = (): boolean => logs.every((log, at) => groups.next(log) >= (ends[at] ?? 0));
     await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && hasCaughtUp(), "the workers do not share the records");
   }
@@ -254,21 +268,22 @@ class Simulation {
    * compaction has reached (J6), then all of them (J3). */
   async #awaitSharers(): Promise<void> {
     for (const sharer of this.#sharers) sharer.endFaults();
-    const { shared } = this.#invariants.decisions;
+    const { shared: shareGroup } = this.#invariants.decisions;
     const orders = Array.from({ length: this.#scenario.partitions }, (_, partition) => `${TOPIC}-${partition}`);
     const ends = [...orders, `${JOBS}-0`, `${TABLE}-0`].map((name) => {
       const log = this.#invariants.logOf(name);
       const { stableOffset = 0, startOffset = 0, compactedTo = 0 } = this.#invariants.committed.get(log) ?? {};
       return { log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(startOffset, compactedTo)) };
     });
-    const hasMovedOn = (): boolean => ends.every(({ log, removedTo }) => shared.isFinishedTo(log, removedTo));
+    const hasMovedOn = (): boolean => ends.every(({ log, removedTo }) => shareGroup.isFinishedTo(log, removedTo));
     await this.#health.until("J6", SHARED_WITHIN_MS, "healing", hasMovedOn, "the share group has not got past removed records");
-    const isDone = (): boolean => ends.every(({ log, end }) => shared.isFinishedTo(log, end));
+    const isDone = (): boolean => ends.every(({ log, end }) => shareGroup.isFinishedTo(log, end));
     await this.#health.until("J3", SHARED_WITHIN_MS, "healing", isDone, "the share group has not finished all records");
   }
 
   async #createTopics(partitions: number): Promise<void> {
-    const ottla = connect(this.#cluster, this.#trace, "judge");
+    const clientId = "judge";
+    const ottla = connect(this.#cluster, this.#trace, clientId);
     try {
       await ottla.admin().createTopic({ name: TOPIC, partitions });
       await ottla.admin().createTopic({ name: TABLE, partitions: 1, configs: tableSettings });
@@ -321,7 +336,8 @@ class Simulation {
   }
 
   async #checkTable(): Promise<void> {
-    const ottla = connect(this.#cluster, this.#trace, "judge-of-table");
+    const clientId = "judge-of-table";
+    const ottla = connect(this.#cluster, this.#trace, clientId);
     try {
       this.#findings.push(...(await this.#table.check(ottla)));
     } finally {

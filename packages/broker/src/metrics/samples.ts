@@ -13,6 +13,8 @@ import type { TopicTraffic } from "./traffic.ts";
  * stays bounded. */
 const LABELLED_TOPICS = 1000;
 const OTHER_TOPICS_LABEL = "_others";
+/** Limit on the partitions that have their own series. The others are left out. */
+const LABELLED_PARTITIONS = 10 * LABELLED_TOPICS;
 
 /** The parts and the current counters of a broker from which its metrics are read. */
 export interface SampledParts {
@@ -146,7 +148,7 @@ function replicationSamples(topics: readonly TopicTraffic[]): Metric[] {
 /** The series of partitions, under the names of JMX exporters (`kafka_log_…`) and of kafka_exporter (`kafka_topic_…`): dashboards use both. */
 function partitionSamples(all: readonly Partition[]): Metric[] {
   const rows = all
-    .slice(0, 10 * LABELLED_TOPICS)
+    .slice(0, LABELLED_PARTITIONS)
     .map((partition) => ({ labels: { topic: partition.topicName, partition: String(partition.index) } as Labels, partition }));
   const series = (name: string, help: string, of: (partition: Partition) => number): Metric => ({
     type: "gauge",

@@ -11,17 +11,20 @@ const WARN_EVERY_MS = 600_000;
 export class RecordSearch {
   readonly #parts: ShareParts;
   readonly #group: string;
+  /** The partition, and the group's settings for reading it. */
   readonly #source: ShareSource;
+  /** The group's unfinished records. `size` counts them, `free` counts those that members could acquire now.
+   * `next` is the first offset that has not been scanned yet. */
   readonly #deliveries: Deliveries;
   #runningScan: Promise<void> | null = null;
   /** The log start offset that {@link forgetRemoved} saw last. */
   #logStart = 0;
   #warnedMs = -Infinity;
 
-  constructor(parts: ShareParts, group: string, reading: ShareSource, deliveries: Deliveries) {
+  constructor(parts: ShareParts, group: string, source: ShareSource, deliveries: Deliveries) {
     this.#parts = parts;
     this.#group = group;
-    this.#source = reading;
+    this.#source = source;
     this.#deliveries = deliveries;
   }
 
@@ -67,6 +70,7 @@ export class RecordSearch {
     );
   }
 
+  /** Scans the next part of the log, and adds its records to the deliveries. */
   async #findNext(): Promise<void> {
     const { partition, isolation, keepsOrder } = this.#source;
     this.forgetRemoved();
@@ -86,9 +90,9 @@ export class RecordSearch {
   /** The offset at which a scan stops. While a new leader does not know yet what is committed, the scan does not pass its outdated high watermark. */
   #readableEnd(): number {
     const { partition, isolation } = this.#source;
-    // This is the log end at the start of the leader epoch, not the log start offset.
-    const { startOffset } = partition.requireLeader(-1);
-    if (partition.highWatermark < startOffset && this.#deliveries.next >= partition.highWatermark) return this.#deliveries.next;
+    // The argument -1 skips the check of a client's leader epoch. The leader's `startOffset` is the log end at the start of its epoch.
+    const { startOffset: epochStartOffset } = partition.requireLeader(-1);
+    if (partition.highWatermark < epochStartOffset && this.#deliveries.next >= partition.highWatermark) return this.#deliveries.next;
     return readableEnd(partition, isolation);
   }
 }

@@ -19,7 +19,8 @@ export interface Resource {
   readonly prefixed: boolean;
 }
 
-/** The parsed arguments of an `ottla acl` command: principal, operations and resources. Each may be missing. */
+/** The parsed arguments of an `ottla acl` command: principal, operations and resources. Each may be missing.
+ * Messages to the user call an operation a "right". */
 export interface RuleWords {
   readonly principal: string | undefined;
   readonly operations: readonly Operation[];

@@ -26,6 +26,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
         else await context.terminal.write(statusText(status, view));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
+        // `healthy` is null if no problem is visible, but the user lacks rights to see everything. `hidden` names those rights.
         if (options.exitCode && status.healthy === null)
           throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
       });
@@ -43,7 +44,8 @@ export async function viewCluster(admin: Admin, signal: AbortSignal): Promise<Cl
       return null;
     });
   const live = cluster.nodes.filter(({ broker, fenced }) => broker && !fenced);
-  const [quorum, transactions, hidden, directories] = await Promise.all([
+  // `missingRight` returns a sentence that names a right which this user lacks, or null if the user has it.
+  const [quorum, transactions, missingRights, directories] = await Promise.all([
     orNull(admin.describeQuorum(callOptions)),
     orNull(admin.listTransactions({ ...callOptions, unfinished: true })),
     Promise.all([
@@ -58,11 +60,12 @@ export async function viewCluster(admin: Admin, signal: AbortSignal): Promise<Cl
     topics,
     quorum,
     directories: directories.filter((one) => one !== null),
+    // The brokers that are registered as live, but did not answer or refused the user.
     silent: live.filter((_, at) => directories[at] === null).map(({ nodeId }) => nodeId),
     transactions: transactions ?? [],
-    hidden: [...new Set(hidden.filter((missing) => missing !== null))],
-    // The first two entries of `hidden` are for describe and describeConfigs on the cluster; null means that the user has the right.
-    seesNodes: hidden[0] === null && hidden[1] === null,
+    hidden: [...new Set(missingRights.filter((missing) => missing !== null))],
+    // The user may describe nodes with the first two rights: describe and describeConfigs on the cluster.
+    seesNodes: missingRights[0] === null && missingRights[1] === null,
   };
 }
 

@@ -3,10 +3,11 @@ import { controllerListenerNames, type KafkaVariables, protocolsOf } from "./kaf
 
 /** Throws a UsageError if the Kafka settings secure the traffic between nodes, but OTTLA_NODE_SECURITY_PROTOCOL is not set. */
 export function throwIfNodesUnsecured(kafka: KafkaVariables): void {
-  const secured = securedInternalListener(kafka);
-  if (secured === null || kafka.isSet("OTTLA_NODE_SECURITY_PROTOCOL")) return;
+  // Such as "The listener CONTROLLER speaks SSL".
+  const securedPhrase = securedInternalListener(kafka);
+  if (securedPhrase === null || kafka.isSet("OTTLA_NODE_SECURITY_PROTOCOL")) return;
   throw new UsageError(
-    `${secured} between nodes. Ottla's nodes authenticate each other with their own certificates: create them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
+    `${securedPhrase} between nodes. Ottla's nodes authenticate each other with their own certificates: create them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
   );
 }
 
@@ -23,8 +24,8 @@ export function allClientsNeedSasl(kafka: KafkaVariables): boolean {
 /** @returns a phrase that names the controller or inter-broker listener that uses TLS or SASL; null if none does */
 export function securedInternalListener(kafka: KafkaVariables): string | null {
   const protocols = protocolsOf(kafka);
-  const brokers = kafka.get("inter.broker.listener.name") ?? kafka.get("security.inter.broker.protocol") ?? "PLAINTEXT";
+  const interBroker = kafka.get("inter.broker.listener.name") ?? kafka.get("security.inter.broker.protocol") ?? "PLAINTEXT";
   const protocolOf = (name: string): string => protocols.get(name) ?? name;
-  const secured = [...controllerListenerNames(kafka), brokers.toUpperCase()].find((name) => /^(SASL_|SSL)/.test(protocolOf(name)));
+  const secured = [...controllerListenerNames(kafka), interBroker.toUpperCase()].find((name) => /^(SASL_|SSL)/.test(protocolOf(name)));
   return secured === undefined ? null : `The listener ${secured} speaks ${protocolOf(secured)}`;
 }

@@ -15,7 +15,9 @@ const MAX_BACKOFF_MS = 60_000;
 export interface RecordProcessorOptions {
   readonly cluster: Cluster;
   readonly subscription: ShareSettings;
+  /** The application's callback, and how its failures are retried. */
   readonly work: WorkSettings;
+  /** Renews the locks of the acquired records, and sends their acknowledgements. */
   readonly locks: Locks;
   /** Called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement. */
   readonly onDone: (record: RawRecord) => void;
@@ -53,7 +55,8 @@ export class RecordProcessor {
     return attempt > this.#work.attempts;
   }
 
-  /** Runs the program's callback, and acknowledges the record with the outcome. */
+  /** Runs the program's callback, and acknowledges the record with the outcome.
+   * @param held a record whose lock this consumer holds. `attempt` is its delivery count, and `isLast` says that this count has reached the group's limit. */
   async process(held: HeldRecord): Promise<void> {
     const { record, attempt } = held;
     try {
@@ -96,6 +99,7 @@ export class RecordProcessor {
     const { record, attempt } = held;
     const { topic, partition, offset } = record;
     const { logger } = this.#cluster;
+    // This consumer has lost the record's lock, so it can no longer acknowledge the record.
     if (held.isLost) return;
     if (!this.#hasProcessedAny) {
       this.#hasProcessedAny = true;

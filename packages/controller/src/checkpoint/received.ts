@@ -21,7 +21,7 @@ export class ReceivedCheckpoint implements SnapshotSink {
     this.#incoming = { last, digest };
   }
 
-  /** @param facts encoded key-value entries of the state */
+  /** @param facts a part of the snapshot; a fact is one encoded key-value entry of the controller's state */
   async add(facts: readonly Uint8Array[]): Promise<void> {
     await this.directory.add(
       facts.map((bytes) => {
@@ -37,6 +37,7 @@ export class ReceivedCheckpoint implements SnapshotSink {
     if (incoming === null) throw new Error("the end of a snapshot arrived before its start");
     this.#incoming = null;
     const { last, digest } = incoming;
+    // `installed` marks a checkpoint that came from the leader: this node's log may end before it.
     await this.directory.complete({ appliedIndex: last.index, appliedTerm: last.term, digest, installed: true });
     const loaded = await this.directory.load();
     await this.directory.close();
@@ -52,6 +53,8 @@ export class ReceivedCheckpoint implements SnapshotSink {
 /** Replaces the older checkpoint with the verified snapshot from the leader. The next open drops the log entries that the snapshot covers. Neither the
  * checkpoints nor the log may be open. */
 export async function installReceived(host: Host, directory: string, logger: Logger): Promise<void> {
-  const checkpoints = new Checkpoints(host, directory, Number.MAX_SAFE_INTEGER, logger);
+  // This instance only installs, so no periodic checkpoint is ever due.
+  const changesPerCheckpoint = Number.MAX_SAFE_INTEGER;
+  const checkpoints = new Checkpoints(host, directory, changesPerCheckpoint, logger);
   await checkpoints.install(new ReceivedCheckpoint(host, directory).directory);
 }

@@ -14,11 +14,14 @@ export function heartbeats(context: Context, { members }: pb.HeartbeatsCommand):
   return { toAsk, heartbeatIntervalMs: context.config.groupConsumerHeartbeatIntervalMs };
 }
 
-/** Restarts the session timeout of a consumer (KIP-848) whose epoch and assignment stay as they are. Returns false if it needs an individual answer. */
+/** Restarts the session timeout of a consumer (KIP-848) whose epoch and assignment stay as they are. Returns false if it needs an individual answer.
+ * `draft` is the log entry being built; only the controller's state is read through it here. */
 function acceptConsumerHeartbeat({ draft, memberWatch }: Context, { group: id, memberId, generation }: pb.MemberHeartbeat): boolean {
   const group = draft.state.groups.get(id);
   const member = group?.members.get(memberId);
+  // `away` marks a static member that has left temporarily. For a consumer, `generation` is its member epoch.
   if (!group || !member?.consumer || member.consumer.away || member.generation !== generation) return false;
+  // `reconcile` returns another object if the member has a step to take towards its target assignment. Null means that it reports no owned partitions.
   if (reconcile(group, member, null) !== member) return false;
   // The batch reply carries only the default heartbeat interval, so a group that overrides it needs individual answers.
   if (draft.state.groupConfigs.of(id).has("consumer.heartbeat.interval.ms")) return false;

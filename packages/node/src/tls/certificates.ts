@@ -82,6 +82,7 @@ export class Certificates {
     return ends.length === 0 ? null : Math.min(...ends);
   }
 
+  /** The Prometheus metrics of certificates and revocation lists. */
   samples(): Metric[] {
     return [
       ...this.#expiryGauge(
@@ -122,6 +123,7 @@ export class Certificates {
   async #refresh(): Promise<void> {
     for (const keystore of new Set(this.#keystores.values())) {
       try {
+        // `change` is null if there is nothing new to load. Its `closedConnections` is null if the revocation lists are the same as before.
         const change = await keystore.refresh();
         const { subject, endsOn } = keystore.certificate;
         if (change?.hasNewKeys) {
@@ -140,6 +142,7 @@ export class Certificates {
     this.#warnOfExpiry();
   }
 
+  /** Logs each reason why clients or other nodes will refuse the keystore's certificate. */
   #warnOfRefusals(keystore: Keystore): void {
     const advertised = this.#advertised.filter(({ listener }) => this.#keystores.get(listener) === keystore);
     for (const text of whyRefused(keystore.certificate, advertised, this.#clock.wallMs()))
@@ -150,7 +153,7 @@ export class Certificates {
     const nowMs = this.#clock.wallMs();
     for (const [listener, keystore] of this.#keystores) {
       const { subject, endsMs, endsOn } = keystore.certificate;
-      if (this.#mayWarn(keystore, endsMs - WARN_BEFORE_EXPIRY_MS)) {
+      if (this.#takeDailyWarning(keystore, endsMs - WARN_BEFORE_EXPIRY_MS)) {
         const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so clients refuse it` : `expires on ${endsOn}`;
         this.#logger.warn(
           { listener, subject },
@@ -159,7 +162,7 @@ export class Certificates {
       }
       for (const list of keystore.revocations?.lists ?? []) {
         const { authority, beganMs, endsMs, endsOn } = list;
-        if (!this.#mayWarn(list, endsMs - Math.min(WARN_BEFORE_EXPIRY_MS, (endsMs - beganMs) * CRL_WARN_FRACTION))) continue;
+        if (!this.#takeDailyWarning(list, endsMs - Math.min(WARN_BEFORE_EXPIRY_MS, (endsMs - beganMs) * CRL_WARN_FRACTION))) continue;
         const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so every certificate of this authority is refused` : `expires on ${endsOn}`;
         this.#logger.warn(
           { listener, authority },
@@ -169,8 +172,8 @@ export class Certificates {
     }
   }
 
-  /** @returns true at most once a day for each keystore or revocation list, and never before `fromMs` */
-  #mayWarn(about: Keystore | RevocationList, fromMs: number): boolean {
+  /** Whether to warn of this keystore or revocation list now: at most once a day, and never before `fromMs`. If so, records the time of the warning. */
+  #takeDailyWarning(about: Keystore | RevocationList, fromMs: number): boolean {
     const nowMs = this.#clock.wallMs();
     if (nowMs < fromMs || nowMs - (this.#warnedMs.get(about) ?? -Infinity) < DAY_MS) return false;
     this.#warnedMs.set(about, nowMs);

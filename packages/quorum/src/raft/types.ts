@@ -79,6 +79,7 @@ export interface Envelope {
   readonly message: Message;
 }
 
+/** An event that the caller passes to one step of the Raft state machine. The step returns {@link Effects}. */
 export type Input =
   /** 10 ms have passed. */
   | { readonly kind: "tick" }
@@ -104,9 +105,9 @@ export type Input =
   /** Sets the nodes that get entries without a vote. Voters in the list remain voters. */
   | { readonly kind: "learners"; readonly learners: readonly Voter[] }
   /** Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout the effect
-   * `lost` or `transferUndone` follows. Has no effect on a node that does not lead. */
+   * `lost` (leadership) or `transferFailed` follows. Has no effect on a node that does not lead. */
   | { readonly kind: "transfer"; readonly to: NodeId | null }
-  /** The transfer of a snapshot that `snapshots` asked for has succeeded or failed. */
+  /** The transfer of a snapshot that the effect `snapshots` asked for has succeeded or failed. */
   | { readonly kind: "snapshotEnded"; readonly peer: NodeId };
 
 /** One write to disk. Votes are written in order of id, and so are entries, but the two may be written concurrently. */
@@ -123,6 +124,7 @@ export interface Persist {
 export interface Load {
   readonly peer: NodeId;
   readonly from: number;
+  /** The index after the last wanted entry. */
   readonly until: number;
   readonly maxBytes: number;
 }
@@ -156,7 +158,7 @@ export interface Effects {
   readonly messagesAfterPersist: readonly Envelope[];
   readonly loads: readonly Load[];
   readonly snapshots: readonly SnapshotRequest[];
-  /** The term in which this node led until now, if that had been reported as `leading`. */
+  /** Set when this node has lost leadership: the term in which it led. Only for a term that was reported as `leading` before. */
   readonly lost: number | null;
   /** The newly committed entries, including both ends. */
   readonly committed: { readonly from: number; readonly to: number } | null;

@@ -5,7 +5,9 @@ import type { FetchedPartitions } from "./fetched-partitions.ts";
 
 export interface WatchOptions {
   readonly clock: Clock;
+  /** The faults that a test has queued for the next requests. */
   readonly faults: AnswerFaults;
+  /** Records which partitions the clients fetch, so that a test can wait for the first fetch. */
   readonly fetched: FetchedPartitions;
   /** Returns the broker that coordinates all groups and transactions; null to leave that to the brokers. */
   coordinator(): { readonly nodeId: number; readonly port: number } | null;
@@ -121,6 +123,7 @@ class WatchedRequests {
       case "lost-answer":
         this.#responseHandlers.set(correlationId, async (answer) => {
           const { body } = kafka.decodeResponse(api, apiVersion, Buffer.concat(answer));
+          // This fault is meant to lose the answer to a successful request. After an error, it is queued again for the next request.
           if (!hasError(body)) return connection.close(injectedClose);
           this.#watched.faults.requeue(injected);
           return connection.send(answer);
@@ -136,8 +139,8 @@ class WatchedRequests {
         });
         return frame;
       case "error": {
-        const refusal = kafka.refusalOf(api, content, { code: errors[fault.error].code, message: "A test has injected this error" });
-        const answer = kafka.encodeResponse(api as AnyApi, apiVersion, correlationId, refusal);
+        const errorBody = kafka.refusalOf(api, content, { code: errors[fault.error].code, message: "A test has injected this error" });
+        const answer = kafka.encodeResponse(api as AnyApi, apiVersion, correlationId, errorBody);
         this.#responseHandlers.set(correlationId, () => connection.send(answer));
         return placeholderRequest(header);
       }
@@ -159,9 +162,10 @@ class WatchedRequests {
   }
 }
 
-/** Removes dead brokers from a Metadata response, as if the cluster had noticed at once. This is for kafkajs only. It drops a lost broker by itself, and
- * would see a response that still lists it as another change. At each change it restarts all fetches, which takes up to 5 s, and a disconnect during that
- * time blocks its process for good. Other clients need the real list: librdkafka drops the records that wait for a broker that is no longer listed. */
+/** Removes dead brokers from a Metadata response, as if the cluster had noticed at once. This is for kafkajs only.
+ * kafkajs drops a lost broker by itself, so a response that still lists the broker would be a second change of its broker list. At each change kafkajs
+ * restarts all fetches, which takes up to 5 s, and a disconnect during that time blocks its process for good.
+ * Other clients need the real list: librdkafka drops the records that wait for a broker that is no longer listed. */
 function withoutDeadBrokers(metadata: kafka.MetadataResponse, isRunning: (nodeId: number) => boolean): kafka.MetadataResponse {
   const brokers = metadata.brokers.filter(({ nodeId }) => isRunning(nodeId));
   if (brokers.length === metadata.brokers.length) return metadata;

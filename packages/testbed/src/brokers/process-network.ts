@@ -25,14 +25,15 @@ export interface ClientConnections {
 }
 
 interface ProcessNetworkOptions extends ClientConnections {
-  /** The traffic with clients. */
+  /** The gate with which a test interrupts or delays the messages of clients. `pass()` resolves once the gate lets messages through. */
   readonly clients: Traffic;
-  /** The traffic with the other brokers, at `nodePort`. */
+  /** The same for the messages of the other brokers, which connect to `nodePort`. */
   readonly brokers: Traffic;
   readonly nodePort: number;
 }
 
-/** The network of one broker's process: real sockets, which break when the process is killed. */
+/** The network of one broker's process: real sockets, which break when the process is killed.
+ * `heldSession` and `heldConnection` wrap each connection, so that its messages are held back while a test interrupts or delays the traffic. */
 export class ProcessNetwork implements Network {
   // The argument turns off the detection of clients that connect from outside a container: the clients of a test broker run on the same machine.
   readonly #sockets = new GrpcNetwork(async () => () => false);
@@ -60,7 +61,7 @@ export class ProcessNetwork implements Network {
   async listen(at: Address, services: readonly Service[], options: ListenOptions): Promise<Listener> {
     const { clients, brokers, nodePort, opened, sessionWithFaults } = this.#options;
     const traffic = at.port === nodePort ? brokers : clients;
-    const held = services.map((service) => ({
+    const gatedServices = services.map((service) => ({
       ...service,
       accept: (session: Session) => {
         const isClientSession = traffic === clients;
@@ -70,7 +71,7 @@ export class ProcessNetwork implements Network {
         return traffic.passesAtOnce ? accept() : traffic.pass().then(accept);
       },
     }));
-    return this.#track(await this.#sockets.listen(at, held, options));
+    return this.#track(await this.#sockets.listen(at, gatedServices, options));
   }
 
   async listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {

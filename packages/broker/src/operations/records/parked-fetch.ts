@@ -4,9 +4,11 @@ import type { PartitionView } from "./partition-view.ts";
 
 /** A fetch that waits for records. Its partitions wake it when there is something to read. */
 export class ParkedFetch implements Reader {
+  /** The state of each partition as it was when the fetch read it. */
   readonly #views: readonly PartitionView[];
   /** The partitions in which a read_committed fetch waits for an open transaction to end. */
   readonly #inTransaction: readonly PartitionView[];
+  /** How many more bytes must be committed before the fetch is woken. */
   #missingBytes: number;
   #wake: () => void = () => {};
 
@@ -15,8 +17,8 @@ export class ParkedFetch implements Reader {
     this.#inTransaction = views.filter(
       ({ isolation, lastStableOffset, highWatermark }) => isolation === "read_committed" && lastStableOffset < highWatermark,
     );
-    // A temporary error means that a new leader's high watermark has not passed the records of earlier epochs yet. When it does, the leader calls
-    // `committed` with 0 bytes. So in that case any call must wake the fetch.
+    // `isTemporary` marks the error OFFSET_NOT_AVAILABLE: a new leader's high watermark has not passed the records of earlier epochs yet. When it does,
+    // the leader calls `committed` with 0 bytes. So in that case any call must wake the fetch.
     this.#missingBytes = views.some(({ isTemporary }) => isTemporary) ? 0 : missingBytes;
   }
 
@@ -56,6 +58,7 @@ function hasTransactionEnded({ partition, lastStableOffset }: PartitionView): bo
   return partition !== null && partition.lastStableOffset > lastStableOffset;
 }
 
+/** Whether the offset up to which consumers may read, or the replica's leader epoch, has changed since the view was taken. */
 function hasChanged({ partition, highWatermark, epoch }: PartitionView): boolean {
   return partition !== null && (partition.readableTo !== highWatermark || partition.roleEpoch !== epoch);
 }

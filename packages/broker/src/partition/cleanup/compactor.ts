@@ -83,6 +83,7 @@ export class Compactor {
       if (dirty.length === 0) return;
       for (const partition of dirty) {
         if (this.#stopped) return;
+        // The ratio is null if the log needs no compaction. That may have changed while the logs before it were compacted.
         if (partition.dirtyRatio(this.#options.clock.wallMs()) === null) continue;
         if (!(await this.#compact(partition))) failed.add(partition);
       }

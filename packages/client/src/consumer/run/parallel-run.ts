@@ -6,8 +6,8 @@ import type { PartitionSource } from "../partition-source.ts";
 import type { RunSettings } from "./settings.ts";
 import { tasksOf, type Task } from "./task.ts";
 
-/** The lookahead is the limit of unfinished tasks per partition. With `order: "key"` it is ten per concurrent callback, and at least this many, so that
- * records can overtake those with other keys. */
+/** The lookahead is the limit of unfinished tasks per partition. With `order: "key"` it must be large, so that records can overtake those with other
+ * keys. This is its minimum then. */
 const MIN_KEY_LOOKAHEAD = 100;
 
 /** Tasks that run one after the other: those of one partition, or of one key. */
@@ -63,7 +63,7 @@ export class ParallelRun {
     await this.#waitUntil(() => this.#running === 0 && (this.#failure !== null || this.#lanes.size === 0));
     source.partitions.onChange = () => {};
     for (const stop of stopListening) stop();
-    this.#giveBack();
+    this.#rewindUnfinished();
     if (this.#failure !== null) throw this.#failure.error;
   }
 
@@ -79,6 +79,7 @@ export class ParallelRun {
     }
   }
 
+  /** Turns fetched records of one partition into tasks. `cursor.index` is the first record not taken yet; the rest is given back to the source for later. */
   #take(cursor: Cursor): void {
     const { source, settings, budget } = this.#options;
     const { partition, generation } = cursor;
@@ -131,8 +132,8 @@ export class ParallelRun {
   /** Whether a waiting task is dropped instead of started. */
   #isObsolete({ partition, generation, records }: Task): boolean {
     if (this.#failure !== null || generation !== partition.generation || this.#givenUp.has(partition)) return true;
-    // When the run ends or the partition is revoked, a waiting record is still processed only if a later one has already been started. Otherwise the commit
-    // would stop before it, and the later one would be delivered again.
+    // When the run ends or the partition is revoked (`suspended`), a waiting record is dropped, unless a later record has already been started.
+    // `position` is the offset after the highest started record. Dropping a record below it would stop the commit there and deliver the later one again.
     const isEnding = this.#ending.signal.aborted || partition.suspended;
     return isEnding && (partition.paused || records[0].offset >= partition.position);
   }
@@ -168,7 +169,7 @@ export class ParallelRun {
     this.#wake();
   }
 
-  /** Notes whether the first unfinished record was overtaken: the partition then stays with this consumer until the record is processed. */
+  /** Notes whether delivery has moved past the first unfinished record. If so, a rebalance does not take the partition away until that record is processed. */
   #noteOvertaken(partition: Partition): void {
     const first = this.#unfinished.get(partition)?.first;
     partition.processing.overtaken = first !== undefined && !this.#isObsolete(first) && first.records[0].offset < partition.position;
@@ -190,8 +191,8 @@ export class ParallelRun {
     this.#options.source.partitions.markReady(partition);
   }
 
-  /** Leaves the records that are not processed to the next reader. */
-  #giveBack(): void {
+  /** Rewinds each partition to its first unprocessed record, so that the application's next loop or `run` gets it again. */
+  #rewindUnfinished(): void {
     const { partitions } = this.#options.source;
     for (const [partition, tasks] of this.#unfinished) {
       const first = this.#forget(partition, tasks);

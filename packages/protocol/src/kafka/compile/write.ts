@@ -11,10 +11,12 @@ export function compileWrite<W>(type: Type<unknown>, version: number, flexible: 
   return code.compile(structWriter(type.fields as Fields, "", code)) as Write<W>;
 }
 
-/** Adds a function that writes a struct, and returns its name. In the generated code `w` is the Writer and `v` the struct. */
+/** Adds a function that writes a struct, and returns its name. In the generated code `w` is the Writer and `v` the struct.
+ * @param path the prefix of the field names in error messages, such as `topics.` */
 function structWriter(fields: Fields, path: string, code: CodeBuilder): string {
   const lines: string[] = [];
   const all = versionFields(fields, code);
+  // In this version a field is an ordinary one (`plain`), a tagged one (`inTags`), or absent.
   for (const field of all) if (field.plain) lines.push(statement(field.type, fieldValue(field, code), path + field.name, code));
   if (code.flexible) addTaggedFields(all.filter(({ inTags }) => inTags).sort(byTag), path, lines, code);
   const name = code.name("write");
@@ -30,6 +32,8 @@ function fieldValue(field: VersionField, code: CodeBuilder): string {
 
 /** Adds source text that writes the tagged fields: those of the schema that differ from their defaults, and the unknown ones, in the order of their tags. */
 function addTaggedFields(tags: readonly VersionField[], path: string, lines: string[], code: CodeBuilder): void {
+  // In the generated code, `next` is the index of the first unknown field not written yet. `w.unknownTags` writes those whose tags are below its last
+  // argument, and returns the new `next`.
   lines.push(`const unknown = v.unknownTags === undefined ? ${code.constant(noTags)} : v.unknownTags; let next = 0;`);
   const present = tags.map((field) => ({ field, name: code.name("p") }));
   for (const { field, name } of present) lines.push(`const ${name} = ${differsFromDefault(field, `v.${field.name}`, code)};`);

@@ -2,6 +2,9 @@ import { defineApi } from "../api.ts";
 import { array, between, bool, int16, int32, int8, nullable, since, string, struct, until, uuid, withDefault } from "../schema.ts";
 import { committedResults, listeners, throttleTimeMs, topicPartitions } from "./shared.ts";
 
+// In `since(version, type, default)` the third argument is the value that the field has in earlier versions.
+
+/** The fields that most responses in this file begin with. */
 const outcome = { throttleTimeMs, errorCode: int16, errorMessage: nullable(string) };
 
 /** Moves a replica to another directory of its broker. New in version 2: flexible. */

@@ -2,7 +2,8 @@ import type { Entry, LogPosition, Message, Persist, Voter } from "../types.ts";
 
 // Formats Raft's messages, writes and entries for the output of the scripted tests in ../testdata. A position is written as index/term.
 
-/** The node id, with an apostrophe for each directory that the node has lost. */
+/** The node id, with an apostrophe for each time that the node's disk was wiped: 2' is node 2 with its second directory. The scripted tests append an
+ * apostrophe to the directory id at each wipe. */
 export function voterText({ nodeId, directoryId }: Voter): string {
   return `${nodeId}${"'".repeat(directoryId.split("'").length - 1)}`;
 }
@@ -14,6 +15,7 @@ export function persistText({ vote, truncateFrom, entries }: Persist): string {
   return [...parts, ...entries.map(entryText)].join("; ");
 }
 
+/** Formats an entry as `index/term:data {voters}`. The data and the voters are left out if the entry has none. */
 export function entryText({ index, term, data, voters }: Entry): string {
   const set = voters === null ? "" : ` {${voters.map(voterText).join(" ")}}`;
   return `${index}/${term}${data.length === 0 ? "" : `:${new TextDecoder().decode(data)}`}${set}`;

@@ -5,14 +5,16 @@ import type { History } from "./history.ts";
 import { rule, type Step } from "./step.ts";
 
 /** Checks the invariants of elections (docs/invariants.md): one leader per term (R1), leader completeness (R4), one vote per term (R8), votes only for
- * up-to-date logs (R10), only voters' votes count (R16), and a leader without a majority steps down (R17). */
+ * up-to-date logs (R10), only voters' votes count (R16), and a leader without a majority steps down (R17).
+ * `rule(condition, name, message)` is an assertion: it throws if the condition is false. */
 export class ElectionChecks {
   readonly #history: History;
   readonly #electionTicks: number;
+  /** The node id of the leader, by term. */
   readonly #leaderOf = new Map<number, number>();
   /** The voters that have sent their vote to each candidate, by term. */
   readonly #grantedVotes = new Map<number, Map<number, Voter[]>>();
-  /** The tick at which each leader last heard from each voter, by directory. */
+  /** For each leader, by node id: the tick at which it last heard from each voter, by the voter's directory id. */
   readonly #lastHeard = new Map<number, { readonly term: number; readonly at: Map<string, number> }>();
 
   constructor(history: History, electionTicks: number) {
@@ -20,10 +22,12 @@ export class ElectionChecks {
     this.#electionTicks = electionTicks;
   }
 
+  /** Called when a node starts or restarts. */
   started({ self }: SimulatedVoter): void {
     this.#lastHeard.delete(self.nodeId);
   }
 
+  /** Called after each step of a node, that is after it has handled one input. */
   after(step: Step): void {
     const { voter, before, messages } = step;
     const { role, term, votedFor } = voter.raft;
@@ -88,6 +92,7 @@ export class ElectionChecks {
     const firstLeader = this.#leaderOf.get(term) ?? node;
     rule(firstLeader === node, "R1 ElectionSafety", () => `nodes ${firstLeader} and ${node} both lead term ${term}`);
     this.#leaderOf.set(term, node);
+    // `hashes[index]` is the hash of the node's log up to that index. `inTerm` is the term in which an entry was committed.
     const hashes = this.#history.hashes(node);
     for (const [i, entry] of this.#history.committed.entries())
       if (entry.inTerm < term)
@@ -101,12 +106,12 @@ export class ElectionChecks {
       "R11 ApplyOrder",
       () => `node ${node} has commit index ${commitIndex}, but its log ends at ${lastIndex}`,
     );
-    const set = voter.raft.voters?.voters ?? [];
-    const granted = set.filter((member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSame(voter.self, member));
+    const members = voter.raft.voters?.voters ?? [];
+    const granted = members.filter((member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSame(voter.self, member));
     rule(
-      granted.length * 2 > set.length,
+      granted.length * 2 > members.length,
       "R16 Identity",
-      () => `node ${node} leads term ${term} with the votes of ${granted.length} of ${set.length} voters`,
+      () => `node ${node} leads term ${term} with the votes of ${granted.length} of ${members.length} voters`,
     );
   }
 

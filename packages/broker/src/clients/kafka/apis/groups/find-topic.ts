@@ -17,7 +17,8 @@ export function findTopic({ image }: BrokerParts, version: number, { name, topic
 }
 
 /** The authorization error for a topic that a request identifies by name or id; null if the client has the needed right. An unknown id is not refused,
- * because that reveals nothing. */
+ * because that reveals nothing.
+ * @param needed the rights that the operation requires */
 export function topicRefusal(
   parts: BrokerParts,
   context: RequestContext,
@@ -25,6 +26,7 @@ export function topicRefusal(
   topic: Topic | undefined,
   { name }: Pick<NamedTopic, "name">,
 ): ProtocolError | null {
+  // `name` is empty in a request that identifies topics by id.
   const topicName = topic?.name ?? name;
   return topicName === "" ? null : refusalOf(parts, context, needed, "topic", topicName);
 }

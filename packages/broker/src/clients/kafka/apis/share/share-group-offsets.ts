@@ -26,6 +26,7 @@ export const describeShareGroupOffsets = defineApi<kafka.DescribeShareGroupOffse
   },
 });
 
+/** Asks the controllers for one group's start offsets. `parts` holds the broker's components, such as `image`, its copy of the cluster metadata. */
 async function describeGroup(
   { operations, parts }: KafkaParts,
   errors: ResponseErrors,
@@ -42,6 +43,7 @@ async function describeGroup(
   // The topics that the client may not describe. The response must not reveal their ids.
   const hidden = new Set<string>();
   for (const { topicName, partitions } of requested ?? []) {
+    // The authorization error, or null. `needs` is the table of the rights that each operation requires.
     const refusal = refusalOf(parts, context, needs.describeShareOffsets, "topic", topicName);
     if (refusal !== null) hidden.add(topicName);
     const topic = parts.image.topicByName(topicName);
@@ -160,7 +162,7 @@ export const deleteShareGroupOffsets = defineApi<kafka.DeleteShareGroupOffsetsRe
   },
 });
 
-/** The error for a group as a whole. After a retriable error clients look for the coordinator and retry. */
+/** The error for a group as a whole. A retriable error becomes NOT_COORDINATOR, so that clients look for the coordinator and retry. */
 function groupFailure(errors: ResponseErrors, error: unknown): ErrorFields {
   const name = groupError(error);
   return errors.fromError(new ProtocolError(name, error instanceof Error ? error.message : String(error)));
