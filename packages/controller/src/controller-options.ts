@@ -5,6 +5,7 @@ import type { Peer, QuorumStatus, Voters } from "@ottla/quorum";
 
 /** The options of `Controller.start`. */
 export interface ControllerOptions {
+  /** The machine's clock, disk, network and random numbers, real or simulated. */
   readonly host: Host;
   readonly config: NodeConfig;
   readonly nodeId: number;
@@ -21,7 +22,7 @@ export interface ControllerOptions {
   onFatal(error: Error): void;
   /** The address at which other nodes reach this node's listener. */
   nodeAddress(): Address;
-  /** Opens a session with another controller.
+  /** Opens a session (a two-way stream) to a service of another controller. `attributes` are the headers of the session.
    * @param peer has node id -1 when only the address is known, from controller.quorum.bootstrap.servers */
   dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
 }

@@ -21,13 +21,15 @@ export function quorumSettings(
     listed: config.controllerQuorumVoters,
     bootstrap: config.controllerQuorumBootstrapServers,
     addresses: () => addressesOf(state.voters),
+    // Decodes the voters' addresses from a log entry that changes the voters.
     addressesIn: (data) => pb.Entry.decode(data).records.flatMap(({ record }) => addressesOf(votersNamedBy(record))),
     nodeAddress: () => options.nodeAddress(),
     metadataVersions,
-    // Builds the first log entry of a new cluster.
+    // Builds the first log entry of a new cluster; `level` is its metadata.version.
     founding: (voters, level) => foundingEntry(host, config, options.nodeAddress(), voters, level),
     electionTimeoutMs: config.controllerElectionTimeoutMs,
     heartbeatIntervalMs: config.controllerHeartbeatIntervalMs,
+    // `installed` says that the checkpoint is a snapshot from the leader. `votersIn` converts the voters to Raft's type, and ignores `replacing`.
     restored: { applied, installed: restored?.installed ?? false, voters: votersIn({ voters: [...state.voters], replacing: [] }) },
     logger,
     onFatal: (error) => options.onFatal(error),

@@ -19,6 +19,7 @@ export interface LinkOptions {
   /** The addresses to try, one after the other. */
   addresses(): readonly Address[];
   readonly logger: Logger;
+  /** This controller's handshake, which is sent as the headers ("attributes") of a new stream. */
   handshake(): Attributes;
   dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   /** Called when the peer has answered.
@@ -30,7 +31,7 @@ export interface LinkOptions {
   onLost(): void;
 }
 
-/** The outgoing stream to one other controller. It reconnects until it is closed. */
+/** The outgoing stream (a `Session`) to one other controller, which has its own stream for the other direction. It reconnects until it is closed. */
 export class Link {
   readonly #options: LinkOptions;
   readonly #stop = new AbortController();
@@ -45,7 +46,7 @@ export class Link {
   #queuedBytes = 0;
   #dropped = 0;
   #failure: string | null = null;
-  #duplicateId: string | null = null;
+  #duplicateIdError: string | null = null;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -68,7 +69,7 @@ export class Link {
 
   /** The peer's error when it refuses this node because another process has the same node id; null otherwise. */
   get duplicateIdError(): string | null {
-    return this.#duplicateId;
+    return this.#duplicateIdError;
   }
 
   /** How many messages were dropped because the peer was not connected or did not read. */
@@ -168,7 +169,7 @@ export class Link {
       else return this.#checkPeer(session, address);
     } catch (error) {
       this.#failure = error instanceof Error ? error.message : String(error);
-      this.#duplicateId = error instanceof NetworkError && error.reason.code === "INVALID_REGISTRATION" ? error.message : null;
+      this.#duplicateIdError = error instanceof NetworkError && error.reason.code === "INVALID_REGISTRATION" ? error.message : null;
       logger.debug({ controller: nodeId, address, error }, "Cannot connect to another controller");
     } finally {
       limit.cancel();
@@ -193,7 +194,7 @@ export class Link {
       this.#session = session;
       this.#connectedAtMs = this.#options.host.clock.monotonicMs();
       this.#handshake = theirs;
-      this.#failure = this.#duplicateId = null;
+      this.#failure = this.#duplicateIdError = null;
       this.#options.onHandshake(theirs);
       return session;
     } catch (error) {

@@ -50,25 +50,26 @@ async function checkAll(given: ClusterOptions, allListeners: boolean, signal: Ab
   const entries = flagOtherClusters(await Promise.all(cluster.bootstrap.map((address) => checkEntry(cluster, address, signal))));
   const first = entries.find(({ problem }) => problem === null);
   if (first === undefined) return entries;
+  // Unlike `withClient`, `withClientUnchecked` does not first test that a node can be reached.
   const advertised = await withClientUnchecked({ ...cluster, bootstrap: [first.address] }, async (ottla): Promise<AdvertisedBroker[]> => {
     const { nodes } = await ottla.admin().describeCluster({ signal });
     return nodes
       .filter(({ broker }) => broker)
-      .map(({ fenced, nodeId, endpoints, ...client }) => ({
+      .map(({ fenced, nodeId, endpoints, ...clientAddress }) => ({
         nodeId,
-        address: formatAddress(client),
+        address: formatAddress(clientAddress),
         fenced,
         listeners: endpoints.map((endpoint) => ({ name: endpoint.listener, address: formatAddress(endpoint) })),
       }));
   });
   const brokers = await Promise.all(advertised.map((broker) => checkBroker(cluster, first.address, broker, advertised, signal)));
-  const kafka = await checkKafka(advertised, first.address, cluster, signal);
+  const kafkaListeners = await checkKafka(advertised, first.address, cluster, signal);
   const internal = advertised
     .filter(({ fenced }) => allListeners && !fenced)
     .flatMap(({ nodeId, listeners }) =>
       listeners.map((listener) => checkInternalListener(cluster, nodeId, listener, first.address, signal)),
     );
-  return [...entries, ...brokers, ...kafka, ...(await Promise.all(internal)).filter((each) => each !== null)];
+  return [...entries, ...brokers, ...kafkaListeners, ...(await Promise.all(internal)).filter((each) => each !== null)];
 }
 
 /** Reports entries that belong to another cluster than the first. A client uses whichever entry answers first, so with such a list it may reach

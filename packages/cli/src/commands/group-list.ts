@@ -31,9 +31,11 @@ export function listCommand(context: CommandContext): Command {
             `There are ${withOffsets.length} groups; only the first ${measured.length} have their lag here (--behind looks at all)\n`,
           );
         const lags = new Map<string, number>();
+        // `ages: false` leaves out the lag in time, which costs a read for each partition.
         for (let from = 0; from < measured.length; from += GROUPS_AT_ONCE)
           addTotals(lags, await admin.groupLag(measured.slice(from, from + GROUPS_AT_ONCE), { ages: false, signal: context.signal }));
         const shareGroups = groups.filter(({ type }) => type === "share").map(({ group }) => group);
+        // The lag of a share group is the number of records that it has not finished (`left`).
         for (const { group, left } of await admin.shareProgress(shareGroups.slice(0, SHARE_GROUPS_MAX), { signal: context.signal }))
           if (left !== null) lags.set(group, (lags.get(group) ?? 0) + left);
         const rows = groups.map((group) => ({ ...group, lag: lags.get(group.group) ?? null }));

@@ -13,6 +13,7 @@ const standardNames = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 const PORT_SHIFT = 100;
 
 /** Configures the listeners for Kafka's clients as Kafka's images would, and moves Ottla's gRPC and HTTP ports if they collide.
+ * @param kafka the container's `KAFKA_…` variables by setting name. `set` edits one; `take` returns one and removes it, so that the node does not see it
  * @param nodePort the port for the other nodes, if the variables name it
  * @returns a note for the user, or null */
 export function configureListeners(kafka: KafkaVariables, nodePort: number | null): string | null {
@@ -88,7 +89,7 @@ function secureGrpc(kafka: KafkaVariables, listeners: readonly Listener[]): void
   if (!encrypts) return;
   const encrypted = names.filter((name) => protocols.get(name)?.endsWith("SSL")).map((name) => tlsSettingsOf(kafka, name));
   // gRPC copies the TLS settings of a listener that does not require client certificates, or else those of the first encrypted one.
-  const leastStrict = encrypted.find((own) => (own.get("client.auth") ?? kafka.get("ssl.client.auth")) !== "required") ?? encrypted[0];
+  const leastStrict = encrypted.find((tls) => (tls.get("client.auth") ?? kafka.get("ssl.client.auth")) !== "required") ?? encrypted[0];
   for (const [name, value] of leastStrict ?? [])
     kafka.setOwn(`OTTLA_LISTENER_NAME_GRPC_SSL_${name.toUpperCase().replaceAll(".", "_")}`, value);
 }
@@ -109,11 +110,11 @@ function tlsSettingsOf(kafka: KafkaVariables, listener: string): ReadonlyMap<str
  * @param taken the ports of Kafka's listeners and of the listener for other nodes
  * @returns a note for the user, or null */
 function moveCollidingPorts(kafka: KafkaVariables, taken: readonly number[]): string | null {
-  const own = [
+  const ottlaListeners = [
     ["OTTLA_GRPC_LISTENERS", "Ottla's own clients"],
     ["OTTLA_HTTP_LISTENERS", "health and metrics"],
   ] as const;
-  const moved = own.flatMap(([variable, what]) => {
+  const moved = ottlaListeners.flatMap(([variable, what]) => {
     const [, host, port] = /^(.*):(\d+)$/.exec(kafka.env[variable] ?? "") ?? [];
     if (host === undefined || !taken.includes(Number(port))) return [];
     const free = Number(port) + PORT_SHIFT;

@@ -3,12 +3,14 @@ import type { Draft } from "../state/draft.ts";
 import type { Group } from "../state/groups.ts";
 import { inSeconds, writeGroupEvent } from "./history.ts";
 
+// `draft` is the log entry that the leading controller is building. A record written to it changes the state, and so `group`, at once.
+// `group.record` is the stored metadata of the group: its phase, generation, protocol and leader.
 const { EMPTY, PREPARING, COMPLETING } = pb.GroupRecord_Phase;
 const { TOO_SLOW } = pb.GroupEvent_Kind;
 
 /** Starts a rebalance of a classic group (Kafka's PreparingRebalance), in which all members must rejoin. */
 export function prepareRebalance(draft: Draft, group: Group): void {
-  if (group.record.phase !== PREPARING) write(draft, group, { phase: PREPARING });
+  if (group.record.phase !== PREPARING) updateGroup(draft, group, { phase: PREPARING });
 }
 
 /** Begins the next generation once every member has joined, unless the group is new: further members may be about to join. */
@@ -27,13 +29,13 @@ export function completeJoin(draft: Draft, group: Group): void {
       writeGroupEvent(draft, member.group, TOO_SLOW, member, {
         reason: `did not join again within ${inSeconds(member.rebalanceTimeoutMs)}`,
       });
-      removeRecord(draft, member);
+      removeMember(draft, member);
     }
   const joined = [...group.members.values()].filter((member) => member.generation === generation);
   const [first] = joined;
   if (first === undefined) return becomeEmptyOrWait(draft, group);
   const leader = joined.find(({ memberId }) => memberId === group.record.leader) ?? first;
-  write(draft, group, { phase: COMPLETING, generation, protocol: chosenProtocol([...group.members.values()]), leader: leader.memberId });
+  updateGroup(draft, group, { phase: COMPLETING, generation, protocol: chosenProtocol([...group.members.values()]), leader: leader.memberId });
 }
 
 /** Starts a rebalance after a member was removed, so that the others take over its partitions. */
@@ -64,13 +66,13 @@ function chosenProtocol(members: readonly pb.GroupMemberRecord[]): string {
 /** Marks a group without members as empty. If static members remain that have not rejoined, the group keeps waiting for them. */
 function becomeEmptyOrWait(draft: Draft, group: Group): void {
   if (group.members.size > 0) return prepareRebalance(draft, group);
-  write(draft, group, { phase: EMPTY, generation: group.record.generation + 1, protocol: "", leader: "" });
+  updateGroup(draft, group, { phase: EMPTY, generation: group.record.generation + 1, protocol: "", leader: "" });
 }
 
-function write(draft: Draft, { record }: Group, change: Partial<pb.GroupRecord>): void {
+function updateGroup(draft: Draft, { record }: Group, change: Partial<pb.GroupRecord>): void {
   draft.write({ case: "group", value: { ...record, ...change, changedMs: draft.decidedAtMs } });
 }
 
-function removeRecord(draft: Draft, { group, memberId }: pb.GroupMemberRecord): void {
+function removeMember(draft: Draft, { group, memberId }: pb.GroupMemberRecord): void {
   draft.write({ case: "removeGroupMember", value: { group, memberId } });
 }

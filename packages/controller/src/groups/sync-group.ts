@@ -10,9 +10,10 @@ const { PREPARING, COMPLETING, STABLE } = pb.GroupRecord_Phase;
 /** Handles SyncGroup: stores the assignments that the group leader sends, and returns the caller's own. The other members wait for the leader's request.
  * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, INCONSISTENT_GROUP_PROTOCOL; RetryLaterError */
 export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncGroupReply {
+  // `draft` is the log entry being built; a record written to it changes the state at once. `group.record` is the group's stored metadata.
   const { draft } = context;
-  const { group, member } = requireCurrent(context, call);
-  // A member has `consumer` if the controllers assign the partitions of its group (KIP-848).
+  const { group, member } = requireCurrentMember(context, call);
+  // `member.consumer` is set if this classic member is in a KIP-848 group, whose partitions the controllers assign.
   if (member.consumer) return syncAsClassic(context, member);
   const { phase, protocolType, protocol, leader } = group.record;
   if ((call.protocolType ?? protocolType) !== protocolType || (call.protocol ?? protocol) !== protocol)
@@ -28,6 +29,7 @@ export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncG
     for (const each of [...group.members.values()])
       draft.write({ case: "groupMember", value: { ...each, assignment: assignments.get(each.memberId) ?? new Uint8Array(0) } });
     draft.write({ case: "group", value: { ...group.record, phase: STABLE, changedMs: draft.decidedAtMs } });
+    // Adds the completed rebalance to the group's history.
     writeRebalanced(draft, call.group, moved);
   }
   return { protocolType, protocol, assignment: group.members.get(member.memberId)?.assignment ?? new Uint8Array(0) };
@@ -36,7 +38,7 @@ export function syncGroup(context: Context, call: pb.SyncGroupCommand): pb.SyncG
 /** Handles Heartbeat of the classic protocol.
  * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION; REBALANCE_IN_PROGRESS if the member must rejoin */
 export function heartbeatGroup(context: Context, call: pb.HeartbeatGroupCommand): pb.HeartbeatGroupReply {
-  const { group, member } = requireCurrent(context, call);
+  const { group, member } = requireCurrentMember(context, call);
   if (member.consumer) throwIfMustRejoin(group, member);
   else if (group.record.phase === PREPARING) throw rebalanceInProgress(call.group);
   return {};
@@ -60,7 +62,7 @@ function partitionNames(assignment: Uint8Array | undefined): string[] {
 /** Returns the member that sent the command, if it is in the current generation. While the members are rejoining, the generation is not checked, and the
  * caller tells the member to rejoin.
  * @throws ProtocolError as {@link requireMember} */
-function requireCurrent(
+function requireCurrentMember(
   context: Context,
   { group, member }: Pick<pb.HeartbeatGroupCommand, "group" | "member">,
 ): ReturnType<typeof requireMember> {

@@ -23,6 +23,7 @@ export function checkTransactionalId(state: State, id: string): void {
 export function transactionOf({ draft: { state } }: Pick<Context, "draft">, producer: pb.TransactionalProducer): pb.TransactionRecord {
   const { transactionalId: id, producerId, producerEpoch } = producer;
   checkTransactionalId(state, id);
+  // `formerProducerId` is the producer's previous id. A request with that id is fenced rather than unknown.
   const record = state.transactions.get(id);
   if (record?.producerId !== producerId && record?.formerProducerId !== producerId)
     throw new ProtocolError(

@@ -23,6 +23,7 @@ export class Timeline {
     assert(!this.#running, "virtual time is already being advanced; await that first");
     this.#running = true;
     try {
+      // `pollEachTurn` calls this function once in each turn of the event loop, until it returns something other than undefined.
       return await pollEachTurn(() => {
         if (done()) return true;
         const event = this.#events.next(untilMs);
@@ -74,6 +75,7 @@ export class ManualClock implements Clock {
     };
   }
 
+  /** `Clock.between` may run the callback at any time from `fromMs` to `untilMs` from now. This clock always chooses the latest. */
   between(_fromMs: number, untilMs: number, run: () => void): Timer {
     return this.after(untilMs, run);
   }

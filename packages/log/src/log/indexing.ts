@@ -35,6 +35,7 @@ export async function storeIndex(core: LogCore, segment: Segment): Promise<void>
   const { writtenBytes } = segment;
   if (segment.index === null || segment.bytesCoveredByIndexFiles === writtenBytes || isSmall(core, segment)) return;
   const index = await indexOf(core, segment);
+  // The log's version is incremented by every change other than an append.
   const { version } = core;
   await writeIndexFiles(core.shared.disk, core.path, segment.base, index.entriesBelow(writtenBytes), writtenBytes);
   if (version === core.version) segment.bytesCoveredByIndexFiles = writtenBytes;
@@ -89,6 +90,7 @@ async function scan(core: LogCore, segment: Segment, from: IndexEntry, untilPosi
 }
 
 async function scanFile(file: DiskFile, base: number, from: IndexEntry, untilPosition: number, interval: number): Promise<IndexEntry[]> {
+  // A `Window` reads the file from front to back through one buffer.
   const window = new Window(file, untilPosition);
   const entries: IndexEntry[] = [];
   let offset = base + from.relativeOffset;

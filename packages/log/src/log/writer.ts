@@ -147,8 +147,10 @@ export class Writer {
     segment.writtenMaxTimestamp = Math.max(segment.writtenMaxTimestamp, group.maxTimestamp);
     this.#pendingBytes -= group.bytes;
     core.writtenOffset = group.endOffset;
+    // `cached` is this log's share of the cache of recent batches, which may evict only batches that are written.
     core.cached.writtenOffset = group.endOffset;
     core.shared.cache.trim();
+    // `space` tracks the free space of the disk.
     core.shared.space.wrote(group.bytes);
     this.syncer.onWritten(segment, {
       offset: group.endOffset,
@@ -195,5 +197,6 @@ export function dropUnwritten(core: LogCore): void {
   active.maxTimestamp = active.writtenMaxTimestamp;
   core.epochs.forgetBeyond(core.writtenOffset);
   core.shared.cache.cut(core.cached, core.writtenOffset);
+  // A read in progress sees the new version and retries.
   core.version++;
 }

@@ -20,11 +20,12 @@ export interface RaftOptions {
 
 /** State that only a leader has. It is created when the node becomes leader. */
 export interface Leadership {
-  /** The other voters and the learners. If a voter has returned with a new directory, the entry of its node id is the learner with that directory. */
+  /** The other voters and the learners. A voter is identified by its node id and the id of its data directory (as in KIP-853). If its node returns with a
+   * new directory, the node is a learner, and the entry for its node id tracks that learner. */
   readonly followers: Map<NodeId, Progress>;
   /** The index of this term's first entry. Until that is committed, the leader may neither propose changes of the voters nor answer reads. */
   readonly firstIndex: number;
-  /** Whether this leadership was reported to the caller, by the effect `leading`. */
+  /** Whether this leadership was reported to the caller, in the field `leading` of a step's result. */
   announced: boolean;
   ticksToHeartbeat: number;
   /** The number of heartbeat rounds started in this term to confirm the leadership (ReadIndex). */
@@ -51,6 +52,7 @@ export interface Core {
   readonly limits: Limits;
   readonly random: Randomness;
   readonly entries: Entries;
+  /** Collects the output of a step, such as messages to send and answers to reads. */
   readonly outbox: Outbox;
 
   role: Role;

@@ -11,12 +11,13 @@ import { MachineNetwork } from "./machine-network.ts";
 export type OnCommitted = NonNullable<Controller["onCommitted"]>;
 
 export interface NodeProcessContext {
+  /** The skew of this machine's wall clock. */
   readonly wallOffsetMs: () => number;
   /** Called whenever the process does something. */
   readonly onActivity: () => void;
 }
 
-/** One process of a node, from its start until it stops or is killed. */
+/** One simulated process of a node, from its start until it stops or is killed. */
 export class NodeProcess {
   readonly host: MemoryHost;
   readonly clock: MachineClock;
@@ -34,6 +35,7 @@ export class NodeProcess {
     this.host = host;
     this.#onActivity = onActivity;
     this.clock = new MachineClock(host.clock, wallOffsetMs, onActivity);
+    // `diskForPrograms` returns the host's disk, wrapped in a `WindowsDisk` if the machine simulates Windows.
     this.disk = new MachineDisk(diskForPrograms(host), { clock: this.clock, observer, hasCrashed: () => host.crashed });
     this.ended = new Promise((resolve) => (this.#end = resolve));
   }
@@ -48,6 +50,7 @@ export class NodeProcess {
       config: settings,
       host,
       logger: trace.logger(network.hostName),
+      // The node passes its controller and its broker to these callbacks.
       inspector: {
         controller: (controller) => {
           this.controller = controller;

@@ -31,6 +31,7 @@ export async function handlePublicQuery({ method }: IncomingMessage, url: URL, o
   if (root !== "stores" || more.length > 0)
     throw new HttpError(404, `Unknown path ${url.pathname}; the paths are /stores and /stores/NAME`);
   if (name === undefined || name === "") {
+    // A table's `parts` are its internal definition, such as the codecs of its keys. Only windowed tables have `windowsOf`.
     const stores = Array.from(tables.values(), ({ name, table: { parts } }) => ({ name, windows: parts.windowsOf !== undefined }));
     return { type: "application/json", body: [JSON.stringify({ program, stores }), "\n"] };
   }
@@ -40,6 +41,7 @@ export async function handlePublicQuery({ method }: IncomingMessage, url: URL, o
     return await readResults(table, url.searchParams, options);
   } catch (error) {
     if (error instanceof OptionError) throw new HttpError(400, error.message);
+    // ElsewhereError: another process of the program owns a needed partition of the table, and cannot be queried.
     throw error instanceof ElsewhereError ? new HttpError(503, error.message) : error;
   }
 }
@@ -71,6 +73,7 @@ function parseQuery({ parts }: AnyTable, parameters: URLSearchParams, nowMs: num
   const limit = Number(parameters.get("limit") ?? DEFAULT_LIMIT);
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new OptionError("limit", `Cannot use limit: ${parameters.get("limit")}: it must be a whole number from 1 to ${MAX_LIMIT}`);
+  // `When` is a timestamp, or a span before now such as "-1h". `timeOf` turns either into a timestamp.
   const time = (name: string, otherwise: When): number => timeOf(name, parseTime(name, parameters.get(name)) ?? otherwise, nowMs);
   const times = hasWindows ? { fromMs: time("from", "-1h"), toMs: time("to", nowMs) } : ANY_TIME;
   // Without `to`, a `from` in the future is not an error: a client whose clock is ahead may ask for the results since its last request.
@@ -92,7 +95,8 @@ function keyOf({ keys, topicKeys = keys, groupKeys }: AnyTable["parts"], paramet
     throw new OptionError("keyBase64", `Cannot use keyBase64: ${JSON.stringify(base64)}: it must be bytes in base64`);
   // In a URL, a + that is not escaped means a space.
   const bytes = text === null ? Buffer.from((base64 ?? "").replaceAll(" ", "+"), "base64") : Buffer.from(text);
-  // In a table with windows, results are found by the key without its window.
+  // `keys` is the codec of keys in the store, `topicKeys` that of keys in topics.
+  // A windowed table also has `groupKeys`, the codec of a key without its window, by which its results are found.
   const [requestCodec, storeCodec] = groupKeys === undefined ? [topicKeys, keys] : [groupKeys, groupKeys];
   try {
     // Decode and re-encode, so that a JSON key gets its stored bytes regardless of the spaces and escapes in the request.

@@ -1,10 +1,12 @@
 import { idOf, type StorePartition, type StorePartitionWrites, type Position, type State } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
 
-/** A `State` that is kept only in memory; `testProgram` uses it. */
+/** A `State` (one process's local copy of the program's state stores) that is kept only in memory; `testProgram` uses it. */
 export class MemoryState implements State {
+  /** Identifies the process in the program's consumer group. */
   name = "memory";
-  readonly #parts = new Map<string, { readonly entries: Map<string, Uint8Array>; position: Position | null }>();
+  /** For each store partition: its entries by hexadecimal key, and the position in its changelog up to which they are applied. */
+  readonly #partitions = new Map<string, { readonly entries: Map<string, Uint8Array>; position: Position | null }>();
 
   rename(name: string): Promise<void> {
     this.name = name;
@@ -12,7 +14,7 @@ export class MemoryState implements State {
   }
 
   committedEntries(part: StorePartition): CommittedEntries {
-    const { entries } = this.#part(part);
+    const { entries } = this.#getOrCreate(part);
     return {
       get: (key) => entries.get(hex(key)),
       async *scan(from, until) {
@@ -27,16 +29,17 @@ export class MemoryState implements State {
   }
 
   positionOf(part: StorePartition): Position | null {
-    return this.#part(part).position;
+    return this.#getOrCreate(part).position;
   }
 
+  /** Called before an empty partition is restored from its changelog. It only stores the position at which the restore begins. */
   restoreFrom(part: StorePartition, position: Position): Promise<void> {
     return this.write([{ ...part, writes: [], position }]);
   }
 
   write(parts: readonly StorePartitionWrites[]): Promise<void> {
     for (const { writes, position, ...part } of parts) {
-      const to = this.#part(part);
+      const to = this.#getOrCreate(part);
       for (const { key, value } of writes)
         if (value === null) to.entries.delete(hex(key));
         else to.entries.set(hex(key), value);
@@ -46,7 +49,7 @@ export class MemoryState implements State {
   }
 
   clear(part: StorePartition): Promise<void> {
-    this.#parts.delete(idOf(part));
+    this.#partitions.delete(idOf(part));
     return Promise.resolve();
   }
 
@@ -54,10 +57,10 @@ export class MemoryState implements State {
     return Promise.resolve();
   }
 
-  #part(part: StorePartition) {
+  #getOrCreate(part: StorePartition) {
     const id = idOf(part);
-    let found = this.#parts.get(id);
-    if (found === undefined) this.#parts.set(id, (found = { entries: new Map(), position: null }));
+    let found = this.#partitions.get(id);
+    if (found === undefined) this.#partitions.set(id, (found = { entries: new Map(), position: null }));
     return found;
   }
 }

@@ -37,6 +37,7 @@ export async function explore(options: ExploreOptions, scenario: Scenario): Prom
   const onlySeed = process.env[SEED_VARIABLE];
   const [from, count] = onlySeed === undefined ? [firstSeed, seeds] : [Number(onlySeed), 1];
   const untilMs = performance.now() + 1000 * seconds;
+  // Inside simulated processes, this replaces the global clock, timers and random numbers with simulated ones.
   using _virtual = installVirtualGlobals();
   let tried = 0;
   for (let seed = from; seed < from + count && (tried === 0 || performance.now() < untilMs); seed++, tried++) {

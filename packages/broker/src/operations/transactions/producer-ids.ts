@@ -26,6 +26,7 @@ export class ProducerIds {
         ({ firstId: this.#next, count: this.#left } = this.#spare);
         this.#spare = null;
       } else {
+        // Fails at once if this broker has lost contact with the controllers.
         this.#link.contact.throwIfLost();
         await this.#fetch();
       }

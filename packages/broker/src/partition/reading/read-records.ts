@@ -18,7 +18,7 @@ export async function readRecords(partition: Partition, from: number, until: num
   }
 }
 
-/** Removes the batches without records from the result of a read. */
+/** Removes the batches without records from the result of a read. Each of its `parts` is a buffer of consecutive whole batches. */
 function withoutEmpty(read: ReadResult): ReadResult {
   const parts: Uint8Array[] = [];
   for (const part of read.parts) {

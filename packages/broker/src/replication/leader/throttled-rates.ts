@@ -52,17 +52,17 @@ export class ThrottledRates {
     this.leaderThrottle = new Throttle(options.clock);
   }
 
-  /** Bytes per second that this broker may send for the partition, null for no limit. */
+  /** Bytes per second that this broker may send for a partition that it leads, null for no limit. `record` is the partition's metadata. */
   ofLeader({ record, replica }: Leader): number | null {
     const { nodeId } = this.#options;
     const { leaderReplicationThrottledRate: rate } = this.#settingsOf(nodeId);
-    return isLimit(rate) && includes(replica.settings.leaderReplicationThrottledReplicas, record.partition, nodeId) ? rate : null;
+    return isLimit(rate) && listsReplica(replica.settings.leaderReplicationThrottledReplicas, record.partition, nodeId) ? rate : null;
   }
 
   /** Bytes per second that the follower may get from this broker for the partition, null for no limit. */
   ofFollower({ record, replica }: Leader, follower: number): number | null {
     const { followerReplicationThrottledRate: rate } = this.#settingsOf(follower);
-    if (!isLimit(rate) || !includes(replica.settings.followerReplicationThrottledReplicas, record.partition, follower)) return null;
+    if (!isLimit(rate) || !listsReplica(replica.settings.followerReplicationThrottledReplicas, record.partition, follower)) return null;
     return Math.max(1, rate / this.#leaderCountOf(follower));
   }
 
@@ -93,7 +93,7 @@ export class ThrottledRates {
       const listed = (configs.get(FOLLOWER_THROTTLED_REPLICAS) ?? clusterDefault)?.split(",").map((each) => each.trim());
       if (listed === undefined) continue;
       for (const { partition, leader, replicas, isr } of partitions)
-        if (leader >= 0 && replicas.includes(follower) && !isr.includes(follower) && includes(listed, partition, follower))
+        if (leader >= 0 && replicas.includes(follower) && !isr.includes(follower) && listsReplica(listed, partition, follower))
           leaders.add(leader);
     }
     this.#leaderCounts.set(follower, leaders.size);
@@ -106,7 +106,7 @@ function isLimit(rate: number): boolean {
   return rate < Number.MAX_SAFE_INTEGER;
 }
 
-/** Whether a list of throttled replicas contains this one. */
-function includes(replicas: readonly string[], partition: number, nodeId: number): boolean {
+/** Whether a list of throttled replicas contains the replica of `partition` on `nodeId`. */
+function listsReplica(replicas: readonly string[], partition: number, nodeId: number): boolean {
   return replicas.length > 0 && (replicas[0] === "*" || replicas.includes(`${partition}:${nodeId}`));
 }

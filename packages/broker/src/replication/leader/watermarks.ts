@@ -9,7 +9,8 @@ const GATHER_MS = 40;
 export class Watermarks {
   readonly #clock: Clock;
   readonly #session: Session;
-  /** The partitions whose high watermark or log start has moved since the last frame. */
+  /** The partitions whose high watermark or log start has moved since the last frame. An `Attachment` is the leader's state for sending one partition to
+   * one follower. */
   readonly #moved = new Set<Attachment>();
   #timer: Timer | null = null;
   #isSending = false;
@@ -19,11 +20,13 @@ export class Watermarks {
     this.#session = session;
   }
 
+  /** Called when the partition's high watermark or log start has moved. Schedules a frame. */
   moved(attachment: Attachment): void {
     this.#moved.add(attachment);
     this.#timer ??= this.#clock.after(GATHER_MS, () => this.#send());
   }
 
+  /** Called when the partition is no longer sent to this follower. */
   forget(attachment: Attachment): void {
     this.#moved.delete(attachment);
   }

@@ -8,6 +8,8 @@ import { describeTopics } from "../topics/topics.ts";
 import type { DrainProgress, ElectedPartition, Move, Reassignment } from "./api.ts";
 import { type MovingPartition, withHindrances } from "./hindrances.ts";
 
+/** Starts reassignments of partitions ("moves").
+ * @param rate here and below, the bytes per second that a leader may send to each new replica; 0 for no limit */
 export function reassign(cluster: Cluster, moves: readonly Move[], rate: number, limits: CallLimits): Promise<void> {
   return withTopics(cluster, "reassign", moves, limits, async (topics) => {
     const partitions = moves.map(({ topic, partition, replicas }) => ({
@@ -42,6 +44,7 @@ export async function cancelReassignments(
   });
 }
 
+/** Lists the moves in progress, each with its hindrances: the reasons, such as a full disk, why a new replica cannot catch up at present. */
 export async function listReassignments(cluster: Cluster, limits: CallLimits): Promise<Reassignment[]> {
   return await withHindrances(cluster, await listMoves(cluster, limits), limits);
 }
@@ -64,6 +67,7 @@ async function listMoves(cluster: Cluster, limits: CallLimits): Promise<MovingPa
   );
 }
 
+/** @param chosen empty for all partitions whose preferred replica does not lead */
 export function electLeaders(
   cluster: Cluster,
   chosen: readonly TopicPartition[],

@@ -5,7 +5,7 @@ import { requireSuccess } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupOffset, OffsetToCommit } from "./api.ts";
 
-/** Returns the committed offsets of the given partitions, by default all of the group. Partitions without one are left out. */
+/** Returns the committed offsets of the given partitions, or all of the group's if the list is empty. Partitions without an offset are left out. */
 export function fetchGroupOffsets(
   cluster: Cluster,
   group: string,
@@ -30,12 +30,14 @@ export function fetchGroupOffsets(
 }
 
 export function commitGroupOffsets(cluster: Cluster, group: string, offsets: readonly OffsetToCommit[], limits: CallLimits): Promise<void> {
+  // The start of an error message, after "Cannot". The partitions that failed follow it.
   const action = `commit for group "${group}":`;
   return withTopics(cluster, action, offsets, limits, async (topics) => {
     const value = {
       group,
       member: undefined,
       transaction: undefined,
+      // With 0, offsets.retention.minutes applies.
       retentionMs: 0,
       offsets: offsets.map(({ topic, partition, offset, leaderEpoch = -1, metadata = "" }) => ({
         topicId: resolvedTopic(topics, topic).idBytes,

@@ -23,7 +23,9 @@ const RETRY = { firstMs: 100, maxMs: 1_000 };
 export interface ExactlyOnceRunOptions {
   readonly cluster: Cluster;
   readonly settings: ExactlyOnceSettings;
+  /** Provides the partitions that the consumer reads. */
   readonly source: PartitionSource;
+  /** Hands out the fetched batches. `finish` marks the current batch as processed; after `undo` it is delivered again. */
   readonly delivery: DeliveryTracker;
   readonly commits: Commits;
   /** A name that no other running consumer has. */
@@ -93,7 +95,8 @@ export class ExactlyOnceRun {
       // After a seek, or once the group has given the partition to another consumer, this batch is not processed again here.
       if (partition.generation !== generation) return;
       if (error instanceof TransactionError && error.outcome === "unknown") {
-        // The group may have committed a later offset than this consumer knows. Marking the processed one as committed keeps automatic commits from overwriting that.
+        // The group may have committed a later offset than this consumer knows, which automatic commits must not overwrite.
+        // So the processed offset is marked as committed, with an unknown leader epoch (-1).
         partition.noteCommitted(partition.processed, -1);
         await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
       }
@@ -117,6 +120,7 @@ export class ExactlyOnceRun {
       }
       if (partition.generation === generation) delivery.truncateBatch(count);
     }
+    // The transaction calls `commitWithin` to add the offset to itself.
     await tx.commitOffsets({
       commitWithin: (producer) => {
         if (partition.generation === generation) return commits.storeInTransaction(producer, [{ partition, offset: partition.position }]);
@@ -137,6 +141,7 @@ export class ExactlyOnceRun {
         if (!isFinal(error)) throw error;
       });
     await commits.refreshCommitted([partition], { signal });
+    // Throws while an open transaction has pending offsets for the partition.
     commits.requireStable([partition]);
     if (partition.generation === generation && partition.committed >= 0)
       await source.partitions.seek([{ partition, target: partition.committed }]);

@@ -35,11 +35,11 @@ export function gzipOptions(level: number | undefined): zlib.ZlibOptions {
   return level === undefined ? {} : { level };
 }
 
-/** The value of ZSTD_c_compressionLevel. The constant of node:zlib is missing in versions without zstd. */
-const ZSTD_LEVEL = 100;
+/** The id of zstd's parameter ZSTD_c_compressionLevel. The constant of node:zlib is missing in versions without zstd. */
+const ZSTD_LEVEL_PARAMETER = 100;
 
 export function zstdOptions(level: number | undefined): ZstdOptions {
-  return level === undefined ? {} : { params: { [ZSTD_LEVEL]: level } };
+  return level === undefined ? {} : { params: { [ZSTD_LEVEL_PARAMETER]: level } };
 }
 
 /** The value for zlib's `maxOutputLength`, which must not be 0. */
@@ -49,6 +49,7 @@ export function atLeastOne(maxOutputBytes: number): number {
 
 export function zlibError(codec: string, error: unknown, maxOutputBytes: number): Error {
   if (error instanceof Error && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE")
+    // zlib does not report the full size, only that it is at least one byte above the limit.
     return tooLarge(codec, maxOutputBytes + 1, maxOutputBytes);
   return damaged(codec, error instanceof Error ? error.message : String(error), error);
 }

@@ -11,11 +11,13 @@ export function compileRead<T>(type: Type<unknown>, version: number, flexible: b
   return code.compile(structReader(type.fields as Fields, "", code)) as Read<T>;
 }
 
-/** Adds a function that reads a struct, and returns its name. In the generated code `r` is the Reader. */
+/** Adds a function that reads a struct, and returns its name. In the generated code `r` is the Reader.
+ * @param path the prefix of the fields' names in error messages */
 function structReader(fields: Fields, path: string, code: CodeBuilder): string {
   const all = versionFields(fields, code).map((field) => ({ ...field, local: code.name("f") }));
   const lines: string[] = [];
   for (const field of all) {
+    // In this version a field is an ordinary one (`plain`), a tagged one (`inTags`), or absent. The last two start with their default.
     const value = field.plain ? expression(field.type, path + field.name, lines, code) : code.constant(defaultOf(field));
     lines.push(`let ${field.local} = ${value};`);
   }
@@ -27,6 +29,7 @@ function structReader(fields: Fields, path: string, code: CodeBuilder): string {
       const value = expression(field.type, path + field.name, body, code);
       cases.push(`case ${field.tag}: { ${body.join(" ")} ${field.local} = ${value}; break; }`);
     }
+    // `r.enter` limits the reader to the bytes of one tagged field until `r.leave`. `r.keep` collects a field with an unknown tag.
     lines.push(
       "let unknown;",
       `for (let left = r.tagCount(${tagsPath}), tag = -1; left > 0; left--) {`,

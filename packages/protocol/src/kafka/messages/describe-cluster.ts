@@ -6,6 +6,7 @@ import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
 /** See KIP-700. New in version 1: the request chooses whether brokers or controllers are listed. 2: can include fenced brokers. */
 const request = struct({
   includeClusterAuthorizedOperations: bool,
+  // 1 lists brokers, 2 controllers. The last argument of `since` is the value in earlier versions.
   endpointType: since(1, int8, 1),
   includeFencedBrokers: since(2, bool),
 });

@@ -14,6 +14,7 @@ export class MembershipChecks {
     this.#history = history;
   }
 
+  /** Called when a node starts or restarts. Checks the voters in its checkpoint, and rebuilds its sets of voters from its disk. */
   started({ self, disk, raft }: SimulatedVoter): void {
     const { last, voters } = disk.checkpoint;
     const expectedVoters = this.#history.votersAt(last.index);
@@ -32,6 +33,7 @@ export class MembershipChecks {
     this.#checkVotersMatchLog(self, raft.voters);
   }
 
+  /** Called after each step of a node, in which it has handled one input. `rule` throws if its condition is false. */
   after(step: Step): void {
     const { voter, before, input, effects } = step;
     const sets = this.#sets.get(voter.self.nodeId) ?? [];
@@ -80,7 +82,7 @@ export class MembershipChecks {
       () => `node ${node} changes the voters before it committed an entry of its term ${before.term}`,
     );
     rule(
-      intersect(previous.voters, voters),
+      majoritiesOverlap(previous.voters, voters),
       "R15 ConfigChange",
       () =>
         `node ${node} changes from ${previous.voters.length} to ${voters.length} voters so that an old and a new majority need not overlap`,
@@ -100,8 +102,8 @@ export class MembershipChecks {
   }
 }
 
-/** Whether any majority of one set shares a voter with any majority of the other. */
-function intersect(a: Voters, b: Voters): boolean {
+/** Whether every majority of one set shares a voter with every majority of the other. */
+function majoritiesOverlap(a: Voters, b: Voters): boolean {
   const common = a.filter((voter) => includes(b, voter)).length;
   // The fewest common voters that a majority of the set must include. Two majorities overlap if together they need more than there are.
   const fromCommon = (set: Voters): number => Math.max(0, Math.floor(set.length / 2) + 1 - (set.length - common));

@@ -34,6 +34,7 @@ export const createAcls = defineApi({
       const acls = creations.filter((_, at) => validationErrors[at] === null).map(aclOf);
       const { outcomes } = await broker.operations.call("createAcls", withTimeout(broker.parts, context), {
         acls,
+        // Without `force`, a change is refused if no principal could alter ACLs afterwards.
         force: false,
         // Accepts ACLs that can never match, such as those for a host name, because Kafka's tools copy them from other clusters.
         withIneffective: true,

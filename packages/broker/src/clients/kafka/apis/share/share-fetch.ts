@@ -21,6 +21,7 @@ export async function handleShareFetch(
   broker: KafkaParts,
   request: KafkaRequest<kafka.ShareFetchRequest>,
 ): Promise<kafka.ShareFetchResponse> {
+  // `parts` holds the broker's components, such as its clock.
   const { parts } = broker;
   const { version, context, body, pending } = request;
   checkItemCount("ShareFetch", [...body.topics, ...body.forgottenTopicsData], ({ partitions }) => partitions);
@@ -30,11 +31,13 @@ export async function handleShareFetch(
   try {
     checkMember(parts, context, group, member);
     // The epoch counts requests in the order of their arrival, so the session must be advanced before the first await.
-    const session = sessionOf(sessions, context, body);
+    const session = advanceSession(sessions, context, body);
     const acknowledged = await acknowledge(broker, request);
+    // The fetch may wait long for records, so the memory of the request's bytes is released first.
     pending.releaseMessage();
     if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, parts, group, member);
     const wantsRecords = body.shareSessionEpoch !== FINAL_EPOCH && !body.isRenewAck && body.maxRecords > 0;
+    // `pacedFetch` delays a response that has only errors, so that clients do not retry in a busy loop.
     const partitions = wantsRecords
       ? await pacedFetch(broker, context, {
           group,
@@ -73,11 +76,11 @@ function responsesOf(
     row.acknowledgeErrorMessage = errorMessage;
     row.currentLeader = leaders.currentLeader(error, topicId, partition) ?? row.currentLeader;
   }
-  for (const { topicId, partition, errorCode, errorMessage, records, taken } of partitions) {
+  for (const { topicId, partition, errorCode, errorMessage, records, taken: acquired } of partitions) {
     const id = uuidFromBytes(topicId);
     const row = rows.getOrCreate(id, partition);
     row.records = records;
-    row.acquiredRecords = taken.map(({ firstOffset, lastOffset, deliveries }) => ({
+    row.acquiredRecords = acquired.map(({ firstOffset, lastOffset, deliveries }) => ({
       firstOffset,
       lastOffset,
       deliveryCount: deliveries,
@@ -90,9 +93,9 @@ function responsesOf(
   return rows.topics();
 }
 
-/** Begins, continues or ends the session of a fetch.
+/** Opens or continues the share session of a fetch, depending on its epoch. For FINAL_EPOCH it only looks the session up; the caller ends it.
  * @throws ProtocolError INVALID_REQUEST, and as {@link ShareSessions.next} */
-function sessionOf(sessions: ShareSessions, { signal }: RequestContext, body: kafka.ShareFetchRequest): ShareSession {
+function advanceSession(sessions: ShareSessions, { signal }: RequestContext, body: kafka.ShareFetchRequest): ShareSession {
   const { shareSessionEpoch: epoch, topics, forgottenTopicsData } = body;
   const [group, member] = [body.groupId ?? "", body.memberId ?? ""];
   if (epoch === FINAL_EPOCH) return sessions.get(group, member);
