@@ -23,7 +23,8 @@ export interface Transport {
   close(reason?: { code: string; message: string }): void;
 }
 
-/** The facts about a client that are known when it connects. `dialled` is the address under which it reached this node. */
+/** The facts about a client that are known when it connects. `dialled` is the address under which it reached this node. `alias` is a second name of its
+ * principal in ACLs and quotas, which a user with a certificate may have. */
 export interface ClientIdentity extends Pick<RequestContext, "principal" | "alias" | "listener" | "clientId" | "dialled"> {
   /** Null for a client that never has to authenticate again. */
   readonly authSession: AuthSession | null;

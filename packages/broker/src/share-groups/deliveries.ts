@@ -68,6 +68,7 @@ export class Deliveries {
   readonly #finished = { unreported: new Array<Unfinished>(), reported: new Array<Unfinished>() };
   /** Records that were given up and are not yet in the dead-letter topic. */
   readonly #dead = new Map<Unfinished, NonNullable<DeadReason>>();
+  /** The changes that the controllers, which store the progress of share groups, have not been told yet. */
   readonly #unreported: UnreportedChanges;
   #next: number;
   /** How many records were given up, because a member rejected them or they reached the delivery limit. */
@@ -135,7 +136,7 @@ export class Deliveries {
       if (offset >= this.#next)
         this.#add({ offset, key, notBeforeMs, deliveries: 0, isPaused: false, member: null, lastDelivery: null, lockedUntilMs: 0 });
     this.#next = until;
-    // No member will acknowledge a skipped offset, such as a transaction marker. Report it here, or it would count as lag.
+    // No member will acknowledge a skipped offset, such as a transaction marker. Mark it for the next report to the controllers, or it would count as lag.
     if (!this.#unfinished.has(until - 1)) this.#unreported.add(until - 1);
   }
 
@@ -307,7 +308,7 @@ export class Deliveries {
     if (changes === null) return null;
     for (const record of this.#finished.unreported.splice(0)) this.#finished.reported.push(record);
     const { end } = changes;
-    const runsIn = (block: number): UnfinishedRun[] => this.#runsOf(block * blockSize, Math.min((block + 1) * blockSize, end));
+    const runsIn = (block: number): UnfinishedRun[] => this.#unfinishedRuns(block * blockSize, Math.min((block + 1) * blockSize, end));
     return { end, blocks: new Map(Array.from(changes.blocks, (block) => [block, runsIn(block)])) };
   }
 
@@ -337,7 +338,8 @@ export class Deliveries {
     }
   }
 
-  #runsOf(from: number, until: number): UnfinishedRun[] {
+  /** The unfinished records in a range of offsets, merged into runs of consecutive offsets with the same state. */
+  #unfinishedRuns(from: number, until: number): UnfinishedRun[] {
     const runs: { offset: number; length: number; deliveries: number; notBeforeMs: number }[] = [];
     for (let offset = from; offset < until; offset++) {
       const record = this.#unfinished.get(offset);

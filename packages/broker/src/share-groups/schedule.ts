@@ -36,8 +36,8 @@ export class Schedule<Item> {
     const due: Item[] = [];
     // Normally the loop steps through time by RESOLUTION_MS. After a jump of the clock it is cheaper to visit only the times that have items.
     const hasJumped = (nowMs - this.#earliestMs) / RESOLUTION_MS > this.#byTime.size;
-    const times = hasJumped ? [...this.#byTime.keys()].sort((one, other) => one - other) : null;
-    for (let at = 0; this.#size > 0 && this.#earliestMs <= nowMs; this.#earliestMs = times?.[at++] ?? this.#earliestMs + RESOLUTION_MS) {
+    const sortedTimes = hasJumped ? [...this.#byTime.keys()].sort((one, other) => one - other) : null;
+    for (let at = 0; this.#size > 0 && this.#earliestMs <= nowMs; this.#earliestMs = sortedTimes?.[at++] ?? this.#earliestMs + RESOLUTION_MS) {
       const items = this.#byTime.get(this.#earliestMs);
       if (!items) continue;
       this.#byTime.delete(this.#earliestMs);

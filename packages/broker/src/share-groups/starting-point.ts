@@ -7,15 +7,16 @@ import type { ShareSource, ShareParts } from "./share-parts.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
- * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists */
+ * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists
+ * @param blocks the unfinished records, stored as runs: consecutive offsets with the same delivery count and delivery time */
 export async function restoreDeliveries(
   parts: ShareParts,
-  reading: ShareSource,
+  source: ShareSource,
   progress: pb.ShareProgressRecord,
   blocks: readonly pb.ShareBlockRecord[],
 ): Promise<Deliveries> {
   const wallMs = parts.clock.wallMs();
-  const { log } = reading.partition;
+  const { log } = source.partition;
   const { startOffset } = log;
   const end = survivingEnd(log, progress);
   const runs = blocks.flatMap(runsOf);
@@ -26,9 +27,10 @@ export async function restoreDeliveries(
       ? [{ offset: from, length: survivingLength, deliveries, notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0 }]
       : [];
   });
-  const keys = reading.keepsOrder ? await keysOf(parts, reading, survivingRuns) : new Map<number, number | null>();
+  const keys = source.keepsOrder ? await keysOf(parts, source, survivingRuns) : new Map<number, number | null>();
   const deliveries = new Deliveries(Math.max(end, startOffset), survivingRuns, (offset) => keys.get(offset) ?? null);
-  // Records that were removed from the log while the group had no leader, or were lost, would otherwise stay unfinished for ever.
+  // Have the changed blocks and the start offset stored again. Otherwise records that were removed from the log while the group had no leader, or were
+  // lost, would stay unfinished for ever.
   for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.markChanged(offset);
   if (end !== progress.end || end < startOffset) deliveries.markStart();
   return deliveries;
@@ -45,8 +47,8 @@ function survivingEnd(log: Log, { end, leaderEpoch, write }: pb.ShareProgressRec
 
 /** Creates the state of a group that has no progress in this partition.
  * @param reset the group's share.auto.offset.reset */
-export async function initialDeliveries(parts: ShareParts, reading: ShareSource, reset: string): Promise<Deliveries> {
-  const deliveries = new Deliveries(await firstOffset(parts, reading, reset));
+export async function initialDeliveries(parts: ShareParts, source: ShareSource, reset: string): Promise<Deliveries> {
+  const deliveries = new Deliveries(await firstOffset(parts, source, reset));
   // The start offset must be stored. Otherwise a group that starts at the end of the log would start at a later end after a change of the leader, and miss
   // records.
   deliveries.markStart();
@@ -57,6 +59,7 @@ async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation
   // null stands for `earliest`, 0 for `latest`.
   const agoMs = shareGroupStartMs(reset);
   if (agoMs === null) return partition.log.startOffset;
+  // -1 in place of a client's leader epoch: no epoch is checked.
   const end = (await listOffset(partition, LATEST, -1, isolation, codecs)).offset;
   if (agoMs === 0) return end;
   const { offset } = await listOffset(partition, clock.wallMs() - agoMs, -1, isolation, codecs);
@@ -64,6 +67,7 @@ async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation
 }
 
 /** Reads the keys of unfinished records again: the controllers do not keep them.
+ * @returns the hash of each record's key, by offset
  * @throws ProtocolError OFFSET_NOT_AVAILABLE while the log is still writing some of these records: without its key, a record could be delivered before an
  * earlier one with the same key */
 async function keysOf(

@@ -32,11 +32,13 @@ export interface Summary {
   readonly belowMinIsr: number;
   readonly underReplicated: number;
   readonly reassigning: number;
+  /** The number of replicas whose logs have damaged records. */
   readonly damaged: number;
   readonly fenced: readonly number[];
   readonly silent: readonly number[];
   /** Brokers that refuse records because their disk is nearly full. */
   readonly lowOnSpace: readonly number[];
+  /** Brokers whose replicas are being moved away. */
   readonly draining: readonly number[];
   /** Brokers with a TLS certificate that expires within 30 days, or has expired. */
   readonly endingCertificates: readonly { readonly nodeId: number; readonly endsMs: number }[];

@@ -79,7 +79,7 @@ async function withWaitNotice<T>(admin: Admin, { terminal, signal }: CommandCont
         const brokers = nodes.filter(({ broker }) => broker);
         const notLive = brokers.filter(({ fenced, shuttingDown }) => fenced || shuttingDown).map(({ nodeId }) => nodeId);
         if (done || notLive.length === 0) return;
-        line.show(`Waiting for brokers: ${brokers.length - notLive.length} of ${brokers.length} are live, without ${notLive.join(", ")}`);
+        line.show(`Waiting for brokers: ${brokers.length - notLive.length} of ${brokers.length} are live; not live: ${notLive.join(", ")}`);
       },
       () => {}, // `work` reports its own errors
     );

@@ -3,7 +3,7 @@ import { type Cell, type Column, table } from "./table.ts";
 
 /** How a list of items is shown as a table. */
 export interface View<Item> {
-  /** Printed instead of a table without rows; "" prints nothing. */
+  /** Printed to standard error instead of a table without rows; "" prints nothing. */
   readonly empty: string;
   readonly columns: readonly Column[];
   row(item: Item): readonly Cell[];

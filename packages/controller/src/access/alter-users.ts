@@ -10,11 +10,12 @@ const SALT_BYTES_MAX = 256;
 
 /** Sets and removes the SCRAM credentials of users. Each change succeeds or fails independently of the others. */
 export function alterUsers({ draft }: Context, { changes }: pb.AlterUsersCall): pb.AlterUsersAnswer {
-  requireLevel(draft.state, LEVEL_OF_ACCESS, "Users are kept");
+  requireLevel(draft.state, LEVEL_OF_ACCESS, "User credentials are supported");
   const changeCounts = new Map<string, number>();
   const keyOf = ({ user, mechanism }: pb.CredentialChange): string => `${mechanism}/${user}`;
   for (const change of changes) changeCounts.set(keyOf(change), (changeCounts.get(keyOf(change)) ?? 0) + 1);
   const outcomes = changes.map((change) =>
+    // A ProtocolError that is thrown here becomes the error code of this change alone.
     outcomeOf(() => {
       if (changeCounts.get(keyOf(change)) !== 1)
         throw new ProtocolError("DUPLICATE_RESOURCE", `The request changes a credential of user "${change.user}" more than once`);
@@ -25,6 +26,7 @@ export function alterUsers({ draft }: Context, { changes }: pb.AlterUsersCall): 
 }
 
 /** Writes the record that sets or removes one credential.
+ * @param draft the entry of the controllers' log that is being built
  * @throws ProtocolError when the change is not possible */
 export function alterCredential(draft: Draft, change: pb.CredentialChange): void {
   const { user, remove } = change;

@@ -8,9 +8,10 @@ import { appendOffset, blockOf, emptyBlock } from "../state/offset-blocks.ts";
 const LONG_METADATA = 1024;
 
 /** Writes committed offsets, in blocks of neighbouring partitions (see offset-blocks.ts). If a partition appears twice, the later offset wins.
- * {@link NO_OFFSET} removes the partition's committed offset. */
+ * {@link NO_OFFSET} removes the partition's committed offset.
+ * @param draft the entry of the controllers' log that is being built; each record that is written to it changes `draft.state` at once */
 export function writeOffsets(draft: Draft, offsets: readonly pb.OffsetRecord[]): void {
-  // Below this metadata.version there are no blocks: each offset has a record of its own.
+  // The LEVEL_OF constants are values of metadata.version. Below this one there are no blocks: each offset has a record of its own.
   if (metadataVersionOf(draft.state) < LEVEL_OF_MANY_GROUPS) {
     for (const value of offsets)
       if (value.offset === NO_OFFSET) removeOwnRecord(draft, value);

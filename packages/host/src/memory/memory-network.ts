@@ -25,10 +25,14 @@ const LOOPBACK = new Set(["localhost", "127.0.0.1", "::1", "0.0.0.0", "::"]);
 /** The network of one simulated machine. Other machines dial it by its host name. */
 export class MemoryNetwork implements Network {
   readonly hostName: string;
+  /** The listeners of all machines that share this network. */
   readonly registry: ListenerRegistry;
   readonly #clock: ManualClock;
+  /** The injected faults, by the host to which the traffic goes; "*" stands for all other hosts. */
   readonly #faults = new Map<string, NetworkFault>();
+  /** A wire carries messages in one direction. These are the wires that lead away from this machine. */
   readonly #wires = new Set<MemoryWire>();
+  /** A link is a session with its two ends. These are the links that have an end on this machine. */
   readonly #links = new Set<MemoryLink>();
   /** Why this network is closed; null while it is open. */
   #closedReason: string | null = null;
@@ -42,6 +46,7 @@ export class MemoryNetwork implements Network {
   /** Injects a fault into the traffic from this machine to `toHost`, or by default to all machines. Pass `{}` to clear the fault. */
   setFault(fault: NetworkFault, toHost = "*"): void {
     this.#faults.set(toHost, fault);
+    // Delivers the messages that were held back, on the wires that are no longer stalled.
     for (const wire of this.#wires) wire.release();
   }
 
@@ -63,6 +68,7 @@ export class MemoryNetwork implements Network {
     const { machine, options } = listener;
     const offered = listener.services.get(service);
     if (offered === undefined) throw rejection("UNIMPLEMENTED", `there is no ${service} here`);
+    // Health checks (`forProbes`) are exempt from the limit.
     if (listener.links.size >= options.maxSessions && !offered.forProbes) {
       throw rejection(
         "RESOURCE_EXHAUSTED",

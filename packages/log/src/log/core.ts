@@ -28,6 +28,7 @@ export interface LogContent {
   readonly durable: Mark;
   readonly epochs: EpochCache;
   readonly damage: DamageRange[];
+  /** Whether unsynced batches may have been acknowledged, as the saved state says. */
   readonly relaxedDurability: boolean;
   readonly compaction: CompactionState;
   readonly recovery: Recovery;
@@ -44,15 +45,17 @@ export class LogCore {
   /** The segments in order of base offset; never empty. Batches are appended to the last one. */
   segments: Segment[];
   epochs: EpochCache;
+  /** The ranges of offsets that are damaged and cannot be read. */
   damage: DamageRange[];
   compaction: CompactionState;
-  /** The running compaction; null if there is none. */
+  /** The running compaction; null if there is none. It may remove tombstones and transaction markers below the offset `tombstonesRemovedTo`. */
   compacting: { readonly tombstonesRemovedTo: number; stop(): void } | null = null;
   /** The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. */
   lowestTruncation = Infinity;
   startOffset: number;
   /** The start offset that the log would have after a power failure. */
   durableStart: number;
+  /** Tracks whether unsynced batches may have been acknowledged, which the flush policies `interval` and `os` allow. */
   readonly relaxedDurability: RelaxedDurability;
   /** Batches below this offset are written to the operating system. */
   writtenOffset: number;

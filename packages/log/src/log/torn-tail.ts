@@ -6,6 +6,7 @@ import { measureSegment, removeSegments } from "./recover-files.ts";
 
 /** Removes the torn tail of a log after a power failure: invalid bytes beyond the last synced position, which were never acknowledged. */
 export class TornTail {
+  /** The resources of the log directory, such as its disk and its logger. */
   readonly #shared: Shared;
   readonly #name: string;
   readonly #path: string;
@@ -22,7 +23,8 @@ export class TornTail {
     return this.#bytes;
   }
 
-  /** Truncates the file after its last valid batch. */
+  /** Truncates a segment file after its last valid batch, which a scan of the file (the `Inspection`) has found.
+   * @param base the base offset of the segment */
   async cut(file: DiskFile, { torn, endOffset: fromOffset, endPosition: fromByte }: Inspection, base: number): Promise<void> {
     const bytes = torn?.bytes ?? 0;
     this.#bytes += bytes;
@@ -35,7 +37,8 @@ export class TornTail {
     await removeIndexFiles(this.#shared.disk, this.#path, base);
   }
 
-  /** Deletes the segments after a torn tail; nothing in them was acknowledged. */
+  /** Deletes the segments after a torn tail; nothing in them was acknowledged.
+   * @param bases their base offsets */
   async drop(bases: readonly number[]): Promise<void> {
     const { logger } = this.#shared;
     for (const base of bases) {

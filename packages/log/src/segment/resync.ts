@@ -11,13 +11,15 @@ export interface ResyncOptions {
   readonly position: number;
   /** The position at which the search ends. */
   readonly limit: number;
+  /** The offset and leader epoch that the damaged batch should have had. */
   readonly expected: ExpectedBatch;
   /** Batches that end after this offset are not accepted. */
   readonly untilOffset: number;
 }
 
 /** Finds the next valid batch after a damaged one. First it tries the position where the damaged batch claims to end, then every following byte. A batch is
- * accepted if its offset, epoch and CRC fit, and the next batch does not contradict its offset. Returns null if there is none before the limit. */
+ * accepted if its offset, epoch and CRC fit, and the next batch does not contradict its offset. Returns null if there is none before the limit.
+ * @param window a buffered reader of the segment file; `at(position, length)` returns null if the file ends before those bytes */
 export async function resync(window: Window, options: ResyncOptions): Promise<{ offset: number; position: number } | null> {
   // The first 12 bytes of a batch are its base offset and its length.
   const head = await window.at(options.position, 12);
@@ -56,6 +58,7 @@ async function acceptableBatchAt(
   if (offset <= options.expected.offset || offset >= options.untilOffset) return null;
   const batch = await window.at(position, size);
   if (batch === null) return null;
+  // For an invalid batch `verifyBatch` returns the reason, as a string.
   const header = verifyBatch(batch, { ...options.expected, offset });
   if (typeof header === "string" || header.lastOffset >= options.untilOffset) return null;
   return (await isContradicted(window, position + size, header.lastOffset + 1)) ? null : { offset, position };

@@ -46,6 +46,7 @@ export class BatchWriter {
   /** @param recordBytes the expected size of all records; the writer allocates more memory if they need it */
   constructor(recordBytes: number, memory = defaultAllocator) {
     this.#memory = memory;
+    // TEXT_SLACK_BYTES are spare bytes after the last record, which `writeNullable` needs to detect text that is not ASCII.
     this.#bytes = memory.take(BATCH_HEADER_BYTES + recordBytes + TEXT_SLACK_BYTES);
   }
 

@@ -1,7 +1,10 @@
+// Kafka's wire protocol: the schemas of its APIs, their encoding, and the types of their messages. Other packages import all of it as `kafka`.
+
 export type { Api } from "./api.ts";
 export { apiByKey, apis } from "./apis.ts";
 export { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from "./codec.ts";
 export { decodeRequestHeader, type RequestHeader } from "./header.ts";
+// The subscriptions and assignments that consumers embed as bytes in JoinGroup and SyncGroup.
 export {
   type ConsumerAssignment,
   type ConsumerSubscription,
@@ -10,6 +13,7 @@ export {
   encodeAssignment,
 } from "./consumer-protocol.ts";
 export { MalformedFrame } from "./malformed-frame.ts";
+// The types of requests and responses.
 export type { KafkaAclCreation, KafkaAclFilter } from "./messages/acls.ts";
 export type { AlterConfigsRequest, AlterConfigsResponse } from "./messages/alter-configs.ts";
 export type { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } from "./messages/alter-partition-reassignments.ts";
@@ -50,5 +54,7 @@ export type {
 } from "./messages/share-group-offsets.ts";
 export type { ShareGroupDescribeRequest, ShareGroupDescribeResponse } from "./messages/share-groups.ts";
 export type { ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse } from "./messages/share-records.ts";
+// Builds the response that rejects every topic, partition or group of a request with the same error.
 export { refusalOf } from "./refusal.ts";
+// A tagged field (KIP-482) that the schema does not have.
 export type { UnknownTag } from "./schema.ts";

@@ -30,6 +30,7 @@ export interface ClusterOptions {
   readonly windows?: boolean;
   /** Whether brokers check retention often enough for it to take effect in a short run; false by default. */
   readonly hasRetention?: boolean;
+  /** Returns the observer that is told of every change in the partition logs of a node. */
   observer(nodeId: number): LogObserver;
   /** Called with each broker that is started. */
   onBroker?(broker: Broker): void;
@@ -51,6 +52,7 @@ export class Cluster {
   readonly programMachines: readonly ProgramMachine[];
   /** The host names of `clients` and `programMachines`. */
   readonly clientNames: readonly string[];
+  /** The delays and faults of the network between the machines. `links.apply()` puts them into effect, and is needed again after a process has started. */
   readonly links: Links;
   readonly bootstrap: readonly string[];
 
@@ -62,6 +64,7 @@ export class Cluster {
       const machine = new Machine({
         nodeId,
         seed: random.below(2 ** 32),
+        // The machine shares the virtual clock and the network of the host that is named here.
         beside: driver,
         windows: options.windows ?? false,
         trace,
@@ -115,7 +118,7 @@ export class Cluster {
     return machine;
   }
 
-  /** Ends all faults of links, disks and clocks, except for nodes that are permanently lost. Stopped nodes are not started. */
+  /** Resumes frozen processes and ends all faults of links, disks and clocks, except for nodes that are permanently lost. Stopped nodes are not started. */
   heal(): void {
     for (const machine of this.allMachines) {
       machine.thaw();
@@ -154,6 +157,7 @@ export class Cluster {
 
 /** Returns a random latency for an operation on a healthy disk, or on one that is `factor` times slower. */
 export function normalLatency(operation: string, random: SeededRandom, factor = 1): number {
+  // "store batch" is a write to a key-value store.
   if (operation.startsWith("sync") || operation === "store batch") return factor * SYNC_MS * (0.5 + random.below(1000) / 800);
   // The page cache usually accepts a write at once; one in four is delayed a little.
   return operation === "write" && (factor > 1 || random.below(4) === 0) ? factor * 0.05 : 0;

@@ -7,24 +7,31 @@ import { diverged } from "./replicas.ts";
 import { doubled, inconsistent, lost, neverSent, reordered } from "./sends.ts";
 
 /** Finds anomalies in a history of idempotent producers; an empty list means that there are none. A send with unknown outcome may have been appended
- * or not. Time and memory are linear in the length of the history, except for sorting. */
+ * or not. Time and memory are linear in the length of the history, except for sorting.
+ * @param drains all records of each partition, as read at the end of the run
+ * @param dumps the content of each replica's log at the end of the run */
 export function check(events: readonly Event[], drains: readonly Drain[], dumps: readonly Dump[] = []): Anomaly[] {
   const sends = events.filter((event) => event.kind === "send");
   const reads = events.filter((event) => event.kind === "read");
+  // "commit" is an offset commit, and "committed" is a fetch of the committed offset.
   const commits = events.filter((event): event is Commit => event.kind === "commit" || event.kind === "committed");
+  // The end offsets of partitions that their leaders have reported.
   const latest = events.filter((event) => event.kind === "latest");
   const metadata = events.filter((event) => event.kind === "metadata change");
   return [
+    // Offsets for which acknowledgements and reads name different values.
     ...inconsistent(sends, reads, drains),
     ...lost(sends, reads, drains),
     ...doubled(drains),
     ...neverSent(sends, reads, drains),
     ...reordered(sends),
+    // Offsets that are missing in a partition, and records that a reader has skipped.
     ...gaps(drains),
     ...skipped(reads),
     ...endAnomalies(latest, sends),
     ...commitAnomalies(commits),
     ...metadataAnomalies(metadata),
+    // Replicas whose logs differ below the high watermark.
     ...diverged(dumps),
   ];
 }

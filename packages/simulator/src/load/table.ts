@@ -45,6 +45,7 @@ export class Table {
   /** The record that was written or read at each offset. */
   readonly #records = new Map<number, string>();
   readonly #anomalies: Anomaly[] = [];
+  /** How often each error message has occurred. */
   readonly errors = new Map<string, number>();
   #writes = 0;
 
@@ -99,7 +100,7 @@ export class Table {
       this.#checkRecordAt(offset, key, value);
       return () => this.#values.set(key, [value]);
     } catch (error) {
-      this.#failed("set a key", error);
+      this.#countError("set a key", error);
       return () => this.#values.set(key, certainlyNotAppended(error) ? before() : [...before(), value]);
     }
   }
@@ -108,7 +109,7 @@ export class Table {
     const { random, host } = this.#options;
     while (!this.#stop.signal.aborted) {
       await delay(host.clock, (READ_EVERY_MS * (50 + random.below(100))) / 100);
-      await this.#readAll(this.#ottla, this.#stop.signal).catch((error: unknown) => this.#failed("read the table", error));
+      await this.#readAll(this.#ottla, this.#stop.signal).catch((error: unknown) => this.#countError("read the table", error));
     }
   }
 
@@ -146,7 +147,7 @@ export class Table {
     this.#anomalies.push({ kind: "inconsistent", text: `${TABLE}: ${text}` });
   }
 
-  #failed(what: string, error: unknown): void {
+  #countError(what: string, error: unknown): void {
     const text = `${what}: ${error instanceof Error ? error.message : String(error)}`;
     this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
   }

@@ -38,6 +38,7 @@ export class MachineClock implements Clock {
     };
   }
 
+  /** A clock may call `run` at any time between the two delays. This one always waits for the longer. */
   between(_fromMs: number, untilMs: number, run: () => void): Timer {
     return this.after(untilMs, run);
   }

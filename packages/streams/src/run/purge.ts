@@ -5,13 +5,15 @@ import type { Layout } from "./layout.ts";
 
 const INTERVAL_MS = 30_000;
 
-/** Deletes processed records from internal topics. Those topics have unlimited retention, so nothing else deletes their records. */
+/** Deletes processed records from the internal (repartition) topics of a streams program. Those topics have unlimited retention, so nothing else deletes
+ * their records. */
 export class Purge {
   readonly #ottla: Ottla;
   readonly #clock: Clock;
   readonly #layout: Layout;
   /** The offsets before which records can be deleted, by partition. */
   readonly #processed = new Map<string, TopicPartitionOffset>();
+  /** When the last deletion was requested; at first, when this object was created. */
   #lastMs: number;
 
   constructor(ottla: Ottla, clock: Clock, layout: Layout) {
@@ -21,7 +23,7 @@ export class Purge {
     this.#lastMs = clock.monotonicMs();
   }
 
-  /** Called after each transaction with the offsets that it has committed. */
+  /** Called after each transaction with the offsets that it has committed. Deletes the records before them, at most once in `INTERVAL_MS`. */
   committed(offsets: readonly TopicPartitionOffset[]): void {
     for (const { topic, partition, offset } of offsets)
       if (this.#layout.inputs.get(topic)?.isInternal === true)
@@ -33,6 +35,6 @@ export class Purge {
     this.#ottla
       .admin()
       .deleteRecords(records)
-      .catch(() => {}); // the next call deletes these records too
+      .catch(() => {}); // the next deletion in the same partition covers these records too
   }
 }

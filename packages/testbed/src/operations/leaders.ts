@@ -7,6 +7,7 @@ import { seconds, until } from "./waiting.ts";
 export function leaderOf(cluster: BrokerCluster, topic: string, index: number, timeoutMs: number): Promise<number> {
   const admin = cluster.ottla.admin();
   let isMoving = false;
+  // Polls the first function until it returns a value. The second gives the message for a timeout.
   return until(
     timeoutMs,
     async (signal) => {

@@ -13,7 +13,7 @@ import { relayedClient, transportOf } from "./relayed-client.ts";
 
 /** The functions through which the gRPC services reach the owner of all client connections. */
 export interface SessionHandling {
-  /** The cluster id, or why the broker cannot serve clients. */
+  /** The cluster id, or in `notYet` why the broker cannot serve clients: "is starting" or "is stopping". */
   clusterId(): string | { readonly notYet: string };
   /** Starts to serve the requests of an accepted session. */
   serve(protocol: ClientProtocol, transport: Transport, client: ClientIdentity): void;
@@ -32,7 +32,8 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
   const { nodeId, logger, clock, authentication, config } = broker.parts;
   const { connectionsMaxReauthMs } = configOfListener(config, "grpc");
   const reauthMs = connectionsMaxReauthMs === 0 ? Infinity : connectionsMaxReauthMs;
-  const protocol = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
+  /** @param requestsMax the limit on the requests of one session that are in flight */
+  const protocolWith = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
     requestsMax,
     inOrder: false,
     arrivingBytes: null,
@@ -51,9 +52,9 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     },
   });
   const protocols = {
-    produce: protocol(1000, (frame, request) => produce(broker, frame, request)),
-    fetch: protocol(100, (frame, request) => fetch(broker, frame, request)),
-    call: protocol(100, (frame, request) => call(broker, frame, request)),
+    produce: protocolWith(1000, (frame, request) => produce(broker, frame, request)),
+    fetch: protocolWith(100, (frame, request) => fetch(broker, frame, request)),
+    call: protocolWith(100, (frame, request) => call(broker, frame, request)),
   };
 
   const clusterIdOrReject = (): string => {
@@ -61,6 +62,8 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     if (typeof cluster === "string") return cluster;
     throw rejection("BROKER_NOT_AVAILABLE", `Node ${nodeId} ${cluster.notYet}; try again or ask another node`);
   };
+  /** Starts to serve a session.
+   * @param identity the authenticated user; null if the client need not authenticate */
   const serveAs = (
     identity: Identity | null,
     protocol: ClientProtocol,
@@ -84,6 +87,7 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     accept(session) {
       const { attributes } = session;
       const version = negotiateVersion(attributes);
+      // Refuses a client that meant to reach another node.
       requireNode(attributes, nodeId);
       const cluster = clusterIdOrReject();
       const acceptAs = (identity: Identity | null): Attributes => {

@@ -19,6 +19,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
   const { group, memberId, maxRecords, partitions: wanted } = call;
   if (memberId === "" || maxRecords === 0)
     throw new ProtocolError("INVALID_REQUEST", "A share fetch needs a member id, and max_records of at least 1");
+  // Watches the connection, so that the member's records are released if it closes. The returned signal aborts when the member leaves.
   const memberLeft = parts.shareGroups.noteFetch(context.signal, group, memberId);
   const maxBytes = Math.min(call.maxBytes || parts.config.fetchMaxBytes, parts.config.fetchMaxBytes);
   const untilMs = parts.clock.monotonicMs() + Math.min(call.maxWaitMs, WAIT_MAX_MS);
@@ -43,22 +44,23 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
         const sharePartition = await parts.shareGroups.open(group, findPartition(parts, uuidFromBytes(topicId), index));
         checked.push(sharePartition);
         ({ lockMs, deliveryLimit } = sharePartition);
-        const isGone = (): boolean => context.signal.aborted || memberLeft.aborted;
-        const taken = await sharePartition.take(memberId, maxRecords - records, maxBytes - bytes, isGone);
+        const isAbandoned = (): boolean => context.signal.aborted || memberLeft.aborted;
+        const acquired = await sharePartition.take(memberId, maxRecords - records, maxBytes - bytes, isAbandoned);
         // `take` marks records that are no longer in the log as finished. In a group that is ordered by key, later records with the same keys are
         // blocked until the controllers have committed that state, so write it soon.
         if (sharePartition.mustWrite) parts.shareGroups.writeSoon(sharePartition);
-        if (taken === null) continue;
-        records += taken.count;
-        bytes += taken.records.length;
+        if (acquired === null) continue;
+        records += acquired.count;
+        bytes += acquired.records.length;
         found.push({
           topicId,
           partition: index,
           errorCode: 0,
           errorMessage: "",
           leader: undefined,
-          records: taken.records,
-          taken: taken.taken,
+          // `records` holds whole batches. `taken` lists the ranges of offsets in them that the member has acquired.
+          records: acquired.records,
+          taken: acquired.taken,
         });
       } catch (cause) {
         const error = asProtocolError(cause);
@@ -71,6 +73,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
     // checked fewer partitions than the previous one, the wake-up may have come from an unchecked one, so use the previous list.
     for (const sharePartition of checked.length < previouslyChecked.length ? previouslyChecked : checked) sharePartition.wakeNext();
     previouslyChecked = checked;
+    // `draining` aborts when the connection is about to close, or when requests queued behind this one hold memory that other clients need.
     const leftMs = context.draining.aborted || memberLeft.aborted ? 0 : untilMs - parts.clock.monotonicMs();
     if (found.length > 0 || leftMs <= 0 || wanted.length === 0) {
       context.quota.use(needs.shareFetch.quota, bytes);

@@ -6,10 +6,17 @@ import { SimulatedVoter, type StepResult } from "./voter.ts";
 
 export const STORY_LIMITS = { heartbeatTicks: 10, electionTicks: 100, maxMessageBytes: 100, maxInFlightBytes: 1000, tailBytes: 10_000 };
 
+/** A source of random numbers that always returns 0, so that election timeouts do not vary. */
+const NO_RANDOMNESS = { below: () => 0 };
+const NO_SABOTAGE = null;
+
 /** The nodes of a scripted Raft test (a {@link Story}) and the messages between them. Adds a line to the output for everything that the nodes do. */
 export class Stage {
+  /** All nodes by node id, including those that are not in the set of voters. */
   readonly voters = new Map<number, SimulatedVoter>();
+  /** The output so far. */
   lines: string[] = [];
+  /** The messages that were sent and are not yet delivered. */
   #messages: SentMessage[] = [];
 
   /** Adds nodes with empty disks.
@@ -18,11 +25,12 @@ export class Stage {
     for (const nodeId of ids) {
       const disk = new SimulatedDisk();
       if (voters !== null) disk.checkpoint = { ...disk.checkpoint, voters: { index: 0, voters } };
-      this.voters.set(nodeId, new SimulatedVoter({ nodeId, directoryId: `d${nodeId}` }, disk, STORY_LIMITS, { below: () => 0 }, null));
+      this.voters.set(nodeId, new SimulatedVoter({ nodeId, directoryId: `d${nodeId}` }, disk, STORY_LIMITS, NO_RANDOMNESS, NO_SABOTAGE));
     }
     this.print(`${ids.length} empty ${voters === null ? "node" : "voter"}${ids.length === 1 ? "" : "s"}`);
   }
 
+  /** Sends a leader's snapshot (the checkpoint on its disk) to the next follower that needs one. */
   sendSnapshot(from: SimulatedVoter): void {
     const to = from.wantedSnapshots.shift();
     if (to === undefined) throw new Error(`no follower of node ${from.self.nodeId} needs a snapshot`);
@@ -30,7 +38,7 @@ export class Stage {
     this.print(`${from.self.nodeId} -> ${to.nodeId} snapshot up to ${last.index}/${last.term}`);
     const receiver = this.voter(to.nodeId);
     if (receiver.raft.needsSnapshot(last)) {
-      receiver.install(from.disk.checkpoint, { below: () => 0 });
+      receiver.install(from.disk.checkpoint, NO_RANDOMNESS);
       this.print(`${to.nodeId} restarts from the snapshot: ${this.summary(receiver)}`);
     }
     this.step(from, { kind: "snapshotEnded", peer: to.nodeId });
@@ -55,6 +63,7 @@ export class Stage {
     }
   }
 
+  /** Delivers a message, unless it is addressed to a directory that the node no longer has. */
   deliver({ from, to, message }: SentMessage): void {
     if (this.voter(to.nodeId).self.directoryId !== to.directoryId) return;
     this.step(this.voter(to.nodeId), { kind: "message", from, message });
@@ -98,6 +107,7 @@ export class Stage {
     if (committed !== null) this.print(`${node} delivers entries ${committed.from}..${committed.to}`);
     if (leading !== null) this.print(`${node} reports that it leads term ${leading}`);
     for (const { nodeId } of effects.snapshots) this.print(`${node} has to send ${nodeId} a snapshot`);
+    // A voter is suspended, and no longer counts, when it lacks entries that it had acknowledged.
     if (effects.suspended !== null) {
       const { voter: who, acknowledged, holds } = effects.suspended;
       this.print(

@@ -44,7 +44,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.OffsetComm
   return { topics };
 }
 
-/** The topics of a request that commits offsets. */
+/** One topic of a request that commits offsets. */
 type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name"> & {
   readonly partitions: readonly Omit<kafka.OffsetCommitRequest["topics"][number]["partitions"][number], "commitTimestamp">[];
 };
@@ -53,7 +53,7 @@ type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name"> &
 interface Commit extends Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "member" | "transaction"> {
   readonly api: string;
   readonly version: number;
-  /** Called before each command; rejects if nothing may be committed. */
+  /** Called before each command is sent to the controllers; rejects if nothing may be committed. */
   readonly check?: () => Promise<void>;
 }
 
@@ -71,6 +71,7 @@ export async function commitTopics<T extends TopicToCommit>(
 ): Promise<(T & { partitions: { partitionIndex: number; errorCode: number }[] })[]> {
   checkItemCount(api, requested, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countedCode(metrics, api, version, error);
+  // A refusal is the authorization error for a right that the client lacks, or null. This one is for the group and the transactional id.
   const requestRefusal = commitRefusal(parts, context, commit);
   const toCommit: OffsetToCommit[] = [];
   const topics = requested.map((named) => {

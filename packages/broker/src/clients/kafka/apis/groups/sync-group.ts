@@ -6,6 +6,7 @@ import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./gr
 /** The longest wait for the assignments of the group's leader. It is only a backstop: the controllers end the rebalance earlier. */
 const TIMEOUT_MS = 10 * 60_000;
 
+/** Handles SyncGroup by relaying it to the controllers, which coordinate all groups. */
 export const syncGroup = defineApi({
   api: kafka.apis.syncGroup,
   versions: [0, 5],
@@ -21,6 +22,7 @@ export const syncGroup = defineApi({
       });
       return { errorCode: 0, protocolType, protocolName: protocol, assignment };
     } catch (error) {
+      // `groupError` turns a retriable error into NOT_COORDINATOR, so that the client looks for the coordinator and tries again.
       const errorCode = countedCode(metrics, "SyncGroup", version, groupError(error));
       return { errorCode, protocolType: null, protocolName: null, assignment: new Uint8Array(0) };
     }
