@@ -15,19 +15,23 @@ export interface Parts {
   readonly replica: Replica;
   /** Serves the sessions of brokers. */
   readonly server: Server;
+  /** Replaces the voter of a controller that has lost its directory. */
   readonly voterReplacement: VoterReplacement;
 }
 
 /** The replica events that the controller handles, as in {@link ReplicaListener}. After `outdated`, `snapshotReceived` and `digestMismatch` the replica has
- * stopped, and the parts must be closed and reopened. */
+ * stopped, and the parts must be closed and reopened.
+ * - `outdated`: this controller lacks entries that it had acknowledged, because an old copy of its directory was restored.
+ * - `digestMismatch`: the hash of the state differs from the hash that the leader has put into the log. */
 export interface PartsListener extends Pick<ReplicaListener, "committed" | "outdated" | "snapshotReceived"> {
+  /** All entries that were committed together have been passed to `committed`. */
   caughtUp(replica: Replica): void;
   /** @param restoredFrom the directory of the checkpoint that the wrong state came from, null if it came from the log alone */
   digestMismatch(error: DigestMismatch, restoredFrom: string | null): void;
 }
 
 /** Opens the parts. They do nothing until the replica is started.
- * @param startup.badCheckpoint the directory of a checkpoint that led to a wrong state, null to use both checkpoints */
+ * @param startup.badCheckpoint a controller keeps two checkpoints of its state; this is the directory of one that led to a wrong state, or null */
 export async function openParts(
   options: ControllerOptions,
   startup: { readonly clusterId: string | null; readonly badCheckpoint: string | null },

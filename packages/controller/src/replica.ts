@@ -22,7 +22,9 @@ export class Replica {
   /** The directory of the checkpoint that the state was loaded from, null without one. */
   readonly restoredFrom: string | null;
   readonly #options: ReplicaOptions;
+  /** The two copies of the state on disk, from which a start continues. */
   readonly #checkpoints: Checkpoints;
+  /** Stores a snapshot that the leader sends, as a checkpoint. */
   readonly #received: ReceivedCheckpoint;
   /** The entries that this node, as leader, has applied to the state but that are not committed yet. */
   readonly #inFlight: InFlight;
@@ -70,6 +72,7 @@ export class Replica {
       return replica;
     };
     try {
+      // Throws if this node does not support the state's metadata.version.
       checkState(state, options.metadataVersions);
       const quorum = await Quorum.open({
         ...quorumSettings(options, state, restored),
@@ -79,6 +82,7 @@ export class Replica {
           leading: () => opened().#leadershipGained(listener),
           lost: () => opened().#leadershipLost(listener),
           follows: () => opened().#otherLeads(listener),
+          // A leadership transfer has failed, so this node may propose again.
           resumed: () => opened().proposer.resume(),
           suspended: (suspension) => opened().#suspended(suspension, listener),
           snapshot: (index) => opened().#snapshotReceived(index, listener),
@@ -90,7 +94,7 @@ export class Replica {
       return replica;
     } catch (error) {
       await checkpoints.close();
-      throw restored === null ? withCheckpoints(error, checkpoints) : error;
+      throw restored === null ? withCheckpointProblems(error, checkpoints) : error;
     }
   }
 
@@ -129,6 +133,7 @@ export class Replica {
     await this.#received.close();
   }
 
+  /** The hash of all committed facts, with which controllers verify that they have the same state. */
   committedDigest(): Uint8Array {
     return this.#inFlight.committedDigest();
   }
@@ -151,6 +156,7 @@ export class Replica {
   #suspended(suspension: Suspension, listener: ReplicaListener): void {
     if (this.#stopped) return;
     const { nodeId, logger } = this.#options;
+    // `acknowledged` is the last index that the voter had acknowledged, `holds` the last index that it may still have.
     const { voter, acknowledged, holds } = suspension;
     if (voter.nodeId === nodeId) {
       this.#stopped = true;
@@ -159,6 +165,7 @@ export class Replica {
     }
     const text = `Controller ${voter.nodeId} had acknowledged entry ${acknowledged} but now ends at ${holds}: an old copy of its directory was restored. It may not vote, and rejoins by itself as a new voter; if it does not, empty its controller directory and run ottla controller replace ${voter.nodeId}`;
     logger.error({ controller: voter.nodeId, directoryId: voter.directoryId, acknowledged, holds }, text);
+    // Adds the text to the cluster's event history, in a new log entry (`draft`).
     this.proposer.decide((draft) => writeEvent(draft, "voters", { nodeId: voter.nodeId }, text));
   }
 
@@ -197,6 +204,7 @@ export class Replica {
     if (records.length > 0 && !sameDigest(digest, this.state.digest)) throw new DigestMismatch(entry.index, digest, this.state.digest);
     const changes: Change[] = [];
     for (const record of records) {
+      // Throws if the record raises metadata.version to a level that this node does not support.
       checkFeature(record, this.#options.metadataVersions);
       this.state.replay(record, changes);
     }
@@ -251,7 +259,7 @@ function* encoded(facts: readonly (readonly [FactKey, Fact])[]): Iterable<Uint8A
 }
 
 /** Adds to the error of a damaged log why no checkpoint could be used instead. */
-function withCheckpoints(error: unknown, { damaged, paths }: Checkpoints): unknown {
+function withCheckpointProblems(error: unknown, { damaged, paths }: Checkpoints): unknown {
   if (!(error instanceof DamagedControllerError)) return error;
   const why = damaged.map(({ directory, reason }) => `${directory}: ${reason}`).join("; ");
   return new DamagedControllerError(

@@ -7,8 +7,8 @@ const MAX_PARTITIONS_IN_LONG_ID = 32;
 /** The read position of an EventSource, encoded in the id of each event, such as `0:15,1:22,left:7`: the next offset of each partition, and how many
  * records may still follow if there is a limit. The browser sends the last id when it connects again, and misses nothing.
  *
- * Servers and proxies limit the length of a header, so the id for many partitions is shorter: `all:f.m..1`, their offsets in order and in base 36,
- * with nothing for 0. */
+ * Servers and proxies limit the length of a header, so the id for many partitions is shorter: it lists only the offsets, in the order of the
+ * partitions and in base 36, with nothing for 0. `all:f.m..1` stands for `0:15,1:22,2:0,3:1`. */
 export class EventPosition {
   /** The next offset of each partition. */
   readonly #offsets: Map<number, number>;
@@ -66,7 +66,7 @@ function shortOffset(offset: number): string {
   return offset === 0 ? "" : offset.toString(36);
 }
 
-/** The last event of a response that is complete. A browser connects again even then, and has to be told that nothing is left. */
+/** The last event of a response that is complete. A browser connects again even then; this id tells the node that nothing is left to send. */
 export const lastEvent = "id: left:0\n\n";
 
 /** Where an earlier request stopped. */

@@ -26,10 +26,12 @@ export class TestNode implements AsyncDisposable {
     return this.#cluster.ottla;
   }
 
+  /** The addresses for `@ottla/client`. */
   get bootstrap(): readonly string[] {
     return this.#cluster.bootstrap;
   }
 
+  /** The addresses for Kafka's clients. */
   get kafkaBootstrap(): string[] {
     return this.#cluster.kafkaBootstrap;
   }
@@ -39,7 +41,7 @@ export class TestNode implements AsyncDisposable {
     return this.#cluster.broker(1).stop();
   }
 
-  /** Starts it at the same addresses, with what it has stored. */
+  /** Starts the stopped node at the same addresses, with what it has stored. */
   startAgain(): Promise<void> {
     return this.#cluster.broker(1).start();
   }

@@ -32,7 +32,7 @@ export function clusterEventsCommand(context: CommandContext): Command {
         if (!options.follow && cluster.json) return showJson(context.terminal, events);
         await write(events, cluster, context);
         if (!options.follow) {
-          if (events.length === 0) context.terminal.error(`${noEvents(all)}\n`);
+          if (events.length === 0) context.terminal.error(`${noEventsMessage(all)}\n`);
           return;
         }
         await follow(admin, all.at(-1)?.number ?? 0, context, (next) => write(wanted(next), cluster, context));
@@ -41,19 +41,19 @@ export function clusterEventsCommand(context: CommandContext): Command {
 }
 
 /** The message for an empty result. It lists the kinds that did occur, so that the user notices a misspelt --kind. */
-function noEvents(all: readonly ClusterEvent[]): string {
+function noEventsMessage(all: readonly ClusterEvent[]): string {
   const kinds = [...new Set(all.map(({ kind }) => kind))].toSorted();
-  return kinds.length === 0 ? "No events" : `No events of that kind; there are some of ${kinds.join(", ")}`;
+  return kinds.length === 0 ? "No events" : `No events of that kind; the kinds that have occurred are ${kinds.join(", ")}`;
 }
 
 /** Polls for new events, and goes on polling while the controllers elect a leader: events matter most then. */
 async function follow(
   admin: Admin,
-  from: number,
+  lastEventNumber: number,
   { terminal, signal }: CommandContext,
   onEvents: (events: readonly ClusterEvent[]) => Promise<void>,
 ): Promise<void> {
-  let after = from;
+  let after = lastEventNumber;
   let failing = false;
   for (;;) {
     await sleep(POLL_INTERVAL_MS, undefined, { signal });

@@ -23,6 +23,8 @@ import { settingFlags } from "../setting-flags.ts";
 
 /** The process of a failed node exits after this time, even if the node has not stopped. */
 const EXIT_AFTER_FAILURE_MS = 1000;
+/** Commands reach a node at this address without being told it. */
+const DEFAULT_BOOTSTRAP = "127.0.0.1:9093";
 
 export function startCommand(context: CommandContext): Command {
   return new Command("start")
@@ -40,11 +42,13 @@ export function startCommand(context: CommandContext): Command {
     )
     .allowUnknownOption()
     .action(async (settings: string[], options: { config?: string; json: boolean; secure: boolean }) => {
+      // An interrupt is the normal end of this command, so it exits with code 0.
       context.runsUntilStopped();
       const startedMs = performance.now() - process.uptime() * 1000;
       const flags = settingFlags(settings);
       // In a container that replaces a Kafka image, this translates the KAFKA_… variables. Otherwise the environment stays as it is.
       const kafka = await fromKafka(context);
+      // Loads the settings. `secured` has the defaults that `--secure` stands for.
       const load = async (secured?: Readonly<Record<string, string>>): Promise<LoadedConfig> => {
         const own = await nodeConfig(flags, options.config, kafka.env, secured && { flag: "secure", settings: secured });
         const loaded = { ...own, warnings: [...kafka.notes, ...own.warnings] };
@@ -52,6 +56,7 @@ export function startCommand(context: CommandContext): Command {
         await checkPortsOf(loaded.config);
         return loaded;
       };
+      // `environment` has the variables with which other commands reach a secured node.
       const { loaded, environment } = options.secure
         ? await (await import("../certificates/secured-node.ts")).secureNode(load, resolve("certificates"))
         : { loaded: await load(), environment: {} };
@@ -66,6 +71,7 @@ export function startCommand(context: CommandContext): Command {
       // A broken disk can block the shutdown forever. The process exits anyway, because other nodes take over only once it is gone.
       void node.failed.then(() => setTimeout(() => process.exit(exitCodes.failed), EXIT_AFTER_FAILURE_MS).unref());
       await announce(node, loaded, performance.now() - startedMs, options.json, environment, context);
+      // The topics that the container's KAFKA_… variables ask for.
       if (kafka.topics.length > 0) void createTopics(kafka.topics, node.bootstrap, loaded.config, logger, signal);
       const stopped = await Promise.race([node.closed, untilAborted(context.signal)]);
       if (stopped instanceof Error) throw stopped;
@@ -98,11 +104,11 @@ async function announce(
       `${JSON.stringify({ event: "ready", version, nodeId: node.nodeId, clusterId: node.clusterId, bootstrap: node.bootstrap, kafka: node.kafkaBootstrap, http: http && `${http.host}:${http.port}`, dataDir: node.dataDirectory, startMs: Math.round(elapsedMs) })}\n`,
     );
   }
-  const at = node.bootstrap.join(",");
+  const bootstrap = node.bootstrap.join(",");
   await terminal.write(
     [
       `Ottla ${version}: node ${node.nodeId} is ready after ${(elapsedMs / 1000).toFixed(2)} s`,
-      `  clients    ${at}`,
+      `  clients    ${bootstrap}`,
       `  Kafka's    ${node.kafkaBootstrap.join(",")} (bootstrap.servers${kafkaSecurity(config)})`,
       ...(http ? [`  health     ${scheme}://${http.host}:${http.port}/healthz  /readyz  /metrics`] : []),
       ...(http && httpApiScope(loaded) !== "false"
@@ -113,7 +119,7 @@ async function announce(
         : []),
       `  data       ${node.dataDirectory}`,
       "",
-      ...nextSteps(at, config, environment),
+      ...nextSteps(bootstrap, config, environment),
       "",
       "Ctrl-C stops the node; acknowledged records are kept.",
       "",
@@ -143,9 +149,9 @@ function majorOf(version: string): number {
 }
 
 /** The commands to try after a node has started. If the node requires a login, the lines say which variables to set instead.
- * @param at an address for clients
+ * @param bootstrap an address for clients
  * @param environment the variables with which commands reach the node, if they are known */
-export function nextSteps(at: string, config: NodeConfig, environment: Readonly<Record<string, string>>): string[] {
+export function nextSteps(bootstrap: string, config: NodeConfig, environment: Readonly<Record<string, string>>): string[] {
   const flags = Object.keys(environment).length > 0 ? "" : flagsFor(config);
   if (flags === null)
     return [
@@ -155,9 +161,9 @@ export function nextSteps(at: string, config: NodeConfig, environment: Readonly<
         : []),
       `  ${setVariable("OTTLA_USER", "NAME")}`,
       `  ${setVariable("OTTLA_PASSWORD_FILE", "FILE")}`,
-      ...(at === "127.0.0.1:9093" ? [] : [`  ${setVariable("OTTLA_BOOTSTRAP", at)}`]),
+      ...(bootstrap === DEFAULT_BOOTSTRAP ? [] : [`  ${setVariable("OTTLA_BOOTSTRAP", bootstrap)}`]),
     ];
-  const options = `${at === "127.0.0.1:9093" ? "" : ` -b ${at}`}${flags}`;
+  const options = `${bootstrap === DEFAULT_BOOTSTRAP ? "" : ` -b ${bootstrap}`}${flags}`;
   return [
     "Next, in another terminal:",
     ...Object.entries(environment).map(([name, value]) => `  ${setVariable(name, value)}`),

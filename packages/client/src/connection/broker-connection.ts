@@ -10,10 +10,12 @@ import { closesAtOnce, unreachableReason, unusableAddress, tlsRequiredError } fr
 /** More than any broker sends: the largest batch (64 MiB) and the fields around it. */
 const MAX_FRAME_BYTES = 68 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 3_000;
-/** The first retry comes at once, because most often a process has just been restarted. */
-const RECONNECT = { firstMs: 20, maxMs: 500 };
+/** The backoff from the second retry on. The first retry comes at once, because most often a process has just been restarted. */
+const RECONNECT_BACKOFF = { firstMs: 20, maxMs: 500 };
 /** A broker that takes longer to accept a connection is suspected to be down. */
 const DIAL_SUSPECT_MS = 500;
+/** The `sent` argument of a {@link ConnectionError} whose request has not reached the broker. */
+const NOT_SENT = false;
 /** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */
 const NO_KEYS = {};
 
@@ -92,7 +94,8 @@ export class BrokerConnection {
     return (this.#overdueMs ?? 0) > 0;
   }
 
-  /** By how much the broker's silence exceeds `suspectAfterMs` of a pending request. Negative if it does not yet; null without pending requests. */
+  /** Each request says how long the broker may be silent before it is suspected to be down. This is the most by which a pending request has exceeded
+   * that time: negative if none has yet, null without pending requests. */
   get #overdueMs(): number | null {
     const nowMs = this.#options.host.clock.monotonicMs();
     const overdue = [this.produce, this.fetch, this.call].flatMap((stream) => stream.overdueMs(nowMs, this.heardMs) ?? []);
@@ -100,7 +103,7 @@ export class BrokerConnection {
   }
 
   close(): void {
-    this.#closing.abort(new ConnectionError(this.label, false, `The connection to ${this.label} was closed by this client`));
+    this.#closing.abort(new ConnectionError(this.label, NOT_SENT, `The connection to ${this.label} was closed by this client`));
     for (const stream of [this.produce, this.fetch, this.call]) stream.close();
   }
 
@@ -151,7 +154,7 @@ export class BrokerConnection {
       const wrongClusterMessage = this.#options.checkCluster(session.attributes["ottla-cluster-id"] ?? "", this.label);
       if (wrongClusterMessage === null) return session;
       session.close();
-      throw this.#recordFailure(new ConnectionError(this.label, false, wrongClusterMessage, { error: "INCONSISTENT_CLUSTER_ID" }));
+      throw this.#recordFailure(new ConnectionError(this.label, NOT_SENT, wrongClusterMessage, { error: "INCONSISTENT_CLUSTER_ID" }));
     } catch (cause) {
       throw cause instanceof ConnectionError ? cause : this.#recordFailure(await this.#failureOf(cause, service, limit.signal));
     } finally {
@@ -162,12 +165,13 @@ export class BrokerConnection {
 
   async #failureOf(cause: unknown, service: string, signal: AbortSignal): Promise<ConnectionError> {
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
+    // Set if retrying at this address does not help, for example because the login was refused.
     let unusable = cause instanceof NetworkError ? unusableAddress(this.label, this.#options.security.who, cause) : null;
     if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(service, signal)))
       unusable = tlsRequiredError(this.label);
-    if (unusable !== null) return new ConnectionError(this.label, false, unusable.message, { error: unusable.error, reason, cause });
+    if (unusable !== null) return new ConnectionError(this.label, NOT_SENT, unusable.message, { error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(formatAddress(this.address), cause) : messageOf(cause);
-    return new ConnectionError(this.label, false, `Cannot connect to ${this.label}: ${why}`, { reason, cause });
+    return new ConnectionError(this.label, NOT_SENT, `Cannot connect to ${this.label}: ${why}`, { reason, cause });
   }
 
   /** Whether an address that closes plain connections speaks TLS. A certificate that is not trusted proves that too. */
@@ -198,6 +202,6 @@ export class BrokerConnection {
   #startBackoff(): void {
     const { clock, random } = this.#options.host;
     this.#failures++;
-    this.#readyMs = clock.monotonicMs() + (this.#failures === 1 ? 0 : backoffMs(random, this.#failures - 1, RECONNECT));
+    this.#readyMs = clock.monotonicMs() + (this.#failures === 1 ? 0 : backoffMs(random, this.#failures - 1, RECONNECT_BACKOFF));
   }
 }

@@ -134,6 +134,7 @@ export class Commits {
     throw new ProtocolError(isStuck ? "INVALID_TXN_STATE" : "UNSTABLE_OFFSET_COMMIT", `${why}; ${advice}`);
   }
 
+  /** Sends an OffsetFetch request for the partitions. */
   async #fetch(partitions: readonly Partition[], limits: CallLimits): Promise<Map<Partition, pb.FetchedOffset>> {
     const answer = await this.#cluster.call(
       "fetchOffsets",
@@ -152,7 +153,7 @@ export class Commits {
     return found;
   }
 
-  /** Calls `run` every `intervalMs` until {@link stopTimer}. `run` must not reject. */
+  /** The timer of automatic commits: calls `run` every `intervalMs` until {@link stopTimer}. `run` must not reject. */
   startTimer(intervalMs: number, run: () => Promise<void>): void {
     this.#timer = this.#cluster.host.clock.after(
       intervalMs,

@@ -9,7 +9,7 @@ import type { Outgoing } from "./outgoing.ts";
 import type { SendCall } from "./send-call.ts";
 import type { ProducerSettings } from "./settings.ts";
 
-/** Shared by all producers of the process. */
+/** The memory for batches, shared by all producers of the process. */
 const memory = new BatchMemory();
 /** A new batch starts with as much memory as the previous batch needed, but no more than this: there may be thousands of partitions. */
 const MAX_EXPECTED_BYTES = 32 << 10;
@@ -47,7 +47,8 @@ export class RecordAccumulator {
     return this.bufferedBytes === 0 || this.bufferedBytes + bytes <= this.#maxBufferedBytes;
   }
 
-  /** Adds the next record of a `send` or `sendAll` call. A full batch is sealed: it accepts no more records and is ready to be sent. */
+  /** Adds the next record of a `send` or `sendAll` call. A full batch is sealed: it accepts no more records and is ready to be sent.
+   * @param outgoing the record; `call.next` is its index among the records of the call */
   append(queue: PartitionQueue, outgoing: Outgoing, call: SendCall): void {
     const maxBytes = Math.min(this.#batchBytes, queue.topic.maxBatchBytes) - BATCH_HEADER_BYTES;
     if (queue.open?.canAdd(outgoing, maxBytes) === false) this.#seal(queue);

@@ -16,6 +16,7 @@ export function deleteAcls(context: Context, { filters, force, validateOnly }: p
       "INVALID_REQUEST",
       `A request may have at most ${MAX_SCANNING_FILTERS} filters that can match several ACLs; split the request, or specify each ACL exactly`,
     );
+  // Unless `force` is set, `write` refuses a change after which no principal could alter ACLs any more.
   const write = writerWithoutLockout(context, force);
   return {
     results: filters.map((filter) => {

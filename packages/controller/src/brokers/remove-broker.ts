@@ -3,7 +3,7 @@ import { writeEvent } from "../cluster/events.ts";
 import type { Context } from "../commands/context.ts";
 import { forgetReplicas } from "../topics/delete-topics.ts";
 
-/** Removes a broker from the cluster.
+/** Removes a broker from the cluster, by writing records to `draft`, the log entry that the controller is building.
  * @throws ProtocolError BROKER_ID_NOT_REGISTERED, INVALID_REQUEST while it runs or holds replicas */
 export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall): pb.RemoveBrokerAnswer {
   const { brokers, partitions, deletedTopics, replies } = draft.state;
@@ -29,6 +29,7 @@ export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall
   return {};
 }
 
+/** @param action the verb for the message, such as "remove" */
 export function unknownBroker(nodeId: number | string, action: string): ProtocolError {
   return new ProtocolError(
     "BROKER_ID_NOT_REGISTERED",

@@ -16,11 +16,12 @@ export interface Header {
   readonly appliedTerm: number;
   /** A hash of all facts, with which the loaded state is verified. */
   readonly digest: Uint8Array;
-  /** Whether the checkpoint came from the leader. The log may then end before it and restarts after it. */
+  /** Whether the checkpoint came from the leader. If so, the local log may end before `appliedIndex`; it then restarts after that index. */
   readonly installed: boolean;
 }
 
-/** Another version of Ottla wrote the checkpoint. That is not corruption, so the controller must not fall back to an older checkpoint. */
+/** Another version of Ottla wrote the checkpoint. That is not corruption, so the controller must not fall back to an older checkpoint.
+ * In the messages, "it" is the checkpoint, which the caller names. */
 export class OtherFormatError extends Error {
   override readonly name = "OtherFormatError";
 

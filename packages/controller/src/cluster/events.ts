@@ -4,18 +4,18 @@ import type { Draft } from "../state/draft.ts";
 import type { Context } from "../commands/context.ts";
 
 type EventKind =
-  | "controller"
-  | "draining"
-  | "elected"
+  | "controller" // another node leads the controllers
+  | "draining" // replicas are moved off a broker
+  | "elected" // the leader of a partition has changed
   | "feature"
   | "fenced"
-  | "founded"
+  | "founded" // the cluster was created
   | "isr"
   | "reassigned"
   | "registered"
   | "removed"
   | "shutdown"
-  | "space"
+  | "space" // a broker's disk is low on space, or has space again
   | "truncated"
   | "unclean"
   | "unfenced"
@@ -33,7 +33,8 @@ const MAX_PER_PARTITION_EVENTS = 10;
 /** How many partitions a summary event lists by name. */
 const MAX_NAMED = 5;
 
-/** Appends an event to the cluster's event history, which `ottla cluster events` shows. */
+/** Appends an event to the cluster's event history, which `ottla cluster events` shows.
+ * @param draft the log entry that the leading controller is building */
 export function writeEvent(draft: Draft, kind: EventKind, about: About, text: string): void {
   draft.write({
     case: "event",

@@ -3,7 +3,7 @@ import { isClusterRecord, type Change } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
-/** A position in a draft that {@link Draft.rollBack} returns to. */
+/** A savepoint in a draft that {@link Draft.rollBack} returns to. `records` and `changes` are the lengths of those lists. */
 export interface Mark {
   readonly records: number;
   readonly changes: number;
@@ -21,10 +21,14 @@ export class Draft {
   /** The leader's wall clock. */
   readonly decidedAtMs: number;
   readonly records: pb.MetadataRecord[] = [];
+  /** What the records have changed in the state, so that it can be undone. */
   readonly changes: Change[] = [];
+  /** The hash of the state before this entry. The other controllers compare it with that of their own state. */
   readonly digestBefore: Uint8Array;
   #bytes = 0;
+  /** Whether the draft has cluster records: those that brokers replay too, and not only the controllers. */
   #holdsClusterRecords = false;
+  /** The index of the last earlier entry with cluster records. */
   readonly #lastClusterIndex: number;
 
   constructor(state: State, random: Random, index: number, decidedAtMs: number, lastClusterIndex: number) {
@@ -46,10 +50,12 @@ export class Draft {
     return this.#holdsClusterRecords ? this.index : this.#lastClusterIndex;
   }
 
+  /** Adds a record to the entry, and applies it to the state. */
   write(record: pb.MetadataRecord["record"]): void {
     const written = { record };
     this.records.push(written);
-    this.#bytes += RECORD_OVERHEAD_BYTES + this.state.replay(written, this.changes);
+    const recordBytes = this.state.replay(written, this.changes);
+    this.#bytes += RECORD_OVERHEAD_BYTES + recordBytes;
     if (isClusterRecord(record)) this.#holdsClusterRecords = true;
   }
 

@@ -25,13 +25,13 @@ export async function collectLatestOffsets(
   latest: LatestOffsets,
   { producers, codecs, pace }: { readonly producers: Producers; readonly codecs: Codecs; readonly pace: Pace },
 ): Promise<number | null> {
-  for (let counted = source.position; ;) {
+  for (let countedPosition = source.position; ;) {
     const next = source.next();
     const batch = next instanceof Promise ? await next : next;
     if (batch === null) return null;
-    if (source.position - counted >= PACE_EVERY_BYTES) {
-      await pace.countBytes(source.position - counted);
-      counted = source.position;
+    if (source.position - countedPosition >= PACE_EVERY_BYTES) {
+      await pace.countBytes(source.position - countedPosition);
+      countedPosition = source.position;
     }
     const { header } = batch;
     if (header.isControl || header.recordCount === 0 || (header.isTransactional && producers.isAborted(header))) continue;
@@ -54,8 +54,10 @@ async function addBatchKeys(
   const supersede = (offset: number): void => superseded.add(offset);
   for (;;) {
     const isLast = gatherKeys(scanner, keys, map);
+    // Inserts the queued keys, and calls `supersede` with each offset that a later record of the same key replaces.
     if (!map.storeGathered(supersede)) return false;
     if (isLast) return true;
+    // Yield to the event loop from time to time.
     if (pace.isDue) await pace.pause();
   }
 }

@@ -27,6 +27,7 @@ export class Incarnations {
   }
 
   /** Saves a new start durably.
+   * @param space releases reserved disk space if the disk is full
    * @returns the earlier starts; empty if none are known
    * @throws NewerFormatError */
   async begin(incarnation: Uuid, space: Pick<FreeSpace, "withReserve">): Promise<readonly Uuid[]> {

@@ -15,10 +15,11 @@ export function checkPrincipalRules({ config, entries }: LoadedConfig, isNew: bo
   const problems: ConfigProblem[] = [];
   for (const [name, rules = []] of rulesBySetting) {
     for (const rule of rules) {
-      const pattern = patternOf(rule);
-      if (!("problem" in pattern)) continue;
+      const compiled = patternOf(rule);
+      if (!("problem" in compiled)) continue;
       const { value = "", where = "" } = entries.get(name) ?? {};
-      const text = `has the pattern ${rule.pattern}, which ${pattern.problem}`;
+      // The text continues a sentence that begins with the name and value of the setting.
+      const text = `has the pattern ${rule.pattern}, which ${compiled.problem}`;
       if (isNew || !wasAcceptedBefore(rule)) problems.push({ name, value, source: where, text });
       else logger.error({}, `${name}=${value} (${where}) ${text}. Clients are refused unless an earlier rule matches their certificate`);
     }

@@ -14,15 +14,20 @@ import { type Place, Sharer } from "./sharer.ts";
 import { Table, TABLE } from "./table.ts";
 import { Worker } from "./worker.ts";
 
+/** What the simulated client programs of one run need. */
 export interface ProgramsContext {
   readonly cluster: Cluster;
   readonly random: SeededRandom;
+  /** Records every request and its result, for the checks at the end of the run. */
   readonly recorder: Recorder;
   readonly trace: Trace;
   readonly topic: string;
   readonly scenario: Scenario;
+  /** The safety checks. They identify the log of a partition by topic id and partition; `logOf` finds that key for a name such as `orders-2`. */
   readonly invariants: Invariants;
+  /** Measures how soon the cluster works again after a fault. */
   readonly liveness: Liveness;
+  /** Ends all faults, and checks that the cluster recovers in time. */
   readonly healing: Healing;
 }
 
@@ -49,7 +54,9 @@ export function programsOf({ cluster, random, invariants, liveness, healing, ...
           invariants.acknowledged(log, offset);
           liveness.sendAcknowledged(log, invokedMs);
         },
+        // `decisions` is the metadata that the controllers have committed.
         epochOf: (partition) => invariants.decisions.partitions.get(logOf(partition))?.record.leaderEpoch ?? -1,
+        // The index of the entry in the controllers' log that last set this config value, given as `name=value`.
         indexOf: (setting) => invariants.decisions.changes.get(setting),
         onRead: (partition, offset) => {
           const log = logOf(partition);
@@ -91,6 +98,7 @@ export function workersOf({ cluster, random, trace, topic, scenario, invariants 
       bootstrap: cluster.bootstrap,
       random: new SeededRandom(random.below(2 ** 32)),
       rack: rackFor(scenario, at),
+      // Called when the worker gets records of a partition.
       onGiven(clientId, partition, fromOffset, untilOffset) {
         invariants.delivered(invariants.logOf(`${topic}-${partition}`), untilOffset - 1);
         const mayHaveGaps = scenario.acknowledgesUnsynced || scenario.damage !== null || invariants.losses.length > 0;
@@ -116,11 +124,15 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
       bootstrap: cluster.bootstrap,
       random: new SeededRandom(random.below(2 ** 32)),
       keepsOrder: scenario.sharersKeepOrder,
+      // Called when the member begins to process a record of the jobs topic. `place` is its topic, partition and offset.
       onJob(place, key, value) {
+        // Only jobs of aborted transactions have this value, so no member may get one.
         if (value === ABORTED) invariants.abortedRecordAcquired(logOf(place), place.offset);
         if (scenario.sharersKeepOrder) invariants.begunInOrder(logOf(place), place.offset, key);
       },
+      // The member has processed the record.
       onWorked: (place) => invariants.decisions.shared.worked(logOf(place), place.offset),
+      // The broker has confirmed the member's acknowledgement.
       onAnswered: (place) => invariants.shareAcknowledgementConfirmed(logOf(place), place.offset),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });

@@ -13,7 +13,8 @@ export interface WindowOptions {
 }
 
 export interface TimeWindowOptions extends WindowOptions {
-  /** How long results are kept for queries after their window has closed. One day by default. Joined tables with `emit: "on-close"` also wait this long for each other. */
+  /** How long results are kept for queries after their window has closed. One day by default.
+   * Joined tables with `emit: "on-close"` also wait this long for each other. */
   readonly retention?: Duration;
 }
 

@@ -13,7 +13,7 @@ const CLEAR_BATCH_SIZE = 1_000;
 /** The key under which the name of the process is stored. */
 const NAME_KEY = Buffer.from("@name");
 /** A restored partition gets a separate file for its large values if its changelog's end offset is at least this. */
-const SEPARATE_FILE_RECORDS = 1_000;
+const MIN_END_OFFSET_FOR_VALUE_FILE = 1_000;
 /** Size from which a write is split into several batches. */
 const BATCH_BYTES = 1 << 20;
 /** While a partition is being restored, its file is synced each time it has grown by this much, which bounds the work that a crash loses. */
@@ -100,6 +100,7 @@ export class LevelState implements State {
     return this.#name;
   }
 
+  /** Stores a new name for the process. The directory keeps its name. */
   async rename(name: string): Promise<void> {
     await this.#batch([{ type: "put", key: NAME_KEY, value: Buffer.from(name) }]);
     this.#name = name;
@@ -139,22 +140,25 @@ export class LevelState implements State {
     return this.#positions.get(idOf(part)) ?? null;
   }
 
+  /** Prepares the restore of an empty partition, from `position` up to the changelog offset `until`. The entries come later, through {@link write}. */
   async restoreFrom(part: StorePartition, position: Position, until: number): Promise<void> {
     const id = idOf(part);
-    if (until >= SEPARATE_FILE_RECORDS)
+    if (until >= MIN_END_OFFSET_FOR_VALUE_FILE)
       this.#valueFiles.set(id, await this.#explainFailure(RestoredValues.create(this.#host, this.#directory.path, until)));
     await this.#explainFailure(this.#batch([this.#positionWrite(id, position)]));
     this.#positions.set(id, position);
   }
 
+  /** Writes the entries of store partitions, each with the changelog position that they reach. */
   async write(parts: readonly StorePartitionWrites[]): Promise<void> {
     const operations: StoreOperation[] = [];
     const written: Promise<void>[] = [];
     for (const { writes, position, ...part } of parts) {
       const id = idOf(part);
-      const restored = this.#valueFileWhileRestoring(id);
+      const valueFile = this.#valueFileWhileRestoring(id);
       const prefix = prefixOf(part);
-      const added = restored?.add(writes);
+      // Large values go to the file. For each write, `added.stored` has what LevelDB gets: the value, or a pointer into the file.
+      const added = valueFile?.add(writes);
       if (added !== undefined) written.push(added.written);
       let at = 0;
       for (const { key, value } of writes) {
@@ -163,42 +167,42 @@ export class LevelState implements State {
         else operations.push({ type: "put", key: keyIn(prefix, key), value: stored });
       }
       // While the file of large values has unsynced data, the position is not stored here: `#syncIfDue` stores it after the sync.
-      if (restored?.isSynced !== false) operations.push(this.#positionWrite(id, position));
+      if (valueFile?.isSynced !== false) operations.push(this.#positionWrite(id, position));
     }
     await this.#explainFailure(Promise.all([...splitIntoBatches(operations).map((batch) => this.#batch(batch)), ...written]));
     for (const { position, ...part } of parts) {
       const id = idOf(part);
-      const restored = this.#valueFileWhileRestoring(id);
+      const valueFile = this.#valueFileWhileRestoring(id);
       this.#positions.set(id, position);
-      if (restored !== undefined) await this.#syncIfDue(id, restored, position);
+      if (valueFile !== undefined) await this.#syncIfDue(id, valueFile, position);
     }
   }
 
   /** Syncs the file of a partition that is being restored, once it has grown enough or is complete. The partition's position is stored only after that. */
-  async #syncIfDue(id: string, restored: RestoredValues, position: Position): Promise<void> {
-    const isComplete = position.offset >= restored.until;
+  async #syncIfDue(id: string, valueFile: RestoredValues, position: Position): Promise<void> {
+    const isComplete = position.offset >= valueFile.until;
     // The restored partition has no large values, so its file is not needed.
-    if (isComplete && restored.isEmpty) {
+    if (isComplete && valueFile.isEmpty) {
       this.#valueFiles.delete(id);
       await this.#explainFailure(this.#batch([this.#positionWrite(id, position)]));
-      await this.#removeValueFile(restored);
+      await this.#removeValueFile(valueFile);
     }
-    if (restored.isSynced || (restored.bytesSinceSync < SYNC_EVERY_BYTES && !isComplete)) return;
-    await restored.positionSaved;
-    restored.positionSaved = this.#explainFailure(restored.sync().then(() => this.#batch([this.#positionWrite(id, position)])));
-    if (isComplete) await restored.positionSaved;
-    else restored.positionSaved.catch(() => {}); // the next sync awaits `positionSaved` and throws the error
+    if (valueFile.isSynced || (valueFile.bytesSinceSync < SYNC_EVERY_BYTES && !isComplete)) return;
+    await valueFile.positionSaved;
+    valueFile.positionSaved = this.#explainFailure(valueFile.sync().then(() => this.#batch([this.#positionWrite(id, position)])));
+    if (isComplete) await valueFile.positionSaved;
+    else valueFile.positionSaved.catch(() => {}); // the next sync awaits `positionSaved` and throws the error
   }
 
   async clear(part: StorePartition): Promise<void> {
     const prefix = prefixOf(part);
-    const restored = this.#valueFiles.get(idOf(part));
+    const valueFile = this.#valueFiles.get(idOf(part));
     this.#valueFiles.delete(idOf(part));
     // A sync in the background would store the former position again, after the one below.
-    await restored?.positionSaved.catch(() => {});
+    await valueFile?.positionSaved.catch(() => {});
     // If the process dies before all entries are deleted, the next one finds this position and clears the partition again.
     await this.write([{ ...part, writes: [], position: UNUSABLE }]);
-    if (restored !== undefined) await this.#removeValueFile(restored);
+    if (valueFile !== undefined) await this.#removeValueFile(valueFile);
     let old: StoreOperation[] = [];
     for await (const [key] of this.#directory.store.scan({ from: prefix, until: endOf(prefix) })) {
       old.push({ type: "delete", key });
@@ -214,19 +218,20 @@ export class LevelState implements State {
   async rebuild(): Promise<void> {
     const { path: directory, store } = this.#directory;
     await this.#lastWrite;
-    for (const restored of this.#valueFiles.values()) await restored.close();
+    for (const valueFile of this.#valueFiles.values()) await valueFile.close();
     this.#valueFiles.clear();
     this.#positions.clear();
     await store.close();
     await this.#host.stores.remove(directory);
     this.#directory = { ...this.#directory, store: await this.#host.stores.openCache(directory) };
+    // Batch numbers start here, so that the number of the oldest marker, which `#batch` deletes, is never negative.
     this.#nextBatch = RETAINED_BATCH_MARKERS;
     this.#damaged = this.#newDamagePromise();
     await this.rename(this.#name);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const restored of this.#valueFiles.values()) await restored.close();
+    for (const valueFile of this.#valueFiles.values()) await valueFile.close();
     await this.#directory.store.close();
     await this.#directory.release();
   }
@@ -250,9 +255,9 @@ export class LevelState implements State {
     return damage;
   }
 
-  async #removeValueFile(restored: RestoredValues): Promise<void> {
-    await restored.close();
-    await this.#host.disk.remove(restored.path);
+  async #removeValueFile(valueFile: RestoredValues): Promise<void> {
+    await valueFile.close();
+    await this.#host.disk.remove(valueFile.path);
   }
 
   /** Loads the positions and opens the files of large values. Deletes files that no position refers to. */
@@ -275,15 +280,16 @@ export class LevelState implements State {
 
   /** The file of large values, if the partition is still being restored. */
   #valueFileWhileRestoring(id: string): RestoredValues | undefined {
-    const restored = this.#valueFiles.get(id);
-    return restored !== undefined && (this.#positions.get(id)?.offset ?? 0) < restored.until ? restored : undefined;
+    const valueFile = this.#valueFiles.get(id);
+    return valueFile !== undefined && (this.#positions.get(id)?.offset ?? 0) < valueFile.until ? valueFile : undefined;
   }
 
+  /** The operation that stores the position of a partition, as a {@link StoredPosition}. */
   #positionWrite(id: string, position: Position): StoreOperation {
-    const restored = this.#valueFiles.get(id);
-    const part = restored && { file: restored.description, position };
+    const valueFile = this.#valueFiles.get(id);
+    const withFile = valueFile && { file: valueFile.description, position };
     const stored: StoredPosition =
-      part === undefined ? position : { ...UNUSABLE, [restored?.hasChecksums === true ? "checked" : "restored"]: part };
+      withFile === undefined ? position : { ...UNUSABLE, [valueFile?.hasChecksums === true ? "checked" : "restored"]: withFile };
     return { type: "put", key: Buffer.from(POSITION_PREFIX + id), value: Buffer.from(JSON.stringify(stored)) };
   }
 

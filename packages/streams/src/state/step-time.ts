@@ -1,12 +1,12 @@
 import { json, string } from "@ottla/client";
 import type { Store, StoreDefinition } from "./store.ts";
 
-/** Defines the store for the stream time of a step. */
+/** Defines the store for the stream time of a step (a processor node in Kafka Streams). */
 export function streamTimeStore(step: string): StoreDefinition<number, string> {
   return { name: `${step}-times`, meaning: STREAM_TIME_MEANING, key: string(), value: json() };
 }
 
-/** The {@link StoreDefinition.meaning} by which stores of stream time are recognized. */
+/** The description of a store's values ({@link StoreDefinition.meaning}) by which stores of stream time are recognized. */
 export const STREAM_TIME_MEANING = "times";
 
 /** The store keys of the stream time, and of the latest record timestamp, which is stored only while it is ahead of the stream time. */
@@ -31,7 +31,7 @@ export class StepTime {
   readonly #settledMs: (latestMs: number) => number;
   readonly #readsOnlyInternalTopics: boolean;
 
-  /** @param settledMs the stream time at which all results of records up to `latestMs` have been emitted
+  /** @param settledMs returns the stream time at which all results of records up to `latestMs` have been emitted
    * @param readsOnlyInternalTopics if true, other processes report the time up to which the input topics are complete, so stream time
    * can advance without further records, until the last results have been emitted */
   constructor(
@@ -67,7 +67,7 @@ export class StepTime {
     this.#advance();
   }
 
-  /** Limits stream time to `ms`: the input is complete up to that time, and records with later timestamps may still arrive. */
+  /** Lets stream time advance up to `ms`, but not beyond: the input is complete only up to that time. */
   holdAt(ms: number): void {
     this.#limitMs = ms;
     this.#advance();

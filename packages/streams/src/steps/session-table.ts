@@ -30,10 +30,12 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
   const { gapMs, onClose } = windows;
   const store: StoreDefinition<readonly Session[], K> = {
     name,
+    // This description is stored, to detect a changed program. "Told" means that results are emitted.
     meaning: `${kind} in sessions with gaps of ${gapMs} ms${onClose ? ", told when they end" : ""}`,
     key: keys,
     value: json(),
   };
+  // Used only with `onClose`: an index of the sessions by the time of their last record.
   const ends: StoreDefinition<number, Windowed<K>> = {
     name: `${name}-ends`,
     meaning: "ends of sessions",
@@ -41,20 +43,23 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     value: json(),
   };
   const times = streamTimeStore(name);
-  const stored = { ...options, values: withNonFiniteNumbers(values) };
-  const read = ({ result }: Session): A => stored.values.decode(bytesOf(result));
+  const workerOptions = { ...options, values: withNonFiniteNumbers(values) };
+  // Decodes the result of a session.
+  const read = ({ result }: Session): A => workerOptions.values.decode(bytesOf(result));
 
   const step = new Step({
     kind,
     inputs: [input],
     stores: onClose ? [store, ends, times] : [store, times],
     open(context) {
+      // The step's stream time, which calls `expire` whenever it has advanced.
       const time = context.openTime(times, () => work.expire(), {
         pendingMs: () => work.pendingMs,
+        // The stream time at which all results of records up to `latestMs` have been emitted.
         settledMs: (latestMs) => (onClose ? latestMs + gapMs + windows.graceMs + 1 : latestMs),
       });
       const work: SessionWorker<A, V, K> = new SessionWorker(
-        stored,
+        workerOptions,
         context,
         context.store(store),
         onClose ? context.store(ends) : null,
@@ -64,10 +69,10 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     },
   });
   const lookup = (stores: Stores) => {
-    const kept = stores.store(store);
+    const sessionsByKey = stores.store(store);
     return {
       get({ key, start, end }: Windowed<K>): A | null {
-        const found = kept.get(key)?.find((session) => session.start === start && session.end === end);
+        const found = sessionsByKey.get(key)?.find((session) => session.start === start && session.end === end);
         return found === undefined ? null : read(found);
       },
     };
@@ -103,28 +108,30 @@ class SessionWorker<A, V, K> implements Worker {
   /** With `onClose`, the sessions whose results are still to be emitted, by the time of their last record; null if every change is emitted at once. */
   readonly #unemitted: Store<number, Windowed<K>> | null;
   readonly #time: StepTime;
+  /** Deletes the closed sessions of the next few keys of the store. */
   readonly #sweep: () => Promise<void>;
 
   constructor(
     options: SessionTableOptions<A, V, K>,
     context: StepContext,
-    kept: Store<readonly Session[], K>,
+    sessionsByKey: Store<readonly Session[], K>,
     unemitted: Store<number, Windowed<K>> | null,
     time: StepTime,
   ) {
     this.#options = options;
     this.#context = context;
-    this.#sessions = kept;
+    this.#sessions = sessionsByKey;
     this.#unemitted = unemitted;
     this.#time = time;
-    this.#sweep = sweeper(kept, (sessions) => {
+    this.#sweep = sweeper(sessionsByKey, (sessions) => {
       const current = sessions.filter((session) => !this.#isClosed(session));
       return current.length === 0 ? null : current.length === sessions.length ? sessions : current;
     });
   }
 
+  /** Adds a record to the sessions of its key. */
   take(record: StreamRecord<V, K>): void {
-    const { next, merge, values, windows } = this.#options;
+    const { next: aggregate, merge, values, windows } = this.#options;
     const { key, value, timestamp } = record;
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
     this.#time.observe(timestamp);
@@ -142,7 +149,7 @@ class SessionWorker<A, V, K> implements Worker {
     const mutableResults = this.#context.keepsFormer ? touched.map((session) => this.#read(session)) : results;
     // Add a record that bridges two sessions to the earlier one before merging, so that results such as lists stay in time order.
     const [first, ...later] = mutableResults;
-    const after = [next(first ?? null, record), ...later].reduce(merge);
+    const after = [aggregate(first ?? null, record), ...later].reduce(merge);
     // With `onClose`, closed sessions stay until `expire` has emitted them; otherwise they are deleted here.
     const others = (this.#unemitted === null ? open : all).filter((session) => !touched.includes(session));
     this.#sessions.set(key, [...others, { start, end, result: textOf(values.encode(after)) }]);
@@ -165,17 +172,21 @@ class SessionWorker<A, V, K> implements Worker {
     return this.#unemitted === null ? Infinity : this.#time.now - gapMs - graceMs;
   }
 
+  /** Deletes closed sessions. With `onClose` it also emits their results. */
   async expire(): Promise<void> {
     if (this.#unemitted === null) return await this.#sweep();
     const { gapMs, graceMs } = this.#options.windows;
-    for await (const [at] of this.#unemitted.scan(null, startBytes(Math.max(0, this.#time.now - gapMs - graceMs + 1)))) {
-      this.#unemitted.set(at, null);
-      const sessions = this.#sessions.get(at.key) ?? [];
-      const others = sessions.filter(({ end }) => end !== at.start);
-      this.#sessions.set(at.key, others.length === 0 ? null : others);
-      for (const session of sessions.filter(({ end }) => end === at.start)) {
+    // The keys are sorted by `start`, which here is the end of the session, so this scans the sessions that have closed.
+    const scanEnd = startBytes(Math.max(0, this.#time.now - gapMs - graceMs + 1));
+    for await (const [closed] of this.#unemitted.scan(null, scanEnd)) {
+      this.#unemitted.set(closed, null);
+      const sessions = this.#sessions.get(closed.key) ?? [];
+      const others = sessions.filter(({ end }) => end !== closed.start);
+      this.#sessions.set(closed.key, others.length === 0 ? null : others);
+      for (const session of sessions.filter(({ end }) => end === closed.start)) {
         const record = { timestamp: session.end, headers: [] };
-        this.#context.attempt(() => this.#emit(record, at.key, session, { before: null, after: this.#read(session) }));
+        // If a later step fails, `attempt` undoes the state changes and the output of this emit.
+        this.#context.attempt(() => this.#emit(record, closed.key, session, { before: null, after: this.#read(session) }));
       }
     }
   }

@@ -24,7 +24,9 @@ export interface SharedTimeOptions {
   readonly name: string;
   /** This process's member id in the group. */
   memberId(): string;
+  /** The program's steps, grouped into stages (sub-topologies in Kafka Streams). */
   readonly plan: Plan;
+  /** The topics and partitions of the program in the cluster. */
   readonly layout: Layout;
   /** Whether the program has the option `idleAfter`, with which stream time advances without records. */
   readonly isIdleTimeOn: boolean;
@@ -51,14 +53,17 @@ interface PendingWatermark {
  * stream time to the time in the notes. */
 export class SharedTime implements AsyncDisposable {
   readonly #options: SharedTimeOptions;
+  /** Knows which stages and tasks write the {@link heldTopics}. */
   readonly #writers: Writers;
-  /** null if the program has no {@link heldTopics}, so that no task has to wait. */
+  /** Publishes and reads the notes; null if the program has no {@link heldTopics}, so that no task has to wait. */
   readonly #log: NoteLog | null;
+  /** Sets `isAhead` on tasks, which pauses them, while this process is too many records ahead of the slowest one. */
   readonly #headStart = new HeadStart();
   readonly #watermarks = new WeakMap<Input, PendingWatermark[]>();
   /** The notes of this process's tasks. */
   #ownNotes: ReadonlyMap<RunningTask, TaskNote> = new Map();
   #others: OtherProcesses | null = null;
+  /** Whether `#updateWatermarks` is running. */
   #isUpdating = false;
   /** When end offsets were last requested, and how many batches of notes had been read by then. */
   #lastRequest = { batchesRead: -1, atMs: -Infinity };
@@ -103,9 +108,9 @@ export class SharedTime implements AsyncDisposable {
     const writingTasks = tasks.filter(({ task }) => this.#writers.stages.has(task.stage));
     const { heldTopics } = this;
     const { isIdleTimeOn } = this.#options;
-    const formerMs = ({ task }: RunningTask): number => log.notes.get(this.#writers.nameOf(task))?.timeMs ?? 0;
+    const lastNoteMs = ({ task }: RunningTask): number => log.notes.get(this.#writers.nameOf(task))?.timeMs ?? 0;
     this.#ownNotes = new Map(
-      writingTasks.map((task) => [task, noteOf(task, { heldTopics, isIdleTimeOn, previousNoteMs: formerMs(task) })]),
+      writingTasks.map((task) => [task, noteOf(task, { heldTopics, isIdleTimeOn, previousNoteMs: lastNoteMs(task) })]),
     );
     log.publish(new Map(Array.from(this.#ownNotes, ([{ task }, note]) => [this.#writers.nameOf(task), note])));
     this.advance(tasks);
@@ -131,7 +136,8 @@ export class SharedTime implements AsyncDisposable {
         const watermarks = this.#watermarks.get(input) ?? [];
         for (let [next] = watermarks; next !== undefined && next.offset <= input.position; [next] = watermarks) {
           watermarks.shift();
-          // If the input has moved past this offset, the writers were not done after all, so the end offsets are requested again.
+          // `complete` tells the task that it has all records of this topic up to `untilMs`. But if the watermark says that the writers were done and
+          // the input has moved past its offset, they were not done after all. The end offsets are then requested again (`batchesRead: -1`).
           const isDone = next.isDone && next.offset === input.position;
           if (isDone || !next.isDone) task.complete(name, next.untilMs, isDone);
           else this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
@@ -148,7 +154,7 @@ export class SharedTime implements AsyncDisposable {
     const notes = new Map(log.notes);
     const heldInputs = tasks.flatMap(({ inputs }) => inputs.filter(({ name }) => this.heldTopics.has(name)));
     // For held inputs the high watermark is needed: an open transaction may keep the last stable offset below records that the notes cover.
-    const [ends, offsets] = await Promise.all([
+    const [ends, highWatermarks] = await Promise.all([
       this.#endOffsetsOfReadInputs(notes),
       this.#endOffsets(
         heldInputs.map(({ input }) => input),
@@ -160,23 +166,24 @@ export class SharedTime implements AsyncDisposable {
     for (const { input, name } of heldInputs) {
       const writer = this.#writers.writerOf(name);
       const { isDone, untilMs } = (writer && stageProgress.get(writer)) ?? { isDone: false, untilMs: 0 };
-      const offset = offsets.get(partitionName(input));
+      const offset = highWatermarks.get(partitionName(input));
       if (offset === undefined) continue;
       // Keep the first watermark until its offset is reached. If each new one replaced it, a slow task would never reach any.
       const [first] = this.#watermarks.get(input) ?? [];
       this.#watermarks.set(input, first === undefined ? [{ offset, untilMs, isDone }] : [first, { offset, untilMs, isDone }]);
     }
     // Among the tasks that read no held topic, pause those that are too far ahead of the slowest one.
-    const sources = [...stageProgress].filter(([{ reads }]) => ![...reads.keys()].some((topic) => this.heldTopics.has(topic)));
+    const sourceStages = [...stageProgress].filter(([{ reads }]) => ![...reads.keys()].some((topic) => this.heldTopics.has(topic)));
     this.#headStart.update(
       new Map(
-        [...this.#ownNotes].flatMap(([task, { timeMs }]) => (sources.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [])),
+        [...this.#ownNotes].flatMap(([task, { timeMs }]) => (sourceStages.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [])),
       ),
-      Math.min(...sources.map(([, { isDone, untilMs }]) => (isDone ? Infinity : untilMs))),
+      Math.min(...sourceStages.map(([, { isDone, untilMs }]) => (isDone ? Infinity : untilMs))),
     );
     this.#options.onProgress();
   }
 
+  /** The tasks that cannot run because an input topic was deleted. No task waits for them. */
   get #stopped(): KnownTasks["stopped"] {
     return this.#others?.stopped ?? new Set();
   }

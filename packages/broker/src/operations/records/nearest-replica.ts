@@ -14,6 +14,7 @@ export function nearestReplica(parts: BrokerParts, context: RequestContext, lead
   for (const { nodeId, endOffset } of leader.inSync.followersServing(offset)) {
     const broker = image.brokers.get(nodeId);
     if (broker === undefined || broker.rack !== rack || broker.fenced || broker.shuttingDown || endOffset <= highestEndOffset) continue;
+    // Skip a broker that lacks the listener through which this client is connected.
     if (addressOf(parts, context, broker) === null) continue;
     nearest = nodeId;
     highestEndOffset = endOffset;

@@ -21,11 +21,13 @@ export class CommittedByLeader {
     return Math.min(this.#highWatermark, this.#replica.log.endOffset);
   }
 
+  /** Called when the follower has appended records to its log. */
   appended(bytes: number): void {
     this.#newBytes += bytes;
   }
 
-  /** @param highWatermark the leader's, which may be above this log's end */
+  /** Takes a high watermark from the leader, and wakes the waiting fetches if they may now read further.
+   * @param highWatermark the leader's, which may be above this log's end */
   raiseTo(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
     const { endOffset } = this;

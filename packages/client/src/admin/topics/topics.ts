@@ -38,6 +38,7 @@ export async function createTopics(
 /** Describes topics that the controllers reported as existing. Waits until the broker knows them too. */
 async function existingTopics(cluster: Cluster, names: readonly string[], limits: CallLimits): Promise<CreatedTopic[]> {
   const wanted = names.map((topic) => ({ topic, partition: null }));
+  // "describe" is the verb for error messages. With `partition: null` only the topic must exist.
   return await withTopics(cluster, "describe", wanted, limits, async (topics) =>
     [...topics.values()].map(({ name, id, partitions }) => ({
       name,

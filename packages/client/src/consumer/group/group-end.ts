@@ -23,7 +23,9 @@ export class GroupEndDetector {
   readonly #options: GroupEndDetectorOptions;
   /** The end offsets that the group has not committed yet; null before {@link begin}. */
   #pendingEnds: Map<Partition, number> | null = null;
+  /** Functions that end the metadata subscriptions of the topics. */
   #unwatchers: (() => void)[] = [];
+  /** When the remaining offsets were last logged. */
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** The uncommitted offset ranges at the last check, as text. `#remainingSinceMs` is the time at which they last changed. */
   #remaining = "";
@@ -76,6 +78,7 @@ export class GroupEndDetector {
   async #findRemaining(signal: AbortSignal): Promise<string> {
     const { cluster, settings, commits, partitions } = this.#options;
     const pendingEnds = this.#pendingEnds ?? new Map<Partition, number>();
+    // Commit this consumer's own progress first.
     if (settings.autoCommit) await commits.storeProcessed(partitions.all, { signal });
     for (const partition of pendingEnds.keys())
       if (deletedTopicErrors.has(deletedTopicError(cluster, partition.topic.name, partition.topic.id)?.error))
@@ -84,6 +87,7 @@ export class GroupEndDetector {
     const committedOffsets = await commits.load([...pendingEnds.keys()], { signal });
     for (const [partition, offset] of committedOffsets) if (offset >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
     // No member commits the end offset if no record is left before it: the partition may be empty, or end with aborted records and transaction markers.
+    // So ask for the first readable record at or after `atOffset`; a negative answer means that there is none.
     // Brokers of older versions ignore `atOffset` and answer where the partition starts.
     const requests = [...pendingEnds.keys()].map((partition) => ({
       partition,
@@ -93,8 +97,8 @@ export class GroupEndDetector {
     for (const [partition, next] of await offsetsAt(cluster, requests, settings.isolation, signal))
       if (next < 0 || next >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
     // With autoCommit: false the program may commit its own partitions only after the last record, so they do not count as remaining.
-    const own = settings.autoCommit ? [] : partitions.all.filter(({ finished }) => finished).map(({ label }) => label);
-    const remaining = [...pendingEnds].filter(([{ label }]) => !own.includes(label));
+    const ownFinished = settings.autoCommit ? [] : partitions.all.filter(({ finished }) => finished).map(({ label }) => label);
+    const remaining = [...pendingEnds].filter(([{ label }]) => !ownFinished.includes(label));
     return remaining
       .map(([partition, end]) => `${partition.label} from offset ${committedOffsets.get(partition) ?? 0} to ${end}`)
       .join(", ");
@@ -112,6 +116,7 @@ export class GroupEndDetector {
 
   async #topicNames(signal: AbortSignal): Promise<readonly string[]> {
     const { cluster, group } = this.#options;
+    // `expression` is the regular expression of a subscription by pattern.
     const { names, expression } = group;
     if (expression === null) return names;
     const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };

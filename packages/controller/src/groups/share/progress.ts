@@ -13,6 +13,7 @@ type ProgressKey = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition
 export function readShareProgress(context: Context, command: pb.ReadShareProgressCommand): pb.ReadShareProgressReply {
   requireLeader(context, command);
   const { shareProgress, groupConfigs } = context.draft.state;
+  // The group has finished the records below `record.end`, except those that `blocks` list. A block covers 1024 offsets.
   const { record, blocks } = shareProgress.get(command) ?? {};
   const configs = Array.from(groupConfigs.of(command.group), ([name, value]) => ({ name, value }));
   return { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs };
@@ -21,15 +22,16 @@ export function readShareProgress(context: Context, command: pb.ReadShareProgres
 /** Stores the progress of share groups, as reported by the partition leaders. */
 export function writeShareProgress(context: Context, { changes }: pb.WriteShareProgressCommand): pb.WriteShareProgressReply {
   requireShareGroupSupport(context);
-  return { outcomes: changes.map((change) => outcomeOf(() => write(context, change))) };
+  return { outcomes: changes.map((change) => outcomeOf(() => writeChange(context, change))) };
 }
 
-function write(context: Context, { progress, blocks }: pb.ShareProgressChange): void {
+function writeChange(context: Context, { progress, blocks }: pb.ShareProgressChange): void {
   if (!progress) throw new ProtocolError("INVALID_REQUEST", "A change of a share group's progress must include the progress record");
   const { draft } = context;
   requireLeader(context, progress);
   const before = draft.state.shareProgress.get(progress)?.record;
-  // The first write after a group was created or reset has the number 1. A higher number at that point belongs to a deleted group of the same name.
+  // `write` is the sequence number of the leader's writes. The first write after a group was created or reset has the number 1.
+  // A higher number at that point belongs to a deleted group of the same name.
   const isForDeletedGroup = (before?.write ?? 0) === 0 && progress.write > 1;
   // `reset` rises each time that an administrator changes the offsets.
   if (progress.reset !== (before?.reset ?? 0) || isForDeletedGroup)
@@ -37,8 +39,9 @@ function write(context: Context, { progress, blocks }: pb.ShareProgressChange): 
       "FENCED_STATE_EPOCH",
       `The offsets of share group "${progress.group}" were changed by an administrator: the leader must read them again`,
     );
-  // A write that has timed out at the broker may still arrive, after newer ones.
+  // Ignore a write that has timed out at the broker and arrives after newer ones.
   if (before && before.leaderEpoch === progress.leaderEpoch && before.write >= progress.write) return;
+  // `draft` is the entry of the controllers' log that is being built.
   draft.write({ case: "shareProgress", value: progress });
   const { group, topicId, partition } = progress;
   for (const block of blocks) draft.write({ case: "shareBlock", value: { ...block, group, topicId, partition } });

@@ -28,6 +28,7 @@ export function nodeCodecs(): Codecs {
   };
 }
 
+/** Loads each codec. `checkSnappy`, `checkLz4` and `checkZstd` throw if the data would expand beyond the limit, before a library allocates the memory. */
 const load: Record<CodecName, () => Promise<Codec>> = {
   gzip: () => Promise.resolve(gzipCodec),
   async snappy() {
@@ -51,6 +52,7 @@ const load: Record<CodecName, () => Promise<Codec>> = {
       },
     };
   },
+  // Newer versions of Node.js have zstd in zlib; older ones need a package.
   zstd: () => (zlibZstd === null ? packagedZstd() : Promise.resolve(builtInZstd(zlibZstd))),
 };
 

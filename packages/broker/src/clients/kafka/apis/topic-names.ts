@@ -15,7 +15,8 @@ export function topicIdOf({ image }: BrokerParts, name: string): Uuid {
 type NamedError = Pick<ProtocolError, "error" | "message">;
 
 /** Translates an error for a client that names topics by name and does not know UNKNOWN_TOPIC_ID. A client without the right to the topic gets the
- * same response whether the topic exists or not. */
+ * same response whether the topic exists or not.
+ * @param needed the ACL rights that the operation needs on the topic */
 export function errorByTopicName(
   parts: BrokerParts,
   context: RequestContext,
@@ -24,8 +25,8 @@ export function errorByTopicName(
   name: string,
 ): NamedError {
   if (error.error !== "UNKNOWN_TOPIC_ID" && error.error !== "TOPIC_AUTHORIZATION_FAILED") return error;
-  const refusal = refusalOf(parts, context, needed, "topic", name);
-  if (refusal !== null || error.error !== "UNKNOWN_TOPIC_ID") return refusal ?? error;
+  const authorizationError = refusalOf(parts, context, needed, "topic", name);
+  if (authorizationError !== null || error.error !== "UNKNOWN_TOPIC_ID") return authorizationError ?? error;
   return {
     error: "UNKNOWN_TOPIC_OR_PARTITION",
     message: `There is no topic "${name}": it was deleted, or this broker does not know it yet; refresh the metadata`,
@@ -49,7 +50,8 @@ export class CurrentLeaders {
     this.#parts = parts;
   }
 
-  /** The current leader, for an error that says that this broker does not lead; undefined for any other error. */
+  /** The current leader, for an error that says that this broker does not lead; undefined for any other error. The leader is remembered for
+   * {@link endpoints}. */
   currentLeader(error: ProtocolError, topicId: Uuid, partition: number): { leaderId: number; leaderEpoch: number } | undefined {
     if (error.error !== "NOT_LEADER_OR_FOLLOWER" && error.error !== "FENCED_LEADER_EPOCH") return undefined;
     const hint = leaderHint(this.#parts, topicId, partition);
@@ -59,7 +61,7 @@ export class CurrentLeaders {
     return { leaderId: hint.nodeId, leaderEpoch: hint.leaderEpoch };
   }
 
-  /** The addresses under which this client reaches the named leaders. */
+  /** The addresses under which this client reaches the leaders that {@link currentLeader} has returned. */
   endpoints(context: RequestContext): Endpoints {
     if (this.#nodeIds === null) return NO_ENDPOINTS;
     return endpointsOf(this.#parts, context, this.#nodeIds).map((endpoint) => ({

@@ -16,6 +16,7 @@ export const describeConfigs = defineApi<kafka.DescribeConfigsRequest, kafka.Des
 
 /** The number of resources described in one turn of the event loop. Each has dozens of settings. */
 const RESOURCES_PER_TURN = 100;
+/** The assumed number of settings of a resource, to estimate the size of a response. */
 const SETTINGS_PER_RESOURCE = 50;
 /** Approximate sizes of the parts of a setting in a response. */
 const SETTING_BYTES = 30;
@@ -25,7 +26,8 @@ const DOCUMENTATION_BYTES = 40;
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeConfigsRequest>): Promise<kafka.DescribeConfigsResponse> {
   const { version, context, body } = request;
   checkItemCount("DescribeConfigs", body.resources);
-  const reservation = request.pending.reserveMemory(answerBytes(body));
+  // A large response waits until the broker has memory for it. A small one needs no reservation (null).
+  const reservation = request.pending.reserveMemory(estimateResponseBytes(body));
   if (reservation !== null) await reservation;
   const responseErrors = new ResponseErrors(broker, kafka.apis.describeConfigs, version);
   const { includeSynonyms, includeDocumentation } = body;
@@ -52,10 +54,9 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeCo
   return { results: await mapInTurns(broker.parts.clock, body.resources, describe, RESOURCES_PER_TURN) };
 }
 
-/** Estimates the size of the response. */
-function answerBytes({ resources, includeSynonyms, includeDocumentation }: kafka.DescribeConfigsRequest): number {
-  const each = SETTING_BYTES + (includeSynonyms ? SYNONYMS_BYTES : 0) + (includeDocumentation ? DOCUMENTATION_BYTES : 0);
-  return resources.reduce((sum, { configurationKeys }) => sum + (configurationKeys?.length || SETTINGS_PER_RESOURCE) * each, 0);
+function estimateResponseBytes({ resources, includeSynonyms, includeDocumentation }: kafka.DescribeConfigsRequest): number {
+  const bytesPerSetting = SETTING_BYTES + (includeSynonyms ? SYNONYMS_BYTES : 0) + (includeDocumentation ? DOCUMENTATION_BYTES : 0);
+  return resources.reduce((sum, { configurationKeys }) => sum + (configurationKeys?.length || SETTINGS_PER_RESOURCE) * bytesPerSetting, 0);
 }
 
 function keyOf({ resourceType, resourceName }: Pick<Resource, "resourceType" | "resourceName">): string {

@@ -5,7 +5,7 @@ import { countedCode } from "../response-errors.ts";
 import { groupContext, groupError, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** From this version on a new member gets an id first, and has to join again with it (KIP-394). */
-const FIRST_WITH_REQUIRED_ID = 4;
+const FIRST_VERSION_REQUIRING_MEMBER_ID = 4;
 /** How much longer than the rebalance timeout a join waits for other members. */
 const GRACE_MS = 10_000;
 
@@ -30,6 +30,7 @@ export const joinGroup = defineApi({
     // Version 0 has no rebalance timeout (-1), so the session timeout takes its place.
     const rebalanceTimeoutMs = body.rebalanceTimeoutMs < 0 ? sessionTimeoutMs : body.rebalanceTimeoutMs;
     if (sessionTimeoutMs < 0) return failed("INVALID_SESSION_TIMEOUT");
+    // The controllers coordinate groups, so the join is relayed to them, with this timeout. `parts` are the broker's components.
     const joinContext = groupContext(parts, context, Math.max(sessionTimeoutMs, rebalanceTimeoutMs) + GRACE_MS);
     try {
       requireNonEmptyGroupId(groupId);
@@ -44,7 +45,8 @@ export const joinGroup = defineApi({
         rebalanceTimeoutMs,
         protocolType,
         protocols: protocols.map(({ name, metadata }) => ({ name, metadata })),
-        knowsRequiredId: version >= FIRST_WITH_REQUIRED_ID,
+        // Whether the client understands MEMBER_ID_REQUIRED.
+        knowsRequiredId: version >= FIRST_VERSION_REQUIRING_MEMBER_ID,
         reason: body.reason ?? "",
       });
       if (joined.idRequired) return failed("MEMBER_ID_REQUIRED", joined.memberId);
