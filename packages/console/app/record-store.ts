@@ -12,7 +12,7 @@ export interface DisplayRecord {
   readonly timestamp: number;
   readonly key: Content;
   readonly headers?: readonly (readonly [string, Content])[];
-  /** The value as it was written: JSON, text, or `{"base64": …}`. Null for a tombstone. */
+  /** The value as it was written: JSON, text, or binary data in base64, as `valueKind` says. Null for a tombstone. */
   readonly value: string | null;
   readonly valueKind: "json" | "text" | "bytes" | "none";
   /** The record as the node sent it: a line of JSON. */
@@ -50,7 +50,7 @@ const PROGRESS = '{"progress":';
 export async function* readRecords(
   address: string,
   signal: AbortSignal,
-  progressed: (progress: Progress) => void = () => {},
+  onProgress: (progress: Progress) => void = () => {},
 ): AsyncGenerator<DisplayRecord[]> {
   const { body } = await request(address, { signal });
   if (body === null) return;
@@ -62,7 +62,7 @@ export async function* readRecords(
       const lines = (rest + decoder.decode(part.value, { stream: true })).split("\n");
       rest = lines.pop() ?? "";
       const progress = lines.findLast((line) => line.startsWith(PROGRESS));
-      if (progress !== undefined) progressed((JSON.parse(progress) as { progress: Progress }).progress);
+      if (progress !== undefined) onProgress((JSON.parse(progress) as { progress: Progress }).progress);
       const records = lines.filter((line) => !line.startsWith(PROGRESS)).map(parseLine);
       if (records.length > 0) yield records;
     }

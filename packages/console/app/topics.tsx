@@ -9,6 +9,7 @@ import { partitionKey, useRates } from "./use-rates.ts";
 
 /** More rows than this are slow to render, and too many to read. */
 const SHOWN_MAX = 500;
+const POLL_INTERVAL_MS = 3000;
 
 interface Row {
   readonly name: string;
@@ -44,9 +45,9 @@ function rowsOf({ topics, disks }: PageData, rates: ReadonlyMap<string, number> 
     .sort((a, b) => a.name.localeCompare(b.name));
 }
 
-/** The page that lists all topics. */
+/** The page that lists all topics. The button with the CSS class `changes` is hidden in a read-only console. */
 export function TopicsView(): JSX.Element {
-  const { value, error, reload } = usePolled(load, 3000, "topics");
+  const { value, error, reload } = usePolled(load, POLL_INTERVAL_MS, "topics");
   const [filter, setFilter] = useState("");
   const [isCreating, setCreating] = useState(false);
   const rates = useRates(value?.disks);

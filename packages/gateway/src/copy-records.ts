@@ -7,7 +7,8 @@ import { type Progress, readBatches, type ReadPlan } from "./reading.ts";
 const POSITION_EVERY_MS = 15_000;
 /** CPU time is charged to the user's quota whenever this much has accumulated. */
 const CHARGE_EVERY_MS = 50;
-/** The text of a batch is written in pieces of about this length. With long event ids, a whole batch could exceed the maximum string length. */
+/** The text of a batch is written in pieces of about this length. As one string, a whole batch could exceed the maximum string length,
+ * because the id of each server-sent event lists the offsets of all partitions. */
 const PIECE_LENGTH = 1 << 20;
 
 /** Where the text of a response goes. */
@@ -35,13 +36,14 @@ export interface CopyOptions {
 /** Reads records from a topic and writes the matching ones to an HTTP response as JSON: one line or one server-sent event for each.
  * @returns the part that is left to read after `maxRecords`; null if nothing is left */
 export async function copyRecords({ ottla, reading, isEvents, output, signal, maxRecords }: CopyOptions): Promise<ReadPlan | null> {
+  // The next offset of each partition. It is also the id of each server-sent event; `position.event` is an event with only that id, the heartbeat.
   const position = new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit);
   const format = (record: ConsumerRecord): string => (isEvents ? position.eventOf(record, recordJson(record)) : `${recordJson(record)}\n`);
   const writeUnlessFull = (text: string): void => {
     // Progress and heartbeats are skipped under backpressure: a later one replaces them. A write error surfaces when the next records are written.
     if (!output.isFull) void output.write(text).catch(() => {});
   };
-  const progressed = (progress: Progress): void =>
+  const writeProgress = (progress: Progress): void =>
     writeUnlessFull(isEvents ? `event: progress\ndata: ${JSON.stringify(progress)}\n\n` : `${JSON.stringify({ progress })}\n`);
   const timer = isEvents ? setInterval(() => writeUnlessFull(position.event), POSITION_EVERY_MS) : undefined;
   // The records searched, the records that matched, and the CPU time that is not yet charged to the quota.
@@ -52,7 +54,7 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
     if (ms > 0) await output.chargeCpuTime(ms);
   };
   try {
-    for await (const { partition, records, count: searched, next, workMs } of readBatches(ottla, reading, signal, progressed)) {
+    for await (const { partition, records, count: searched, next, workMs } of readBatches(ottla, reading, signal, writeProgress)) {
       usedMs += workMs;
       for (const rest = records.values(); ;) {
         const beganMs = performance.now();

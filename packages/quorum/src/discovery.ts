@@ -27,8 +27,11 @@ const DUPLICATE_AFTER_MS = 10_000;
  * voters in controller.quorum.voters (`listed`) are ready. */
 export class Discovery {
   readonly #options: QuorumOptions;
+  /** Runs Raft: `step` gives it one input and carries out the effects. */
   readonly #engine: Engine;
+  /** The streams that other controllers have opened to this one. The `Handshake` of a stream is what the peer said about itself when it was opened. */
   readonly #inbound: Inbound;
+  /** The streams that this controller opens to others (`links`). The handshake of a link is null while it is not connected. */
   readonly #outbound: Outbound;
   #waitingFor: readonly string[] = [];
   #loggedAtMs = Number.NEGATIVE_INFINITY;
@@ -59,7 +62,7 @@ export class Discovery {
     return this.#waitingFor;
   }
 
-  /** How this node's settings differ from the cluster that it belongs to. */
+  /** The lasting problem of this node in its cluster, if any: the voters have lost their majority, or its settings differ from the cluster. */
   get concerns(): readonly string[] {
     return this.#concerns;
   }
@@ -147,8 +150,9 @@ export class Discovery {
       // In any other role this node has begun the founding already and is campaigning.
       if (this.#engine.raft.role !== "follower") return;
       logger.info({ controller: nodeId, voters: voterListText(listed) }, "All listed voters are connected and empty: founding the cluster");
-      const { voters, term, level } = state;
-      return this.#engine.step({ kind: "found", voters, data: this.#options.founding(voters, level), term });
+      const { voters, term, level: metadataVersion } = state;
+      // The input "found" tells Raft to found the cluster. `data` is the first entry of its log.
+      return this.#engine.step({ kind: "found", voters, data: this.#options.founding(voters, metadataVersion), term });
     }
     const connected = [...this.#outbound.links].flatMap(([peer, { handshake }]) => (handshake === null ? [] : [{ peer, handshake }]));
     // If a peer that this node can reach does not connect back, the address that this node advertises may be wrong.

@@ -31,8 +31,11 @@ export interface ControllerLinkOptions {
   readonly logger: Logger;
   readonly heartbeatIntervalMs: number;
   readonly sessionTimeoutMs: number;
+  /** The index up to which this broker has applied the metadata log. */
   readonly applied: AppliedIndex;
+  /** What this broker sends to a controller when it opens a session, like request headers. */
   attributes(): Attributes;
+  /** The controllers that this broker may dial. */
   candidates(): Candidate[];
   /** The address of a controller, for messages. */
   addressOf(nodeId: number): string;
@@ -51,6 +54,7 @@ export interface ControllerLinkOptions {
 
 /** This broker's session with the leader of the controllers, for its registration, its heartbeats and all commands. */
 export class ControllerLink {
+  /** Tells whether the controllers have been silent for so long that this broker may have been fenced. */
   readonly contact: Contact;
   readonly #options: ControllerLinkOptions;
   readonly #commands: Commands;
@@ -178,6 +182,7 @@ export class ControllerLink {
         this.#watchdog.responseReceived();
         const message = pb.SessionReply.decode(frame);
         for (const reply of message.replies) this.#commands.handleReply(reply);
+        // `ready` lists the commands that the controller could not decide earlier, and now wants to be sent again.
         this.#commands.requeuePostponed(message.ready);
         onCommitted(message.committedIndex);
         onTransactionsEnded(message.endedProducers);
@@ -239,6 +244,7 @@ export class ControllerLink {
     });
   }
 
+  /** Takes the commands to send from the queue. Until this broker is registered, only its registration may be sent. */
   #takeQueued(): pb.Command[] {
     return this.brokerEpoch === null ? this.#commands.takeQueued("register") : this.#commands.takeQueued();
   }

@@ -13,7 +13,7 @@ const RETRIABLE_ERRORS = new Set([
   "NETWORK_EXCEPTION",
 ]);
 
-/** The partitions whose changes go into one command, and the result for each. */
+/** The partitions whose changes go into one command, and the outcome for each: its error, or null if it has none. */
 interface WriteBatch {
   readonly partitions: Set<SharePartition>;
   readonly outcomes: Promise<ReadonlyMap<SharePartition, ProtocolError | null>>;
@@ -25,6 +25,7 @@ export class ProgressWriter {
   readonly #link: Pick<ControllerLink, "command">;
   /** The batch that collects changes until the previous command has completed; null if none is waiting. */
   #next: WriteBatch | null = null;
+  /** Resolves when the command of the newest batch has completed. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(link: Pick<ControllerLink, "command">) {
@@ -54,6 +55,7 @@ export class ProgressWriter {
     const outcomes = new Map<SharePartition, ProtocolError | null>();
     const changed = [...partitions].flatMap((partition) => {
       // The change of a closed partition is dropped: the next leader may already have read the state without it.
+      // `closed` is the error that closed the partition.
       if (partition.closed !== null) {
         outcomes.set(partition, partition.closed);
         return [];

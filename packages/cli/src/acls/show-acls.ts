@@ -4,11 +4,13 @@ import type { ClusterOptions } from "../invocation.ts";
 import { show, showJson } from "../output/show.ts";
 import { operationName } from "./rule-words.ts";
 
-/** Prints ACL rules as a table. Rules that differ only in the operation share a row. */
+/** Prints ACL rules as a table. Rules that differ only in the operation share a row.
+ * @param empty the text to print if there are no rules */
 export async function showAcls({ context, json }: ClusterOptions, acls: readonly Required<Acl>[], empty: string): Promise<void> {
   if (json) return showJson(context.terminal, acls);
   const rows = new Map<string, { who: string; what: string; from: string; deny: boolean; rights: string[] }>();
   for (const { principal, resourceType, resource, prefixed, host, deny, operation } of acls) {
+    // The principal and the resource are shown as they are typed on the command line, such as `alice` and `topic:orders-*`.
     const who = principalWord(principal);
     const what = resourceWord({ resourceType: resourceTypes[resourceType], resource, prefixed });
     const key = JSON.stringify([who, what, host, deny]);

@@ -45,6 +45,7 @@ async function recover(options: Options, context: CommandContext): Promise<void>
     await withLogs(host, config, join(dataDir, "log"), async (logs) => {
       found = await damageIn(logs, dataDir, context);
       if (options.acceptLoss) for (const log of logs) await log.acceptLoss();
+      // If anything is damaged, `withLogs` does not mark the directory as cleanly shut down, so the next start recovers the logs.
       return found.length > 0;
     });
     await show(terminal, options.json, found, {

@@ -9,29 +9,32 @@ export interface Origin {
   readonly topic: string;
   readonly partition: number;
   readonly leaderEpoch: number;
+  /** Holds the bytes of the batch, and decodes keys and values from them. */
   readonly text: BatchText;
 }
 
-/** A record whose key and value stay in the bytes of their batch. Decoding them from there with {@link decodeKey} and {@link decodeValue} is faster than making a Buffer of each first. For @ottla/streams. */
+/** A record whose key and value stay in the bytes of their batch. Decoding them from there with {@link decodeKey} and {@link decodeValue} is faster
+ * than making a Buffer of each first. @ottla/streams reads records this way. */
 export class UnreadRecord implements ReceivedRecord {
   readonly offset: number;
   readonly timestamp: number;
   readonly headers: ReceivedRecord["headers"];
   readonly #origin: Origin;
+  /** The positions of the key and the value in the bytes of the batch. A negative start means null. */
   readonly #keyFrom: number;
   readonly #keyUntil: number;
   readonly #valueFrom: number;
   readonly #valueUntil: number;
 
-  constructor(origin: Origin, place: RecordCursor) {
-    this.offset = place.offset;
-    this.timestamp = place.timestamp;
-    this.headers = headerBuffers(place.headers);
+  constructor(origin: Origin, cursor: RecordCursor) {
+    this.offset = cursor.offset;
+    this.timestamp = cursor.timestamp;
+    this.headers = headerBuffers(cursor.headers);
     this.#origin = origin;
-    this.#keyFrom = place.keyFrom;
-    this.#keyUntil = place.keyUntil;
-    this.#valueFrom = place.valueFrom;
-    this.#valueUntil = place.valueUntil;
+    this.#keyFrom = cursor.keyFrom;
+    this.#keyUntil = cursor.keyUntil;
+    this.#valueFrom = cursor.valueFrom;
+    this.#valueUntil = cursor.valueUntil;
   }
 
   get topic(): string {

@@ -18,15 +18,16 @@ interface ControllerReport {
 
 /** The controller's end of a broker's session. It reads requests, and sends the replies that are ready at the same time in one message. */
 export class BrokerSession {
-  /** Rises with each session that this controller accepts. */
+  /** Rises with each session that this controller accepts, so that a broker's newest session can be told from its older ones. */
   readonly order: number;
   readonly nodeId: number;
   readonly closed: Promise<unknown>;
   readonly #session: Session;
   readonly #clock: Clock;
   readonly #controllerReport: () => ControllerReport;
-  /** Sequence numbers of waiting commands that the broker is to resend. */
-  #ready: number[] = [];
+  /** The sequence numbers from {@link requestResend} that are not sent yet. They go into the field `ready` of the next message. */
+  #toResend: number[] = [];
+  /** The producer ids from {@link notifyTransactionEnded} that are not sent yet. */
   #endedProducers: number[] = [];
   #replies: { readonly reply: pb.CommandReply; readonly bytes: number }[] = [];
   #unsentBytes = 0;
@@ -63,6 +64,7 @@ export class BrokerSession {
     }
   }
 
+  /** Queues the reply to a command. */
   reply(decided: pb.CommandReply): void {
     if (!this.#open) return;
     const { reply, bytes } = limitSize(decided);
@@ -76,7 +78,7 @@ export class BrokerSession {
   /** Tells the broker to resend a command that was answered with `waiting`, because the controller may now be able to decide it. */
   ready(sequence: number): void {
     if (!this.#open) return;
-    this.#ready.push(sequence);
+    this.#toResend.push(sequence);
     this.#sendSoon();
   }
 
@@ -100,6 +102,7 @@ export class BrokerSession {
     this.close();
   }
 
+  /** Closes the session with an error for the broker. Queued replies are dropped. */
   reject(code: string, message: string): void {
     this.#open = false;
     this.#flush?.cancel();
@@ -120,12 +123,12 @@ export class BrokerSession {
   }
 
   #sendReplies(): void {
-    while (this.#replies.length > 0 || this.#ready.length > 0 || this.#endedProducers.length > 0) {
+    while (this.#replies.length > 0 || this.#toResend.length > 0 || this.#endedProducers.length > 0) {
       let bytes = 0;
       let count = 0;
       while (count < this.#replies.length && (count === 0 || bytes < MESSAGE_BYTES)) bytes += this.#replies[count++]?.bytes ?? 0;
       const replies = this.#replies.splice(0, count).map(({ reply }) => reply);
-      this.#send(this.#message({ replies, ready: this.#ready.splice(0), endedProducers: this.#endedProducers.splice(0) }), bytes);
+      this.#send(this.#message({ replies, ready: this.#toResend.splice(0), endedProducers: this.#endedProducers.splice(0) }), bytes);
     }
   }
 
@@ -140,11 +143,11 @@ export class BrokerSession {
     });
   }
 
-  /** @param counted how many of `#unsentBytes` belong to this frame */
-  #send(frame: Uint8Array, counted = 0): void {
+  /** @param replyBytes how many of `#unsentBytes` belong to this frame */
+  #send(frame: Uint8Array, replyBytes = 0): void {
     this.#session.send([frame]).then(
       () => {
-        this.#unsentBytes -= counted;
+        this.#unsentBytes -= replyBytes;
       },
       // A broken session is handled through `closed`.
       () => {},

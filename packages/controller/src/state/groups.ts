@@ -5,6 +5,7 @@ import { Holdings } from "./holdings.ts";
 import type { State } from "./state.ts";
 
 export interface Group {
+  /** The group's latest metadata record, with its own state, such as its phase. */
   readonly record: pb.GroupRecord;
   /** By member id, in the order in which they first joined. */
   readonly members: ReadonlyMap<string, pb.GroupMemberRecord>;
@@ -49,6 +50,8 @@ export class Groups {
     return this.#rebalancing;
   }
 
+  /** Applies the change of a group's record. As in the next two methods, `before` is null for a new record, `after` is null for a removed one, and `value`
+   * is the new record, or the removed one. */
   changeGroup({ value: { group: id, phase }, after }: FactChange<pb.GroupRecord>): void {
     this.#changes++;
     const group = this.#byId.get(id);
@@ -86,6 +89,7 @@ function newGroup(record: pb.GroupRecord): MutableGroup {
 /** How many events the state keeps of each group at most; with many groups it is fewer, see history.ts. */
 const MAX_GROUP_EVENTS = 100;
 
+// The state is stored as keys and values. The first letter of a key sets the order of the keys, so that a group comes before its members and events.
 const groupKey = (group: string): FactKey => `b/group/${group}`;
 
 /** Ids may contain any character, even the separator: the length tells where the group's id ends. */

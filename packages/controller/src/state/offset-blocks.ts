@@ -1,5 +1,8 @@
 import type { pb } from "@ottla/protocol";
 
+// A `GroupOffsetsRecord` is a metadata record that holds either a whole block of offsets or a change to a block. Its lists are parallel: `offsets[i]`,
+// `leaderEpochs[i]` and so on belong to `partitions[i]`. In a change, `removed` lists the partitions whose offsets are deleted.
+
 /** A group's committed offsets are stored in blocks of this many partitions of a topic. A block is one value in the state, so committing all its offsets
  * costs little more than committing one. */
 const PARTITIONS_PER_BLOCK = 64;

@@ -11,6 +11,7 @@ export async function reopen(core: LogCore): Promise<Mark> {
   const { failure } = core;
   assert(failure !== null, `log ${core.name} has not failed`);
   if (failure.reason === "SYNC" || failure.reason === "CLOSED") throw failure;
+  // `marks` stores the durable mark of each log. `syncNames` syncs the directory that contains all logs, so that a new log survives a power failure.
   const { disk, files, marks, syncNames } = core.shared;
   const { active } = core;
   let end: Mark = markAtSegmentStart(active.base);
@@ -22,7 +23,8 @@ export async function reopen(core: LogCore): Promise<Mark> {
         await open.file.truncate(segment.writtenBytes);
         const from = segment.base === core.durable.segmentBase ? core.durable : { offset: segment.base, position: 0 };
         let headerCrc = segment.base === core.durable.segmentBase ? core.durable.headerCrc : null;
-        // `mark` equals `from`, so `inspect` reports any invalid batch as `torn` (an incomplete write).
+        // `inspect` verifies the batches after `from`. It reports an invalid batch at or beyond `mark` as `torn` (an incomplete write). Here that applies
+        // to every batch, because `mark` equals `from`.
         const found = await inspect({
           file: open.file,
           sizeBytes: segment.writtenBytes,

@@ -34,6 +34,7 @@ export interface Dialler {
 
 /** Opens a session with another node, at its node.listeners. Record data uses a separate connection (lane), so that it cannot delay heartbeats and votes.
  * @param expected id of the node that should answer; null when only the address is known
+ * @param attributes sent to the peer when the session opens, like request headers
  * @throws NetworkError that names the node and the address */
 export async function dialNode(
   { network, clock, processId, tls }: Dialler,
@@ -75,8 +76,8 @@ async function dialWithTls(network: Network, address: Address, service: string, 
     if (tls.required || (code !== "NO_TLS" && code !== "TLS_FAILED")) throw error;
     return network.dial(address, service, options);
   }
-  // The last argument: a peer that offers a service of controllers needs a controller's certificate.
-  const why = certificateProblem(session.certificate, Number(session.attributes["ottla-node-id"]), !brokerServices.has(service));
+  const mustBeController = !brokerServices.has(service);
+  const why = certificateProblem(session.certificate, Number(session.attributes["ottla-node-id"]), mustBeController);
   if (why === null) return session;
   const text = `The peer at ${formatAddress(address)} is not the node that it claims to be: ${why}`;
   if (!tls.required) {
@@ -92,6 +93,7 @@ function warnOfRefusal({ warn, required }: NodeTls, address: Address, why: strin
   const consequence = required
     ? "this node cannot reach it until that is fixed"
     : "with node.security.protocol=SSL the nodes would be unable to reach each other";
+  // The first argument is the kind of the warning; each kind is rate-limited.
   warn("tls between nodes", { peer }, `${why}; ${consequence}`);
 }
 

@@ -5,12 +5,14 @@ import type { Figure } from "./liveness.ts";
 
 const LIMIT_MS = 250;
 
-/** Measures how soon all live brokers have applied an entry that the controllers have committed. Only entries that were committed while there was no fault
- * count (L12 of docs/invariants.md). */
+/** Measures how soon all live brokers have applied an entry that the controllers have committed. An entry is measured only if there was no
+ * fault meanwhile (L12 of docs/invariants.md). */
 export class MetadataLag {
+  /** The measured lags, each with its limit. */
   readonly figures: Figure[] = [];
   readonly #cluster: Cluster;
   readonly #clock: Clock;
+  /** The metadata that the controllers have committed, and the index of its last entry. */
   readonly #decisions: Decisions;
   readonly #hasFault: () => boolean;
   /** The newest committed entry at the last step. */

@@ -20,6 +20,7 @@ import type { CalendarWindows, SessionWindows, SlidingWindows, TimeWindows } fro
 
 /** The methods of all grouped streams. `R` is the key type of the results: `K`, or `Windowed<K>` for windowed groups. */
 abstract class Countable<V, K, R> {
+  /** The internals of the grouped stream: its name, its codecs, and a way to repartition it by key. */
   protected readonly parts: GroupParts<V, K>;
 
   constructor(parts: GroupParts<V, K>) {
@@ -35,6 +36,7 @@ abstract class Countable<V, K, R> {
     return this.tableOf(resultOf("reduce", this.parts, { codec: this.parts.values, ...options }, reducing(combine, this.parts.values)));
   }
 
+  /** Builds the table that holds the results. `result` describes the aggregation: its input, its store and how it computes. */
   protected abstract tableOf<A>(result: Result<A, V, K> & Merging<A>): Table<A, R>;
 }
 
@@ -74,9 +76,9 @@ export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
     this.#windows = windows;
   }
 
-  protected override tableOf<A>(withoutLate: Result<A, V, K>): Table<A, Windowed<K>> {
+  protected override tableOf<A>(aggregation: Result<A, V, K>): Table<A, Windowed<K>> {
     const windows = this.#windows;
-    const result = { ...withoutLate, ...lateRecords(this.parts, windows) };
+    const result = { ...aggregation, ...lateRecords(this.parts, windows) };
     if (windows.kind === "time") return windowTable(result, timeWindows(windows));
     if (windows.kind === "calendar") return windowTable(result, calendarWindows(windows));
     return windowTable(result, slidingWindows(windows, result.name, result.keys, this.parts.values));
@@ -122,7 +124,7 @@ function lateRecords<V, K>(
   return lateTopic === null ? {} : { late: { name: lateTopic, key: keys, value: values, isInternal: false } };
 }
 
-/** Builds an aggregation from the user's `begin` and `add`. */
+/** Builds an aggregation from the user's `begin` and `add`. `checkedResult` throws if one of them returns undefined or a promise. */
 function adding<A, V, K>(begin: () => A, add: (all: A, value: V, record: StreamRecord<V, K>) => A) {
   return {
     next: (all: A | null, record: StreamRecord<V, K>): A =>

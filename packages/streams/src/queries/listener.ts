@@ -23,6 +23,7 @@ const UNESCAPED_PATH_MESSAGE =
 export interface QueryResponse {
   /** 200 by default. */
   readonly status?: number;
+  /** NDJSON is used only in responses to other processes of the program. */
   readonly type: "application/json" | "application/x-ndjson";
   readonly body: Iterable<string> | AsyncIterable<string>;
 }

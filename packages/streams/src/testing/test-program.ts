@@ -38,8 +38,10 @@ export class TestProgram {
   readonly dropped: Partial<Record<DropReason, number>> = {};
   readonly #plan: Plan;
   readonly #state = new MemoryState();
+  /** One task for each stage (sub-topology) of the program. Every topic has only partition 0 here. */
   readonly #tasks: readonly Task[];
   readonly #globals: GlobalValues;
+  /** Collects the output records of the tasks until the next commit. */
   readonly #outbox = new Outbox();
   readonly #written = new Map<string, StreamRecord[]>();
   #time = 0;
@@ -62,6 +64,7 @@ export class TestProgram {
           skipsFailed: false,
           committedEntries: (store) => this.#state.committedEntries({ store, partition: 0 }),
           onDropped: (why) => void (this.dropped[why] = (this.dropped[why] ?? 0) + 1),
+          // False means that the program does not go on after a failed step.
           onFailed: () => false,
         }),
     );
@@ -76,6 +79,7 @@ export class TestProgram {
     value: V | null,
     record: TestRecord<K> = {},
   ): Promise<void> {
+    // `parts` holds the internals of a stream or table: the step that produces it, and its codecs.
     const { reads } = to.parts.step;
     if (reads === null)
       throw new TypeError("Cannot send to this stream or table, because it is computed from others: send to one that reads a topic");
@@ -130,6 +134,7 @@ export class TestProgram {
     }
   }
 
+  /** Waits for the task's asynchronous steps, lets it emit what stream time has made due, stores its state changes, and delivers its output. */
   async #commit(task: Task, loops = 0): Promise<void> {
     await task.finishCalls();
     await task.runDueWork();
@@ -140,6 +145,7 @@ export class TestProgram {
     for (const output of this.#outbox.take()) await this.#deliver(output, loops);
   }
 
+  /** Keeps an output record for {@link received}, unless its topic is an internal (repartition) topic, and passes it to the stages that read the topic. */
   async #deliver({ topic, isInternal, key, value, timestamp, headers = [] }: Output, loops: number): Promise<void> {
     const written = {
       key: fieldBytes(key),

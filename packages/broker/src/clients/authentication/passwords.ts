@@ -50,6 +50,7 @@ export class Passwords {
    * for an unknown user, so timing does not reveal which users exist. */
   async #compare(user: string, password: string, key: string): Promise<StoredCredential> {
     for (const mechanism of scramMechanisms) {
+      // For an unknown user, `find` returns a fake credential, and `isReal` is false.
       const { credential, isReal } = this.#credentials.find(user, mechanism);
       const salted = await this.#deriveKey(mechanism.hash, password, credential.salt, credential.iterations);
       const matches = sameSecret(scramKeys(mechanism, salted).storedKey, credential.storedKey);

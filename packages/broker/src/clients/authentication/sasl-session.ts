@@ -32,6 +32,7 @@ export interface SaslSessionOptions {
 export class SaslSession implements AuthSession {
   readonly #options: SaslSessionOptions;
   #mechanism = "";
+  /** The mechanism's exchange of challenges and responses; null while no authentication is in progress. */
   #exchange: Pick<Exchange, "next"> | null = null;
   #identity: Identity | null = null;
   /** Monotonic time at which the session expires. */
@@ -73,6 +74,7 @@ export class SaslSession implements AuthSession {
       this.#identity === null
         ? `it requests the mechanism ${asked}; sasl.enabled.mechanisms has ${mechanisms.join(", ")}`
         : `it re-authenticates with ${asked}, but first authenticated with ${this.#mechanism}`;
+    // The failure is logged and counted under the mechanism "none", because no mechanism was agreed.
     authentication.recordFailure("none", client, new AuthenticationFailed("mechanism", why));
     return { errorCode: errors.UNSUPPORTED_SASL_MECHANISM.code, mechanisms: offered };
   }

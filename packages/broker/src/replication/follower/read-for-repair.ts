@@ -6,8 +6,9 @@ const READ_BYTES = 1 << 20;
 
 /** Records from this follower's log that its leader has lost. */
 export interface RepairRecords {
+  /** Whole record batches, in order. */
   readonly parts: readonly Uint8Array[];
-  /** The first offset and the size of the range before these records that is damaged in this log too. The size is 0 if there is no such range. */
+  /** This log may be damaged too, just before these records. These are the first offset and the size of that damage; the size is 0 if there is none. */
   readonly lackingFromOffset: number;
   readonly lackingBytes: number;
 }
@@ -28,7 +29,7 @@ export async function readForRepair({ log }: Replica, request: pb.ReplicationRep
     }
     try {
       const { parts } = await log.read({ from, until, maxBytes: READ_BYTES });
-      // Compaction has emptied no batch at or above `sparseTo`, so an empty result is final there.
+      // `sparseTo` is the offset below which compaction may have removed records from batches. From there on, an empty result is final.
       if (parts.length > 0 || from >= log.sparseTo) return { parts, lackingFromOffset, lackingBytes };
       // Compaction may have left an empty batch that ends after the range for which the leader has asked. `until` excludes it, so it is read without
       // that limit.

@@ -3,11 +3,16 @@ import type { FileNode } from "./file-node.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 import type { DiskContent, NameChange } from "./disk-content.ts";
 
-/** An open file of a {@link MemoryDisk}. Writes go to the simulated page cache, and `sync` makes them durable. */
+/** An open file of a {@link MemoryDisk}. Writes go to the simulated page cache, and `sync` makes them durable.
+ *
+ * Operations run through `MemoryDisk.perform`, which injects faults. It calls its first callback, waits for the simulated latency, and then calls the
+ * second, if there is one. The disk is `dead` once its machine has crashed or its process was killed. */
 export class MemoryFile implements DiskFile {
   readonly path: string;
   readonly #disk: MemoryDisk;
+  /** The state of the whole disk: its files, their open handles and the used space. */
   readonly #content: DiskContent;
+  /** The file itself, like an inode: its content in the page cache (`cached`), its durable content and its unsynced changes. */
   readonly #node: FileNode;
   readonly #mode: OpenMode;
   #closed = false;

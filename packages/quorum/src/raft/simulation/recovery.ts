@@ -11,9 +11,11 @@ export function recover(world: World): void {
   for (let round = 0; round < 80 * electionTicks; round++) {
     for (const voter of world.all) world.step(voter, { kind: "tick" });
     settle(world);
+    // A node is suspended when it lacks entries that it had acknowledged. It restarts with an empty directory.
     restartSuspended(world);
     if (round % electionTicks === 0) {
       startFounding(world);
+      // Tells each node which other nodes are learners. `true`: all of them, none is left out at random.
       for (const voter of world.all) reportLearners(world, voter, true);
       settle(world);
     }
@@ -50,7 +52,7 @@ function hasConverged(world: World, leader: SimulatedVoter): boolean {
   );
 }
 
-/** Delivers messages and finishes writes until there are none left. */
+/** Delivers messages and snapshots, and finishes disk writes (`sync`) and disk reads (`load`), until there are none left. */
 function settle(world: World): void {
   for (let count = 0; count < 10_000; count++) {
     const messages = world.network.takeAll();

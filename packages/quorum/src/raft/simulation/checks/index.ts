@@ -9,13 +9,14 @@ import { type StateBeforeStep, rule, stateOf, type Step } from "./step.ts";
 import { SentChecks } from "./sent.ts";
 import { TransferChecks } from "./transfers.ts";
 
-/** Checks every step of every node in the Raft simulation against the invariants of docs/invariants.md (R1, R2, …) and the whole history. */
+/** Checks every step of every node in the Raft simulation against the invariants of docs/invariants.md (R1, R2, …) and the whole history.
+ * Each `rule(holds, name, message)` is an assertion: it throws unless its condition holds. */
 export class Checks {
   readonly #history = new History();
   readonly #checkers: readonly { started(voter: SimulatedVoter): void; after(step: Step): void }[];
-  /** The commit index when each read began. */
+  /** The commit index when each linearizable read began, by the id of the read. */
   readonly #reads = new Map<number, number>();
-  /** Directories that were replaced by an old copy, with the last entry that they had before. */
+  /** Directories that were replaced by an old copy, by directory id, with the index of the last entry that they had before. */
   readonly #lastBeforeRestore = new Map<string, number>();
 
   constructor(disks: ReadonlyMap<string, SimulatedDisk>, electionTicks: number) {
@@ -35,7 +36,7 @@ export class Checks {
   /** Called when a node starts or restarts, with its old or a new directory. */
   started(voter: SimulatedVoter): void {
     this.#history.started(voter);
-    for (const part of this.#checkers) part.started(voter);
+    for (const checker of this.#checkers) checker.started(voter);
   }
 
   /** Called just before a node's disk is replaced by an old copy. */
@@ -96,13 +97,16 @@ export class Checks {
     this.#reads.set(id, this.committedIndex);
   }
 
+  /** Captures a node's state before a step, to be passed to {@link after}. */
   before(voter: SimulatedVoter): StateBeforeStep {
     return stateOf(voter);
   }
 
+  /** Checks the step that a node has just taken. */
   after(voter: SimulatedVoter, before: StateBeforeStep, input: Input, { effects, messages }: StepResult): void {
     const step: Step = { voter, before, input, effects, messages };
-    for (const part of this.#checkers) part.after(step);
+    for (const checker of this.#checkers) checker.after(step);
+    // Raft suspends a voter that lacks entries which it had acknowledged. That may happen only after an old copy of its disk was restored.
     const { suspended } = effects;
     rule(
       suspended === null || this.#lastBeforeRestore.has(suspended.voter.directoryId),
