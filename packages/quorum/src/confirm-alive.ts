@@ -23,11 +23,11 @@ export async function confirmAlive({ clock, deadAfterMs, inaccuracyMs, except, m
   // Only the heartbeats matter here, not the result of the read.
   readIndex(finished.signal).catch(() => {});
   // A voter has answered if its silence is shorter than this check has lasted. A negative `silentMs` means that it has never responded.
-  const answered = ({ nodeId, voter, silentMs }: pb.QuorumMember, sinceMs: number): boolean =>
-    !voter || nodeId === except || (silentMs >= 0 && silentMs + inaccuracyMs <= sinceMs);
+  const answered = ({ nodeId, voter, silentMs }: pb.QuorumMember, elapsedMs: number): boolean =>
+    !voter || nodeId === except || (silentMs >= 0 && silentMs + inaccuracyMs <= elapsedMs);
   // Elapsed time is counted in polls, not read from the clock, because Raft does not count the silence of other voters either while this process is paused.
-  for (let sinceMs = 0; sinceMs <= deadAfterMs + inaccuracyMs; sinceMs += POLL_EVERY_MS) {
-    if (members().every((member) => answered(member, sinceMs))) break;
+  for (let elapsedMs = 0; elapsedMs <= deadAfterMs + inaccuracyMs; elapsedMs += POLL_EVERY_MS) {
+    if (members().every((member) => answered(member, elapsedMs))) break;
     await delay(clock, POLL_EVERY_MS);
   }
   finished.abort(new Error("the check of the voters is over"));

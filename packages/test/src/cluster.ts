@@ -59,8 +59,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** The credentials of a user from the option `users`. For kafkajs: `{ ssl: { ca }, sasl: { mechanism: "plain", username: user, password } }`; for
-   * `@ottla/client`:
-   * `{ tls: { ca }, user, password }`.
+   * `@ottla/client`: `{ tls: { ca }, user, password }`.
    * @throws Error for an unknown user */
   login(user: string): Login {
     const { logins } = this.#brokers.addresses;
@@ -182,7 +181,7 @@ export class Cluster implements AsyncDisposable {
     return this.close();
   }
 
-  /** Uses the remaining time of the running test as the default timeout of calls.
+  /** Makes the remaining time of the running test the default timeout of later calls. This method itself does not wait.
    * @internal
    * @param leftMs returns the time that the running test has left */
   waitUntil(leftMs: (() => number) | null): void {

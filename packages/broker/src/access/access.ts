@@ -41,7 +41,7 @@ const errorByResourceType: Readonly<Record<ResourceType, ErrorName>> = {
 /** A denial is logged at most once per this interval for each principal, operation and resource type. */
 const DENIAL_LOG_INTERVAL_MS = 60_000;
 
-/** The client that has sent a request: its principal and its address. */
+/** The client that has sent a request: its principal, its address (`peer`), and possibly an `alias`: a second principal, from its certificate. */
 export type RequestingClient = Pick<RequestContext, "principal" | "peer"> & Partial<Pick<RequestContext, "alias">>;
 
 interface AccessOptions {
@@ -72,6 +72,7 @@ export class Access {
     if (this.wouldAllow(context, operation, type, name)) return true;
     const question = accessQuestionOf(context, operation, type, name);
     const { principal, host } = question;
+    // The first argument is the key by which repeated warnings are suppressed.
     this.#denialLog.warn(`${question.operation} ${question.resourceType} ${principal}`, { principal, host }, () =>
       explain(question, decide(this.#image.acls, this.#policy, question)),
     );
@@ -105,7 +106,7 @@ export class Access {
     return bits;
   }
 
-  /** Describes a consumer that subscribes with a pattern to the controllers, which decide which of the matching topics it may see.
+  /** What the controllers must know about a consumer that subscribes with a pattern, so that they can decide which of the matching topics it may see.
    * @returns undefined for a client that may see every topic */
   patternSubscriberOf(context: RequestingClient): pb.Reader | undefined {
     const { principal, peer, alias } = context;
@@ -115,7 +116,7 @@ export class Access {
     return { principal: firstName, host: hostOf(peer), seesWithoutRule: this.#policy.allowWithoutAcl };
   }
 
-  /** The names by which ACLs may refer to the client: its principal and its alias (a second principal, from its certificate). The order matters, because
+  /** The names by which ACLs may refer to the client: its principal and its alias. The order matters, because
    * the controllers' log stores only the first name, and earlier versions read only that one. So the alias comes first if the ACLs and super.users name
    * the alias but not the principal. */
   namesInRules({ principal, alias }: RequestingClient): readonly string[] {
@@ -146,6 +147,7 @@ export class Access {
   explain(question: AuthorizationRequest): pb.ExplainAccessAnswer {
     const { acls } = this.#image;
     const verdict = decide(acls, this.#policy, question);
+    // If the question names no host, the note mentions an ACL for one particular host that would reverse the decision.
     const reason = explain(question, verdict) + hostExceptionNote(acls, question, verdict);
     const acl = verdict.acl ?? undefined;
     if (this.isOn) return { allowed: verdict.allowed, reason, acl };

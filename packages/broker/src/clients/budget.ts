@@ -3,7 +3,7 @@
 export class Budget {
   readonly limit: number;
   #used = 0;
-  #waiting: { readonly bytes: number; readonly resolve: () => void }[] = [];
+  #waiting: { readonly amount: number; readonly resolve: () => void }[] = [];
 
   constructor(limit: number) {
     this.limit = limit;
@@ -20,8 +20,8 @@ export class Budget {
 
   /** Takes the amount if enough is left and no other request is waiting.
    * @returns what was taken and must be given back; null if nothing was */
-  tryTake(bytes: number): number | null {
-    const taken = Math.min(bytes, this.limit);
+  tryTake(amount: number): number | null {
+    const taken = Math.min(amount, this.limit);
     if (this.#waiting.length > 0 || this.#used + taken > this.limit) return null;
     this.#used += taken;
     return taken;
@@ -29,8 +29,8 @@ export class Budget {
 
   /** Takes the amount at once, even beyond the limit. For callers that already hold a part of the budget: two such callers would deadlock if both waited.
    * @returns what was taken and must be given back */
-  overdraw(bytes: number): number {
-    const taken = Math.min(bytes, this.limit);
+  overdraw(amount: number): number {
+    const taken = Math.min(amount, this.limit);
     this.#used += taken;
     return taken;
   }
@@ -38,10 +38,10 @@ export class Budget {
   /** Waits until enough is left, then takes the amount.
    * @returns what was taken and must be given back
    * @throws the signal's reason */
-  async take(bytes: number, signal: AbortSignal): Promise<number> {
-    const taken = this.tryTake(bytes);
+  async take(amount: number, signal: AbortSignal): Promise<number> {
+    const taken = this.tryTake(amount);
     if (taken !== null) return taken;
-    const wanted = Math.min(bytes, this.limit);
+    const wanted = Math.min(amount, this.limit);
     await new Promise<void>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
       const abort = (): void => {
@@ -49,7 +49,7 @@ export class Budget {
         this.#grantToWaiters();
         reject(signal.reason);
       };
-      const entry = { bytes: wanted, resolve: () => (signal.removeEventListener("abort", abort), resolve()) };
+      const entry = { amount: wanted, resolve: () => (signal.removeEventListener("abort", abort), resolve()) };
       signal.addEventListener("abort", abort, { once: true });
       this.#waiting.push(entry);
     });
@@ -57,16 +57,16 @@ export class Budget {
   }
 
   /** Gives back an amount that was taken. */
-  give(bytes: number): void {
-    this.#used -= bytes;
+  give(amount: number): void {
+    this.#used -= amount;
     this.#grantToWaiters();
   }
 
   #grantToWaiters(): void {
-    while (this.#waiting[0] !== undefined && this.#used + this.#waiting[0].bytes <= this.limit) {
+    while (this.#waiting[0] !== undefined && this.#used + this.#waiting[0].amount <= this.limit) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      this.#used += next.bytes;
+      this.#used += next.amount;
       next.resolve();
     }
   }

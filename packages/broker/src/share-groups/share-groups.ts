@@ -16,6 +16,8 @@ const OPEN_TIMEOUT_MS = 10_000;
 const FETCH_GAP_MAX_MS = 15_000;
 /** The pause before a failed write is retried. */
 const RETRY_MS = 100;
+/** Stands for a request that names no leader epoch. */
+const NO_LEADER_EPOCH = -1;
 
 interface FetchingMember {
   /** Aborts when the member's connection closes. */
@@ -40,6 +42,7 @@ export class ShareGroups {
   #timer: Timer | null = null;
   #closed = false;
 
+  /** @param parts the components of the broker that share groups use; `link` is its connection to the controllers */
   constructor(parts: ShareParts & DeadLetterParts) {
     this.#parts = parts;
     this.#writer = new ProgressWriter(parts.link);
@@ -49,7 +52,7 @@ export class ShareGroups {
   /** Returns the state of a group in a partition, and loads it from the controllers if it is not in memory.
    * @throws ProtocolError NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, and as {@link SharePartition.open} */
   open(group: string, partition: Partition): SharePartition | Promise<SharePartition> {
-    partition.requireLeader(-1);
+    partition.requireLeader(NO_LEADER_EPOCH);
     const key = keyOf(group, partition.topicId, partition.index);
     const open = this.#open.get(key);
     if (open?.isOpen) return open;
@@ -93,7 +96,7 @@ export class ShareGroups {
     const onEnd = (): void => {
       if (this.#members.get(key) !== fetching) return;
       this.#forget(group, member);
-      // Only a connection that was reset means that the process has died, see MemberConnections.
+      // Only a connection that was reset means that the process has died. A timeout may be caused by a paused process or by the network.
       const reason = connection.reason instanceof NetworkError ? connection.reason.reason : null;
       if (reason?.kind !== "reset" || reason.code === "ETIMEDOUT") return;
       for (const partition of this.#open.values()) if (partition.group === group) partition.releaseMember(member);
@@ -119,6 +122,7 @@ export class ShareGroups {
     }
   }
 
+  /** The share partitions that are in memory. */
   all(): Iterable<SharePartition> {
     return this.#open.values();
   }
@@ -164,12 +168,14 @@ export class ShareGroups {
       const nowMs = this.#parts.clock.monotonicMs();
       const wallMs = this.#parts.clock.wallMs();
       for (const [key, partition] of this.#open) {
+        // `isBusy` means that there is something to check, such as a locked or delayed record. `tick` expires locks and returns whether to write now.
         // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
         if (partition.isOpen && partition.isBusy && partition.tick(nowMs, wallMs)) this.writeSoon(partition);
+        // "Dead" records are those that the group has given up. `collect` starts to write them to the dead-letter topic.
         if (partition.hasDead) this.#deadLetters.collect(partition, () => this.writeSoon(partition));
         if (partition.isOpen && partition.idleMs(nowMs) < EVICT_AFTER_MS) continue;
         if (partition.isOpen && partition.hasUnreported) {
-          // Write before dropping the partition, or the next fetch would load a state without these changes.
+          // The controllers have not confirmed all changes. Write before dropping the partition, or the next fetch would load a state without them.
           this.writeSoon(partition);
           continue;
         }

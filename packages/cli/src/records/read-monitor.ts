@@ -55,6 +55,7 @@ class ReadMonitor {
   readonly #terminal: Terminal;
   readonly #group: string | undefined;
   readonly #position: ReadMonitorOptions["position"];
+  /** Whether the user was told that some partitions cannot be read, and not yet that reading has resumed. */
   #reported = false;
 
   constructor({ ottla, assigned, ends, terminal, sharedBy, position }: ReadMonitorOptions) {

@@ -1,6 +1,6 @@
 import type { BatchHeader, pb } from "@ottla/protocol";
 
-/** Finds the fetched batches of aborted transactions, which `read_committed` leaves out. {@link AbortedRecords.has} must be called for all batches in the order of their offsets. */
+/** Finds the fetched batches of aborted transactions, which `read_committed` leaves out. */
 export class AbortedRecords {
   /** The aborted transactions that begin after the last checked batch. */
   readonly #upcoming: pb.AbortedTransaction[];
@@ -11,7 +11,8 @@ export class AbortedRecords {
     this.#upcoming = aborted.toSorted((one, other) => one.firstOffset - other.firstOffset);
   }
 
-  /** Whether the batch belongs to an aborted transaction, which lasts from its first offset to the control batch of its producer. */
+  /** Whether the batch belongs to an aborted transaction, which lasts from its first offset to the control batch of its producer.
+   * Each call moves on to that batch, so call this for all batches, in the order of their offsets. */
   has({ producerId, lastOffset, isTransactional, isControl }: BatchHeader): boolean {
     for (let [next] = this.#upcoming; next !== undefined && next.firstOffset <= lastOffset; [next] = this.#upcoming) {
       this.#producers.add(next.producerId);

@@ -8,11 +8,14 @@ import { writeEvent } from "./events.ts";
 
 /** Encodes the first entry of a cluster's log: the cluster id, the voters with their addresses, metadata.version and the default settings.
  * @param ownAddress this node's address. A sole voter records it instead of its address in controller.quorum.voters, which may be localhost and so
- * unreachable for nodes that join later */
+ * unreachable for nodes that join later
+ * @param level the metadata.version with which the cluster starts */
 export function foundingEntry(host: Host, config: NodeConfig, ownAddress: Address, voters: Voters, level: number): Uint8Array {
   const listed = config.controllerQuorumVoters;
-  // A draft collects the records of one log entry, here the entry at index 1.
-  const draft = new Draft(new State(), host.random, 1, host.clock.wallMs(), 0);
+  const index = 1;
+  const previousIndex = 0;
+  // A draft collects the records of one log entry.
+  const draft = new Draft(new State(), host.random, index, host.clock.wallMs(), previousIndex);
   writeFoundingRecords(
     draft,
     voters.map(({ nodeId, directoryId }) => {

@@ -22,6 +22,8 @@ const APPLIED_WITHIN_MS = 1000;
 const LIVE_WITHIN_MS = 2000;
 /** The most commands in `#deferred`. Further commands are decided at once, without waiting. */
 const MAX_DEFERRED = 1000;
+/** The log index in a refusal that depends on no entry of the log. */
+const NO_INDEX = 0;
 
 export interface CommandsOptions {
   readonly host: Host;
@@ -29,9 +31,13 @@ export interface CommandsOptions {
   readonly environment: Environment;
   readonly quorum: QuorumView;
   readonly state: State;
+  /** Runs the queued decisions in order, and proposes their records to Raft. */
   readonly proposer: Proposer;
+  /** Tracks the sessions and heartbeats of brokers. */
   readonly brokerWatch: BrokerWatch;
+  /** Delays answers until brokers have applied the decision. */
   readonly appliedWaits: AppliedWaits;
+  /** The last heartbeats of group members, which only the leader keeps, in memory. */
   memberWatch(): MemberWatch;
   readonly shareMembers: ShareMembers;
   readonly endingTransactions: EndingTransactions;
@@ -49,9 +55,10 @@ interface Deferred {
 const noop = (): void => {};
 
 /** Handles the commands (requests) that brokers send to the leading controller. Each is queued and then decided: its handler reads the state and writes
- * records for the log. The answer is sent once these are committed. */
+ * records to a `Draft` of the next log entry. The answer is sent once these are committed. */
 export class Commands {
   readonly #options: CommandsOptions;
+  /** Commands that cannot be decided yet and were answered with `waiting`. Their brokers are told when to send them again. */
   readonly #waiting = new WaitingCommands();
   /** Commands that cannot be decided yet and are retried here, because they come from brokers of an older version, which do not understand the answer
    * `waiting` and do not set `mayWait`. */
@@ -71,11 +78,11 @@ export class Commands {
     };
     const leaving = leavingVoter(command);
     if (leaving !== null && proposer.leading) return void confirmAlive(leaving).then(submit);
-    const parts =
+    const earlierDecisions =
       command.command.case === "register" && proposer.leading
         ? beforeRegistration(state, environment, session.nodeId, command.command.value, () => brokerWatch.formerStatusOf(session))
         : [];
-    this.#decideOnePerTurn(parts, submit);
+    this.#decideOnePerTurn(earlierDecisions, submit);
   }
 
   /** Queues each decision in a separate turn of the event loop, so that other messages are handled in between, and then calls `then`. */
@@ -89,7 +96,7 @@ export class Commands {
 
   #submit(session: BrokerSession, command: pb.Command, task: Task): void {
     if (this.#options.proposer.submit(task)) return;
-    session.reply(refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", 0));
+    session.reply(refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", NO_INDEX));
   }
 
   /** Retries the commands that wait for the key `awaited`, such as a group or the set of live brokers, which has changed. */
@@ -124,7 +131,7 @@ export class Commands {
     const { sequence, timeoutMs } = command;
     const startedMs = this.#options.host.clock.monotonicMs();
     const waitUntilMs = startedMs + Math.min(LIVE_WITHIN_MS, timeoutMs / 2);
-    const refuse = (error: ErrorName, text: string): void => session.reply(refusal(sequence, error, text, 0));
+    const refuse = (error: ErrorName, text: string): void => session.reply(refusal(sequence, error, text, NO_INDEX));
     const task: Task = {
       bytes,
       deadlineMs: startedMs + timeoutMs,
@@ -149,6 +156,7 @@ export class Commands {
     const origin = {
       brokerEpoch: request.brokerEpoch,
       lowestUnanswered: request.lowestUnanswered,
+      // For a registration: whether the process that was registered with this node id before still runs.
       formerStatus: brokerWatch.formerStatusOf(session),
     };
     try {
@@ -194,7 +202,7 @@ export class Commands {
     const fields = { err: error, broker: session.nodeId, command: command.case, client: requester?.clientId };
     logger.error(fields, `Cannot decide a command of broker ${session.nodeId}, because of an unexpected error; nothing was changed`);
     const text = "The command failed unexpectedly, and nothing was changed; see the log of the leading controller for details";
-    return () => session.reply(refusal(sequence, "UNKNOWN_SERVER_ERROR", text, 0));
+    return () => session.reply(refusal(sequence, "UNKNOWN_SERVER_ERROR", text, NO_INDEX));
   }
 
   /** Answers a command after its decision is committed. */
@@ -202,7 +210,8 @@ export class Commands {
     if (reply.reply.case === "register") {
       this.#options.appliedWaits.forget(session.nodeId);
       this.#options.onRegistered(session.nodeId);
-      this.#options.brokerWatch.onHeartbeat(session, reply.reply.value.brokerEpoch, 0);
+      const appliedIndex = 0;
+      this.#options.brokerWatch.onHeartbeat(session, reply.reply.value.brokerEpoch, appliedIndex);
     }
     const brokers = this.#awaitedBrokers(session.nodeId, reply);
     if (brokers.length === 0) return session.reply(reply);

@@ -8,7 +8,8 @@ import { writeLeaderEvents } from "./leader-events.ts";
 import { changePartition, hasLeader, minInSyncOf, sameList, type PartitionChange } from "./partition-change.ts";
 import { checkReplicaCount } from "../topics/placement.ts";
 
-/** Starts or cancels the reassignment of each given partition. Each partition succeeds or fails on its own. */
+/** Starts or cancels the reassignment of each given partition. Each partition succeeds or fails on its own: `outcomeOf` turns a thrown
+ * ProtocolError into its result. Throughout this file, `draft` is the log entry that the controller is building, and `draft.state` the metadata. */
 export function reassignPartitions(context: Context, call: pb.ReassignPartitionsCall): pb.ReassignPartitionsAnswer {
   const { draft } = context;
   const changes: PartitionChange[] = [];
@@ -30,6 +31,7 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
 /** Starts to reassign a partition to the target brokers, replacing any reassignment in progress. It completes at once if nothing has to be copied.
  * @param target the final replicas; those that already hold the whole log are kept
  * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
+ * @returns null if nothing changes
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
 export function startReassignment(
   draft: Draft,
@@ -64,6 +66,7 @@ export function targetReplicas({ replicas, removing }: pb.PartitionRecord): numb
   return replicas.filter((nodeId) => !removing.includes(nodeId));
 }
 
+/** Adds the reassignments, and the changes of leaders that they caused, to the history that `ottla cluster events` shows. */
 export function writeMoveEvents(draft: Draft, changes: readonly PartitionChange[], why: string): void {
   const events = changes.map(({ after }) => {
     const { adding, removing, replicas } = after;
@@ -74,6 +77,7 @@ export function writeMoveEvents(draft: Draft, changes: readonly PartitionChange[
         : `${nameOf(draft, after)} now has replicas on brokers ${formatNodeIds(replicas)}: ${why}`;
     return { partition: after, text };
   });
+  // If there are too many partitions for one event each, the callback writes a summary instead.
   writePartitionEvents(draft, "reassigned", events, () => {
     const partitionList = describePartitions(
       draft,
@@ -122,6 +126,7 @@ function checkedTarget({ draft }: Context, before: pb.PartitionRecord, target: r
  * records that too few others have. This includes replicas that an earlier reassignment had added.
  * @throws ProtocolError NOT_ENOUGH_REPLICAS */
 function checkRemoved(draft: Draft, environment: Environment, before: pb.PartitionRecord, replicas: readonly number[]): void {
+  // `lastEligible` is set only while there is no leader: the replicas that were in sync or eligible when there last was one.
   const { isr, elr, lastEligible } = before;
   const removedEligible = [...new Set([...elr, ...lastEligible])].filter((nodeId) => !replicas.includes(nodeId));
   if (removedEligible.length > 0)

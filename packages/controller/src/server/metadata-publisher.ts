@@ -63,6 +63,7 @@ export class MetadataPublisher {
     if (this.#pending.length >= RECORDS_PER_DELTA) this.flush();
   }
 
+  /** Sends the pending records as one delta. The server calls this after the last of the entries that were committed together. */
   flush(): void {
     if (this.#pending.length === 0) return;
     const { term, controllerId } = this.#position();
@@ -82,6 +83,7 @@ export class MetadataPublisher {
   }
 
   #push(position: Position, records: pb.MetadataRecord[]): void {
+    // `complete` and `part` matter only for snapshots, which may take several messages.
     const delta = pb.MetadataDelta.encode({ snapshot: false, complete: true, part: 0, ...position, records });
     for (const stream of this.#streams) stream.push(delta, position.index);
   }

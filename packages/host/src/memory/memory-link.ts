@@ -40,7 +40,7 @@ export class MemoryLink {
     this.accepting = { machine: accepting.machine, session: acceptingSession, wire: accepting.wire };
   }
 
-  /** The end that is not on `machine`; the accepting end if both ends are on it. */
+  /** The end that is not on `machine`; the dialling end if both ends are on it. */
   remoteEnd(machine: MemoryNetwork): End {
     return this.accepting.machine === machine ? this.dialling : this.accepting;
   }

@@ -55,7 +55,7 @@ export class Ledger {
     this.violation ??= violation;
   }
 
-  /** Runs a check and keeps its violation until the end of the step. It must not throw, because a node's own code may have caused the call. */
+  /** Runs a check. A violation is stored until the end of the simulation step instead of being thrown, because a node's own code may be the caller. */
   runCheck(check: () => void): void {
     try {
       check();

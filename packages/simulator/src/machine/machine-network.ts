@@ -1,7 +1,8 @@
 import type { Address, DialOptions, Listener, ListenOptions, MemoryNetwork, Network, Service, Session } from "@ottla/host";
 import type { Trace } from "../trace.ts";
 
-/** The network of a simulated machine. It records every frame that the machine sends in the trace of the run. */
+/** The network of a simulated machine. It records in the trace of the run every frame that the machine sends on a session (a two-way stream
+ * to a named service, like a gRPC call). */
 export class MachineNetwork implements Network {
   readonly #network: MemoryNetwork;
   readonly #trace: Trace;
@@ -38,14 +39,16 @@ export class MachineNetwork implements Network {
     return this.#network.listen(at, observed, options);
   }
 
-  listenFramed(...at: Parameters<Network["listenFramed"]>): Promise<Listener> {
-    return this.#network.listenFramed(...at);
+  /** Listens for connections with length-prefixed messages, as in Kafka's protocol. These are not recorded. */
+  listenFramed(...args: Parameters<Network["listenFramed"]>): Promise<Listener> {
+    return this.#network.listenFramed(...args);
   }
 
   close(): Promise<void> {
     return this.#network.close();
   }
 
+  /** Wraps a session, so that its sent frames are recorded and its events call `onActivity`. */
   #observed(session: Session): Session {
     const from = this.#network.hostName;
     const trace = this.#trace;

@@ -45,6 +45,8 @@ export class ProgramMachine implements NetworkedMachine {
     this.#host.kill();
   }
 
+  /** Simulates a power failure.
+   * @param keep which unsynced changes of the disk survive */
   losePower(keep: KeepUnsynced): void {
     this.frozen = false;
     this.#host.crash({ keep });
@@ -61,10 +63,8 @@ export class ProgramMachine implements NetworkedMachine {
   }
 
   #newClock(): MachineClock {
-    return new MachineClock(
-      this.#host.clock,
-      () => 0,
-      () => {},
-    );
+    const wallOffsetMs = (): number => 0;
+    const onRun = (): void => {};
+    return new MachineClock(this.#host.clock, wallOffsetMs, onRun);
   }
 }

@@ -2,7 +2,8 @@ import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 import type { Plan } from "./plan.ts";
 import type { TopicUse } from "./step.ts";
 
-/** The topic and store names that tell whether two programs are versions of the same program. Each process publishes them at startup; see `checkSameId`. */
+/** The topic and store names that tell whether two programs are versions of the same program.
+ * At startup each process publishes them, and compares them with those of the other processes that use its program id (`checkSameId`). */
 export interface ProgramNames {
   /** The topics that the program reads, without internal ones. */
   readonly reads: readonly string[];
@@ -14,14 +15,14 @@ export interface ProgramNames {
 
 export function namesOf({ stages }: Plan): ProgramNames {
   const steps = stages.flatMap((stage) => stage.steps);
-  // `meaning` describes the content of a store. Tables read from topics, their histories, and stores of stream time are left out.
-  const results = stages.flatMap(({ stores }) =>
+  // `meaning` describes the content of a store. Left out are tables read from topics, their former values, and stores of stream time.
+  const ownStores = stages.flatMap(({ stores }) =>
     stores.filter(({ meaning }) => !["table", "former values", STREAM_TIME_MEANING].includes(meaning)),
   );
   return {
     reads: externalTopicNames(steps.map(({ reads }) => reads)),
     writes: externalTopicNames(steps.map(({ writes }) => writes)),
-    remembers: results.map(({ name }) => name),
+    remembers: ownStores.map(({ name }) => name),
   };
 }
 

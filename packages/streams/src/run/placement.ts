@@ -19,6 +19,7 @@ interface OwnedTask extends TaskId {
 /** Chooses the tasks of which this process keeps standby copies. The choice is deterministic, so all processes compute the same placement from the same group
  * description.
  * @param me the instance id of this process
+ * @param layout.inputs the topics that the program reads, each with its number of partitions and the stage that reads it
  * @param copies how many copies each task has
  * @param hasCopy whether this process already has a copy of a task. Such a copy is kept while the task has no owner */
 export function standbysOf(

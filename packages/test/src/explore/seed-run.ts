@@ -70,7 +70,9 @@ export class SeedRun {
       nodes: options.brokers,
       clients: 1,
       programMachines: MACHINES,
+      // The trace keeps nothing: a failure is reported with `#events` instead.
       trace: new Trace(this.#driver.clock, "nothing"),
+      // Brokers sync records before they acknowledge them.
       flushPolicy: "commit",
       racks: false,
       observer: () => noopObserver,
@@ -97,8 +99,9 @@ export class SeedRun {
   async #runScenario(scenario: Scenario): Promise<Failure | null> {
     const { clock } = this.#driver;
     await this.#startCluster();
-    const owner = { name: "the scenario", clock, random: this.#random.fork() };
-    await currentProcess.run(owner, async () => scenario(this.#scene()));
+    // `currentProcess` is an AsyncLocalStorage that gives code the virtual clock and the random numbers of its simulated process.
+    const scenarioProcess = { name: "the scenario", clock, random: this.#random.fork() };
+    await currentProcess.run(scenarioProcess, async () => scenario(this.#scene()));
     const untilMs = clock.monotonicMs() + this.#options.faultsMs;
     const targets = { cluster: this.#cluster, processes: this.#processes.filter(({ dies }) => dies), clock, random: this.#random.fork() };
     await injectFaults(targets, untilMs, (text) => this.#logEvent(text));
@@ -198,7 +201,7 @@ export class SeedRun {
   }
 }
 
-/** An observer that does nothing: the invariants of the logs are checked by Ottla's own simulator runs, not here. */
+/** An observer of the brokers' log files that does nothing: the invariants of the logs are checked by Ottla's own simulator runs, not here. */
 const noopObserver = {
   appended: () => {},
   removed: () => {},

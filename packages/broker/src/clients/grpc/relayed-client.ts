@@ -14,7 +14,7 @@ export interface RelayedClient {
 
 const ATTRIBUTE = "ottla-client";
 
-/** The attributes with which a broker identifies the client whose requests it relays. */
+/** The attributes (headers of a gRPC stream) with which a broker identifies the client whose requests it relays. */
 export function relayedAttributes({ identity, clientId, peer }: RelayedClient): Attributes {
   // JSON has no Infinity.
   const expiresMs = identity === null || identity.expiresMs === Infinity ? null : identity.expiresMs;

@@ -31,6 +31,7 @@ export interface ConfigEntry extends Omit<pb.DescribedConfig, "source"> {
 }
 
 /** All settings of a topic, a group or this node. A broker resource with an empty name stands for the whole cluster.
+ * @param parts the components of this broker, such as its configuration and its `image` of the cluster metadata
  * @throws ProtocolError TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST */
 export function configEntries(
   parts: BrokerParts,
@@ -39,6 +40,7 @@ export function configEntries(
 ): ConfigEntry[] {
   const { image, nodeId } = parts;
   if (type === pb.ResourceType.RESOURCE_TOPIC) {
+    // `needs` is the table of the ACL operations that each request requires.
     requireRight(parts, context, needs.describeConfigs, "topic", name);
     const topic = image.topicByName(name);
     const first = topic?.partitions[0];
@@ -71,7 +73,7 @@ export function topicConfigEntries(
 ): ConfigEntry[] {
   const clusterConfigs = image.brokerDefaults();
   const nodeValues = inheritedTopicConfigs(config);
-  const defaultValues = inheritedTopicConfigs(defaults);
+  const defaultValues = inheritedTopicConfigs(defaultNodeConfig);
   const effective = topicConfigs.size === 0 ? [...nodeValues.values()] : describeTopicConfig(config, topicConfigs);
   return effective.map((row): ConfigEntry => {
     const { name } = row;
@@ -119,7 +121,7 @@ function groupEntries({ config, image }: BrokerParts, group: string): ConfigEntr
 function clusterEntries(parts: BrokerParts): ConfigEntry[] {
   const { config, image } = parts;
   const clusterConfigs = image.brokerDefaults();
-  const defaultValues = inheritedTopicConfigs(defaults);
+  const defaultValues = inheritedTopicConfigs(defaultNodeConfig);
   const topicEntries = describeTopicConfig(config, clusterConfigs)
     .filter(({ name }) => clusterConfigs.has(name))
     .map((row) => {
@@ -148,6 +150,7 @@ function brokerEntries(brokerConfigs: ReadonlyMap<string, string>, clusterConfig
 
 /** All settings of this node: its static configuration, with the overrides from the cluster's metadata. */
 function nodeEntries(parts: BrokerParts): ConfigEntry[] {
+  // `loaded` is the static configuration, with the source of each value.
   const { loaded, image, nodeId } = parts;
   const clusterConfigs = image.brokerDefaults();
   const brokerConfigs = image.brokerConfigs(nodeId);
@@ -184,7 +187,7 @@ function entryOf(row: pb.DescribedConfig, synonyms: readonly ConfigSynonym[]): C
   return { ...row, value: first?.value ?? undefined, source: first?.source ?? configSource.default, synonyms };
 }
 
-const defaults = nodeDefaults();
+const defaultNodeConfig = nodeDefaults();
 const inheritedCache = new WeakMap<NodeConfig, ReadonlyMap<string, pb.DescribedConfig>>();
 
 /** The settings that a topic without settings of its own gets from a node with this configuration, by name. */

@@ -3,6 +3,7 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { olderBrokerCannot, requireSuccess, throwFailures } from "../results.ts";
 import type { User, UserPassword } from "./api.ts";
 
+/** Lists all users with their SCRAM mechanisms. */
 export async function listUsers(cluster: Cluster, limits: CallLimits): Promise<User[]> {
   return (await describe(cluster, [], limits)).map(({ name, credentials }) => ({
     name,
@@ -13,7 +14,8 @@ export async function listUsers(cluster: Cluster, limits: CallLimits): Promise<U
   }));
 }
 
-/** @throws AdminError naming each user that was refused */
+/** Salts each password for every SCRAM mechanism, and stores the results in the cluster.
+ * @throws AdminError naming each user that was refused */
 export async function setPasswords(cluster: Cluster, users: readonly UserPassword[], limits: CallLimits): Promise<void> {
   const changes = await Promise.all(users.map(({ name: user, ...rest }) => credentialChanges(cluster.host, { user, ...rest })));
   await alter(cluster, "set the password of", changes.flat(), limits);
@@ -36,6 +38,8 @@ export async function deleteUsers(cluster: Cluster, names: readonly string[], li
   await alter(cluster, "delete", changes, limits);
 }
 
+/** Describes these users, or all users if the list is empty.
+ * @throws ProtocolError UNSUPPORTED_VERSION if the broker is too old to store users (`olderBrokerCannot` makes that error) */
 async function describe(cluster: Cluster, users: readonly string[], limits: CallLimits): Promise<pb.UserDescription[]> {
   const answer = await cluster
     .call("describeUsers", { case: "describeUsers", value: { users: [...users] } }, limits)
@@ -44,6 +48,7 @@ async function describe(cluster: Cluster, users: readonly string[], limits: Call
 }
 
 /** Sends credential changes. A user may have one change per mechanism.
+ * @param action the verb for the error message, such as "delete"
  * @throws AdminError naming each refused user once */
 async function alter(cluster: Cluster, action: string, changes: pb.CredentialChange[], limits: CallLimits): Promise<void> {
   const { outcomes } = await cluster

@@ -8,7 +8,7 @@ import { GrpcSession, type Stream } from "./grpc-session.ts";
 import type { Grpc } from "./grpc.ts";
 import { statusOf } from "./status.ts";
 
-/** Turns an incoming gRPC call into a session of `service`.
+/** Turns an incoming gRPC call into a session (a two-way stream of messages) of `service`. The `attributes` of a session are its gRPC metadata.
  * @param certificate the client's certificate, if it presented one
  * @param refusal returns the error with which the listener refuses the call, or null
  * @param hasPingTimedOut whether the listener has closed the connection because the client answered no pings
@@ -32,6 +32,7 @@ export function acceptStream(
   const streamClosed = new Promise<void>((done) => {
     resolveStreamClosed = done;
   });
+  // Carries out the service's decision: fails the call if the session is refused, otherwise sends the response headers and starts the session.
   const begin = (opened: GrpcSession, answer: Acceptance): void => {
     if ("refused" in answer) {
       opened.end({ kind: "closed-here", message: answer.refused.message });
@@ -100,6 +101,7 @@ function readCloseReason(message: Buffer, closeToken: Buffer): { code: string; m
   }
 }
 
+/** The server's side of a gRPC call, as the stream that a `GrpcSession` reads and writes. */
 class AcceptedStream implements Stream {
   readonly #grpc: Grpc;
   readonly #call: ServerInterceptingCallInterface;

@@ -12,7 +12,8 @@ export const conversions = {
   derToPem: "openssl x509 -inform DER -in FILE -out FILE.pem",
 } as const;
 
-/** The settings for TLS. Each can also be set per listener: `listener.name.external.ssl.keystore.location`. */
+/** The settings for TLS. Each can also be set per listener: `listener.name.external.ssl.keystore.location`.
+ * `refused` is a hint that is appended to the error for a value that is not allowed. */
 export const tlsSettings = {
   sslKeystoreType: oneOf(["PEM", "PKCS12"], {
     default: "PEM",

@@ -1,4 +1,6 @@
-/** Seeds that once found a bug, in Raft or in the simulation. */
+/** Seeds that once found a bug, in Raft or in the simulation.
+ * A leader "suspends" a node that lacks entries which it had acknowledged, for example because it was restored from an old copy of its disk.
+ * A suspended node must stop voting. */
 export const REGRESSION_SEEDS = [
   // A leader that had appended its own removal did not campaign, although the cluster needed it.
   { seed: 142, voters: 3, steps: 2000 },
@@ -19,7 +21,7 @@ export const REGRESSION_SEEDS = [
   { seed: 116069, voters: 3, steps: 3000 },
   // A learner with an old copy of its disk was suspended and never notified.
   { seed: 193, voters: 3, steps: 3000 },
-  // An earlier check of a follower kept a leader from noticing an old copy that was restored later.
+  // An earlier check of a follower kept a leader from noticing that an old copy of the follower's disk was restored later.
   { seed: 1126, voters: 5, steps: 3000 },
   // A suspended node continued to vote, because a late snapshot had replaced the lost entries.
   { seed: 17889, voters: 3, steps: 3000 },

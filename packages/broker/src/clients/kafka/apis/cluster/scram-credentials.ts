@@ -9,9 +9,11 @@ export const describeUserScramCredentials = defineApi({
   versions: [0, 0],
   async handle(broker, { version, context, body }) {
     const requested = (body.users ?? []).map(({ name }) => name);
+    // Closes the connection if the request names too many items.
     checkItemCount("DescribeUserScramCredentials", requested);
     const responseErrors = new ResponseErrors(broker, kafka.apis.describeUserScramCredentials, version);
     try {
+      // `withTimeout` adds the default deadline to the context, by the clock in `broker.parts` (the components of the broker).
       const { users } = broker.operations.call("describeUsers", withTimeout(broker.parts, context), { users: requested });
       const credentialsOf = new Map(users.map(({ name, credentials }) => [name, credentials]));
       const repeated = duplicates(requested);
@@ -45,7 +47,7 @@ export const alterUserScramCredentials = defineApi({
     const changes = [
       ...deletions.map(({ name: user, mechanism }) => ({ user, mechanism, remove: true, iterations: 0, salt: none, saltedPassword: none })),
       ...upsertions.map(({ name: user, ...change }) => ({ user, remove: false, ...change })),
-      // These fields are unsigned in the call to the controllers, so a negative value is sent as 0, which is refused as well.
+      // `mechanism` and `iterations` are unsigned in the call to the controllers, so a negative value is sent as 0, which is just as invalid.
     ].map((change) => ({ ...change, mechanism: Math.max(0, change.mechanism), iterations: Math.max(0, change.iterations) }));
     const users = [...new Set(changes.map(({ user }) => user))];
     try {
