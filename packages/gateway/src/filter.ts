@@ -31,6 +31,7 @@ function containing(text: string): Condition {
   const has = (bytes: Uint8Array | null): boolean => {
     if (bytes === null) return false;
     const found = asBuffer(bytes).toString();
+    // JSON may spell characters as escapes such as \u00f6, so the text is also searched with its escapes decoded.
     return found.toUpperCase().includes(wanted) || (found.includes("\\u") && unescaped(found).toUpperCase().includes(wanted));
   };
   return ({ key, value, headers }) =>

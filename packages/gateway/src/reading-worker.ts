@@ -12,6 +12,8 @@ const ADDRESS = { host: "localhost", port: 9093 };
 
 parentPort?.on("message", (task: ReadingTask & { port: MessagePort }) => void run(task));
 
+/** Serves one HTTP request: reads the records, and sends them to the main thread as the text of the response.
+ * `reading` holds the partitions, offsets and filter. `isEvents` is true if the response is a stream of server-sent events. */
 async function run({ reading, isEvents, port }: ReadingTask & { port: MessagePort }): Promise<void> {
   const requestEnded = new AbortController();
   port.on("close", () => requestEnded.abort(new Error("the request has ended")));
@@ -19,6 +21,7 @@ async function run({ reading, isEvents, port }: ReadingTask & { port: MessagePor
   const network = new PortNetwork(port);
   const dial = (service: string): Promise<Session> => network.dial(ADDRESS, service, { attributes: {}, maxFrameBytes: Infinity, signal });
   try {
+    // Two sessions to the main thread: `text` carries the response, and `work` the reports of CPU time.
     const [text, work] = await Promise.all([dial(OUTPUT), dial(WORK)]);
     const ottla = new Ottla({ bootstrap: "localhost:9093", clientId: "http", host: { ...host, network }, logger: silentLogger });
     try {
@@ -56,6 +59,7 @@ function outputTo(text: Session, work: Session): Output {
     },
     async chargeCpuTime(ms) {
       await work.send([Buffer.from(String(ms))]);
+      // The main thread responds once the user is no longer throttled.
       await acknowledgements.next();
     },
   };

@@ -83,6 +83,7 @@ function memberOf(text: string | null, members: readonly string[]): FieldValue |
 function sourceTextAt(json: string, members: readonly string[]): string {
   return members.reduce((inside, member) => {
     // The items of an array have no names, so there the member is an index.
+    // `partsOf` yields the members of an object or the items of an array, each with its source text.
     const parts = [...partsOf(inside)];
     return (parts.findLast(({ name }) => name === member) ?? parts[Number(member)])?.text ?? "";
   }, json);
@@ -91,6 +92,7 @@ function sourceTextAt(json: string, members: readonly string[]): string {
 function compare({ text, isNumber }: FieldValue, operator: string, wanted: string): boolean {
   switch (operator) {
     case "~":
+      // `formsOf` gives the text both literally and with its non-ASCII characters as JSON escapes (K\u00f6ln).
       return formsOf(wanted).some((form) => text.includes(form));
     case "=":
     case "==":

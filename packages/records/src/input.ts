@@ -61,6 +61,7 @@ export async function* inputRecords(
 ): AsyncIterable<InputRecord> {
   const sources = files.length > 0 ? files : [STANDARD_INPUT];
   const columns = new NumberColumns();
+  // `csv.numbers` is true: detect the numeric columns; a list: these columns are numeric; false or undefined: all cells stay strings.
   const findsNumbers = format.format === "csv" && format.csv.numbers === true;
   if (findsNumbers) await findNumbers(sources, format, signal, columns);
   const { numbers } = format.csv;
@@ -109,9 +110,10 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
     (column, cell) => columns.observe(column, cell),
   );
   for (const source of sources) {
-    const first = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
-    for await (const entry of read(nameOf(source), readText(first, format.encoding, signal))) {
+    const forFirstPass = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
+    for await (const entry of read(nameOf(source), readText(forFirstPass, format.encoding, signal))) {
       try {
+        // Parsing passes each cell to `columns.observe`.
         entry.parse();
       } catch (error) {
         // The second pass reports a malformed row, if the row is within `--lines`.
@@ -121,10 +123,12 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
   }
 }
 
-async function readerOf(format: InputFormat, warn: (text: string) => void, write: WriteCell): Promise<Reader> {
+/** @param cellToJson converts a CSV cell to JSON text */
+async function readerOf(format: InputFormat, warn: (text: string) => void, cellToJson: WriteCell): Promise<Reader> {
+  // With "json" the reader detects whether the objects are whole records or only their values. With "json-values" they are always values.
   if (format.format === "json") return (await import("./json-input.ts")).jsonReader(undefined);
   if (format.format === "json-values") return (await import("./json-input.ts")).jsonReader("value");
-  if (format.format === "csv") return (await import("./csv-input.ts")).csvReader(format.csv, warn, write);
+  if (format.format === "csv") return (await import("./csv-input.ts")).csvReader(format.csv, warn, cellToJson);
   return lineReader(format.keySeparator, warn);
 }
 

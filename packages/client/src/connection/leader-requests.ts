@@ -34,6 +34,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   send: (requests: readonly Q[], limits: CallLimits) => Promise<readonly A[]>,
   { timeoutMs = cluster.requestTimeoutMs, signal: callerSignal }: CallLimits,
 ): Promise<Map<Q, A | ProtocolError>> {
+  // The child aborts when the caller's signal does. This call adds its listeners to the child, so that many calls can share the caller's signal.
   using childSignal = follow(callerSignal);
   const { signal } = childSignal;
   const { clock, random } = cluster.host;

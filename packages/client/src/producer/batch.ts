@@ -13,6 +13,7 @@ export interface Delivery {
 /** Records of one partition that are sent together. A batch is open while it accepts records, then sealed, then sent, then settled (acknowledged or failed). */
 export class Batch {
   readonly #writer: BatchWriter;
+  /** The producer's pool of buffers. */
   readonly #memory: BatchMemory;
   /** The timestamp of each record. */
   readonly timestamps: number[] = [];
@@ -47,6 +48,7 @@ export class Batch {
   lastError: ProtocolError | null = null;
   acknowledged = false;
   settled = false;
+  /** Those who wait until this batch and others are settled, such as a call of `flush`. */
   readonly watchers: Watcher[] = [];
 
   /** @param recordBytes the expected size of its records */
@@ -100,7 +102,7 @@ export class Batch {
   split(): [Batch, Batch] {
     const half = this.recordCount >> 1;
     const parts: [Batch, Batch] = [this.#part(0, half), this.#part(half, this.recordCount)];
-    parts[1].bytes = this.bytes - parts[0].bytes; // the halves must add up to the bytes that `PendingRecords` counted
+    parts[1].bytes = this.bytes - parts[0].bytes; // the halves must add up to what the producer has counted as buffered for this batch
     for (const watcher of this.watchers) {
       watcher.remaining++;
       for (const part of parts) part.watchers.push(watcher);
@@ -127,6 +129,7 @@ export class Batch {
 
 /** Calls `done` once all batches that it was added to are settled. */
 export interface Watcher {
+  /** How many of those batches are not settled yet. */
   remaining: number;
   readonly done: () => void;
 }

@@ -18,8 +18,8 @@ export interface ProducerId {
  *
  * A batch gets its sequence when it is first sent and keeps it over all retries, so that the broker recognizes a duplicate. If a batch fails permanently,
  * its sequence is missing, and the broker refuses every later one of this producer id. From then on no new batch gets a sequence. Batches that were
- * already sent are resent unchanged until each is acknowledged, or refused as out of order, which proves that it is not in the log. The rest then
- * starts with a new producer id (KIP-360 does the same with a new epoch). */
+ * already sent are resent unchanged until each is acknowledged, or refused as out of order, which proves that it is not in the log. The remaining
+ * batches are then sent under a new producer id (KIP-360 does the same with a new epoch). */
 export class PartitionQueue {
   readonly partition: number;
   readonly idempotent: boolean;
@@ -46,9 +46,9 @@ export class PartitionQueue {
   #producerIdKnown = false;
   /** Whether a sequence number never reached the log, so that the broker refuses later ones. */
   #sequenceGap = false;
-  /** Complete batches that were never sent. */
+  /** Sealed batches: they accept no more records, and wait for their first send. */
   #sealed: Batch[] = [];
-  /** Batches that were sent, in the order of their sequences. */
+  /** Batches that `take` has handed out for sending, in the order of their sequences. */
   #sent: Batch[] = [];
   /** Batches that are certainly not in the log and will get a new sequence, in their original order. */
   #toResequence: Batch[] = [];
@@ -135,7 +135,7 @@ export class PartitionQueue {
   }
 
   /** Handles a batch that the broker refused as out of order, because earlier records are missing. The batch is certainly not in the log.
-   * @returns whether an earlier batch of this queue explains the refusal */
+   * @returns whether this queue knows the cause: an earlier batch is still unacknowledged, or a sequence is known to be missing */
   onOutOfOrder(batch: Batch, error: ProtocolError): boolean {
     const [first] = this.#sent;
     if (first !== undefined && first !== batch) {
@@ -204,6 +204,7 @@ export class PartitionQueue {
     return batch;
   }
 
+  /** Takes the batch's sequence away, and moves the batch to `#toResequence`. */
   #resequence(batch: Batch): void {
     this.#remove(batch);
     batch.resetSequence();
@@ -211,6 +212,7 @@ export class PartitionQueue {
     this.#toResequence.splice(next < 0 ? this.#toResequence.length : next, 0, batch);
   }
 
+  /** Resequences the batches that `take` has given a sequence, but that have not gone out to the broker with it yet. */
   #resequenceUnsent(): void {
     for (const batch of [...this.#sent]) if (!batch.wasSent) this.#resequence(batch);
   }

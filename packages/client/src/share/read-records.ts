@@ -12,6 +12,7 @@ const UNREADABLE_PAUSE_MS = 60_000;
 interface ReadContext {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
+  /** Sends the acknowledgements of records (accept, release, reject) to the brokers. */
   readonly outcomes: Acknowledger;
 }
 
@@ -25,13 +26,15 @@ export async function readRecords(
   deliveryLimit: number,
 ): Promise<HeldRecord[]> {
   const { clock, codecs } = cluster.host;
-  // Codecs get a Uint8Array, because its `slice` makes a copy and that of a Buffer does not.
+  // Keys and values are views of the batch's bytes, normally Buffers (`bufferView`). If the topic has codecs that decode its keys and values, they get
+  // a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
   const makeView = settings.codecs.has(at.topic) ? view : bufferView;
   /** The delivery count of each acquired record, by offset. An entry is removed when its record is found in a batch. */
   const attempts = new Map<number, number>();
   for (const { firstOffset, lastOffset, deliveries } of taken)
     for (let offset = firstOffset; offset <= lastOffset; offset++) attempts.set(offset, deliveries);
   const read: HeldRecord[] = [];
+  // From this time on the consumer holds the records.
   const sinceMs = clock.monotonicMs();
   let start = 0;
   for (const { header } of batches(records)) {

@@ -5,6 +5,8 @@ import type { State } from "../state/state.ts";
 import { CheckpointDirectory, type Committed } from "./directory.ts";
 import { OtherFormatError } from "./header.ts";
 
+// A checkpoint is a copy of the controller's state on disk, like a Raft snapshot. It consists of facts: key-value entries such as a topic or a broker.
+
 /** The most keys that an update writes, in one batch. When more have changed, the whole checkpoint is rewritten in several batches. */
 const MAX_UPDATE_KEYS = 25_000;
 /** A batch that takes longer is logged as a warning. */
@@ -23,7 +25,7 @@ export interface RestoredCheckpoint {
   readonly directory: string;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** Whether the checkpoint came from the leader. The log may then end before it and has to restart after it. */
+  /** Whether the checkpoint came from the leader. This node's log may then end before `appliedIndex`, and has to restart after that index. */
   readonly installed: boolean;
   readonly state: State;
 }
@@ -32,8 +34,8 @@ export interface RestoredCheckpoint {
 export interface CommittedSource {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
+  /** A hash of the state. */
   readonly digest: Uint8Array;
-  /** A fact is one key-value entry of the state, such as a topic or a broker. */
   readonly allFacts: () => Committed["facts"];
   readonly factsOf: (keys: Iterable<FactKey>) => Committed["facts"];
 }

@@ -7,28 +7,28 @@ const CRC_BYTES = 4;
 /** Wraps a value for a checkpoint: key length, key, content length, content, CRC-32C of all these. LevelDB has been seen to return flipped bits, and
  * values of other keys, without an error; the wrapping reveals both. */
 export function sealValue(key: Uint8Array, content: Uint8Array): Uint8Array {
-  const sealed = new Uint8Array(KEY_LENGTH_BYTES + key.length + LENGTH_BYTES + content.length + CRC_BYTES);
-  const view = new DataView(sealed.buffer);
+  const wrapped = new Uint8Array(KEY_LENGTH_BYTES + key.length + LENGTH_BYTES + content.length + CRC_BYTES);
+  const view = new DataView(wrapped.buffer);
   view.setUint16(0, key.length, true);
-  sealed.set(key, KEY_LENGTH_BYTES);
+  wrapped.set(key, KEY_LENGTH_BYTES);
   view.setUint32(KEY_LENGTH_BYTES + key.length, content.length, true);
-  sealed.set(content, KEY_LENGTH_BYTES + key.length + LENGTH_BYTES);
-  const end = sealed.length - CRC_BYTES;
-  view.setUint32(end, crc32c(sealed.subarray(0, end)), true);
-  return sealed;
+  wrapped.set(content, KEY_LENGTH_BYTES + key.length + LENGTH_BYTES);
+  const end = wrapped.length - CRC_BYTES;
+  view.setUint32(end, crc32c(wrapped.subarray(0, end)), true);
+  return wrapped;
 }
 
-/** Checks a value that {@link sealValue} made and returns its content.
+/** Checks a value that {@link wrapValue} made and returns its content.
  * @throws Error that says what is damaged */
-export function openValue(key: Uint8Array, sealed: Uint8Array): Uint8Array {
+export function openValue(key: Uint8Array, wrapped: Uint8Array): Uint8Array {
   const damaged = (what: string): Error => new Error(`the value of key "${Buffer.from(key).toString()}" is damaged: ${what}`);
-  const end = sealed.length - CRC_BYTES;
+  const end = wrapped.length - CRC_BYTES;
   const contentAt = KEY_LENGTH_BYTES + key.length + LENGTH_BYTES;
-  if (end < contentAt) throw damaged(`it has ${sealed.length} bytes`);
-  const view = new DataView(sealed.buffer, sealed.byteOffset, sealed.length);
-  if (view.getUint32(end, true) !== crc32c(sealed.subarray(0, end))) throw damaged("its checksum does not match");
-  if (view.getUint16(0, true) !== key.length || Buffer.compare(key, sealed.subarray(KEY_LENGTH_BYTES, KEY_LENGTH_BYTES + key.length)) !== 0)
+  if (end < contentAt) throw damaged(`it has ${wrapped.length} bytes`);
+  const view = new DataView(wrapped.buffer, wrapped.byteOffset, wrapped.length);
+  if (view.getUint32(end, true) !== crc32c(wrapped.subarray(0, end))) throw damaged("its checksum does not match");
+  if (view.getUint16(0, true) !== key.length || Buffer.compare(key, wrapped.subarray(KEY_LENGTH_BYTES, KEY_LENGTH_BYTES + key.length)) !== 0)
     throw damaged("it belongs to another key");
   if (view.getUint32(contentAt - LENGTH_BYTES, true) !== end - contentAt) throw damaged("its length does not match");
-  return sealed.subarray(contentAt, end);
+  return wrapped.subarray(contentAt, end);
 }

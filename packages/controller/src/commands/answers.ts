@@ -8,6 +8,7 @@ export interface Reads {
   /** The last entry that the reads may have seen. */
   readonly index: number;
   readonly deliver: readonly (() => void)[];
+  /** Whether a majority has confirmed, after these reads were decided, that this node still leads. */
   confirmed: boolean;
 }
 
@@ -17,12 +18,12 @@ export class Answers {
   #writes: PendingWrite[] = [];
   #reads: Reads[] = [];
 
-  /** Delivers the answer once the entry at `index` is committed. Calls come in order of index. */
+  /** Holds the answer to a command that writes, until the entry at `index` is committed. Calls come in order of index. */
   write(index: number, deliver: () => void): void {
     this.#writes.push({ index, deliver });
   }
 
-  /** Delivers the answers once the entry at `index` is committed and the caller has set `confirmed` in the returned object. */
+  /** Holds the answers to commands that only read, until the entry at `index` is committed and the caller has set `confirmed` in the returned object. */
   read(index: number, deliver: readonly (() => void)[]): Reads {
     const reads: Reads = { index, deliver, confirmed: false };
     this.#reads.push(reads);

@@ -1,6 +1,7 @@
 import type { BrokerSession } from "../server/broker-session.ts";
 
-/** A broker resends a waiting command with a new sequence number after two seconds without notification. So a command older than this is obsolete. */
+/** A broker that is not told within two seconds to resend a waiting command resends it anyway, with a new sequence number. So a command older than this
+ * is obsolete. */
 const FORGOTTEN_AFTER_MS = 10_000;
 
 /** A broker's command that the controller cannot decide yet, and therefore answers with `waiting`. */
@@ -17,7 +18,7 @@ class WaitingCommand {
     this.#sequence = sequence;
   }
 
-  /** Tells the broker to wait, or to send the command again at once if what it waits for has changed since the decision. */
+  /** Sends the answer `waiting`. If {@link markReady} was called before, it also sends `ready`, which tells the broker to resend the command. */
   answer(): void {
     this.#answered = true;
     this.session.reply({

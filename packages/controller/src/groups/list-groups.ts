@@ -6,7 +6,8 @@ const { EMPTY_GROUP, PREPARING_REBALANCE, COMPLETING_REBALANCE, RECONCILING, STA
 /** Indexed by the phase of a classic group. */
 const stateOfPhase = [EMPTY_GROUP, PREPARING_REBALANCE, COMPLETING_REBALANCE, STABLE_GROUP];
 
-/** Lists the groups that have members, or committed offsets. */
+/** Lists the groups that have members, or committed offsets. `draft.state` is the controller's state, and the `record` of a group is its stored metadata.
+ * `allowEmptyGroup` says whether the group whose id is the empty string is listed; that id is valid only for Kafka's clients. */
 export function listGroups({ draft, allowEmptyGroup, shareMembers }: Context): pb.ListGroupsAnswer {
   const { groups, offsets, shareProgress } = draft.state;
   const listed: pb.ListedGroup[] = [];
@@ -45,5 +46,6 @@ function stateOf(group: Group): pb.GroupState {
   const { type, phase } = group.record;
   if (type === pb.GroupType.CLASSIC) return stateOfPhase[phase] ?? pb.GroupState.UNKNOWN_STATE;
   if (group.members.size === 0) return EMPTY_GROUP;
+  // A group of the consumer protocol (KIP-848) is reconciled when every member holds exactly its target partitions.
   return group.holdings.isReconciled ? STABLE_GROUP : RECONCILING;
 }

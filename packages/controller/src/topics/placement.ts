@@ -34,8 +34,8 @@ export function placeReplicas(state: State, count: number, factor: number): numb
 }
 
 /** Chooses a live broker for one more replica.
- * @param current brokers that have a replica already, live or not
- * @param leaving brokers whose replica is being removed: they are not chosen, and their racks count as free
+ * @param current brokers that keep their replica, live or not
+ * @param leaving further brokers that must not be chosen, such as those whose replica is being removed; their racks do not count as taken
  * @returns undefined when no live broker is left that could take the replica */
 export function placeOneMore(state: State, current: readonly number[], leaving: readonly number[] = []): number | undefined {
   const existing = current.flatMap((nodeId): Candidate[] => {
@@ -48,6 +48,7 @@ export function placeOneMore(state: State, current: readonly number[], leaving: 
   return nextReplica(candidatesOf(state, free), existing, 0)?.broker.nodeId;
 }
 
+/** Returns the brokers with their load (the counts of replicas and of preferred leaderships), ordered by node id. */
 function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candidate[] {
   return brokers
     .map((broker): Candidate => ({ broker, ...state.partitions.load(broker.nodeId) }))
@@ -119,6 +120,7 @@ export function newPartition(state: State, topicId: Uint8Array, partition: numbe
     leaderEpoch: 0,
     partitionEpoch: 0,
     leaderBrokerEpoch: leader.brokerEpoch,
+    // The remaining fields are used only during a reassignment, or while the partition recovers from the loss of its in-sync replicas.
     adding: [],
     removing: [],
     lastEligible: [],

@@ -5,6 +5,8 @@ import { removeIndexFiles } from "../segment/index-files.ts";
 import { compactedBaseOf, type Segment, segmentBaseOf, segmentName } from "../segment/segment.ts";
 import { rewrite } from "./damaged-file.ts";
 
+// File operations for the recovery of a log. `shared` holds what all logs of one data directory share, such as the disk and the cache of open files.
+
 /** Lists the base offsets of a log's segment files in order. Returns null if the log has no directory. Also removes files of interrupted deletions and
  * compactions. */
 export async function listSegmentBases(shared: Shared, path: string): Promise<number[] | null> {
@@ -33,6 +35,7 @@ export async function removeSegments(shared: Shared, directory: string, bases: r
   const { disk, files } = shared;
   for (const base of bases) {
     const path = `${directory}/${segmentName(base)}`;
+    // Drops the file from the cache of open files, which closes it without a sync.
     files.forget(path);
     await disk.remove(path);
     await removeIndexFiles(disk, directory, base);
@@ -54,5 +57,6 @@ export async function makeDurable(shared: Shared, directory: string, segments: r
     }
   }
   await shared.disk.syncDirectory(directory);
+  // Syncs the data directory too, so that the name of the log's own directory survives a power failure.
   await shared.syncNames();
 }

@@ -21,9 +21,9 @@ interface Rule {
   readonly network: Network | null;
 }
 
+const { read, write, delete: remove, alter, alterConfigs, describe, describeConfigs } = accessOperations;
 /** For each operation, the operations that imply it: allowing `read` also allows `describe`. A deny rule implies nothing: denying `read` does not deny
  * `describe`. */
-const { read, write, delete: remove, alter, alterConfigs, describe, describeConfigs } = accessOperations;
 const impliedBy: ReadonlyMap<number, readonly number[]> = new Map([
   [describe, [read, write, remove, alter]],
   [describeConfigs, [alterConfigs]],

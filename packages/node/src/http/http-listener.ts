@@ -56,10 +56,11 @@ export interface HttpListenerContext {
   /** Why the client may not read metrics; null if it may. */
   refusal(client: HttpClient): Promise<Refusal | null>;
   health(): Health;
+  /** The node's metrics with their current values. */
   samples(): Iterable<Metric>;
   /** Called with an unexpected error of one request. */
   failed(error: unknown): void;
-  /** Answers requests below /api. */
+  /** Answers requests below /api. Its `refusal` says why `http.api.enable` forbids a request, or is null. */
   readonly api: Pick<HttpApi, "refusal" | "handle">;
 }
 
@@ -133,7 +134,8 @@ export class HttpListener {
     }
   }
 
-  /** The endpoint that the node registers with the controllers. */
+  /** The endpoint that the node registers with the controllers.
+   * @param hostName used as the host if the listener is bound to all interfaces */
   endpoint(hostName: string): pb.Endpoint {
     return { listener: "HTTP", ...reachable(this.address, hostName) };
   }
@@ -189,6 +191,7 @@ async function answer(
       const refusal = await node.refusal(client);
       if (refusal?.status === 401) response.setHeader("www-authenticate", 'Basic realm="ottla", charset="UTF-8"');
       if (refusal !== null) return reply(response, refusal.status, `${refusal.text}\n`);
+      // `exposition` renders the Prometheus text format.
       return reply(response, 200, exposition([...node.samples(), ...(await processMetrics())]));
     }
     default:

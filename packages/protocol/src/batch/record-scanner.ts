@@ -41,6 +41,7 @@ export class RecordScanner {
     }
     this.#recordsLeft--;
     this.start = this.end;
+    // `enter` reads the record's length and skips its attributes. The timestamp delta, offset delta, key and value follow.
     reader.enter();
     this.timestamp = this.#baseTimestamp + reader.varint();
     const offset = this.#baseOffset + reader.varint();

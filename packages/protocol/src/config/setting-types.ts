@@ -14,6 +14,7 @@ interface NumberOptions {
   readonly minMeans?: string;
   /** A value within the range that is not allowed. */
   readonly except?: number;
+  /** The same setting in larger units, such as log.retention.hours for log.retention.ms. They apply if the setting itself is not set. */
   readonly coarser?: readonly CoarserSetting[];
 }
 
@@ -136,6 +137,7 @@ export function oneOf<const Values extends readonly [string, ...string[]]>(
 /** A list of texts, separated by commas. Spaces around them are ignored. */
 export function list(options: {
   default: readonly string[];
+  /** Describes the default in the documentation, if it depends on other settings. */
   defaultText?: string;
   allowed?: string;
   doc: string;

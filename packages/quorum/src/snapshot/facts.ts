@@ -21,7 +21,9 @@ export function packFacts(digest: Uint8Array | null, facts: readonly Uint8Array[
   return data;
 }
 
-/** @throws ProtocolError INVALID_REQUEST */
+/** Decodes a chunk that {@link packFacts} has encoded.
+ * @param first whether it is the first chunk of the snapshot
+ * @throws ProtocolError INVALID_REQUEST */
 export function unpackFacts(data: Uint8Array, first: boolean): { digest: Uint8Array | null; facts: Uint8Array[] } {
   const view = new DataView(data.buffer, data.byteOffset, data.length);
   const facts: Uint8Array[] = [];

@@ -3,6 +3,7 @@ import type { Fault, FaultContext } from "./fault.ts";
 
 /** Faults of the links between machines. */
 export const networkFaults = {
+  /** Cuts the node off from all other nodes, and in half of the cases from the clients too. */
   async isolate({ node, forMs }, { cluster, clock, clients, random }) {
     const { hostName } = cluster.machine(node);
     const others = cluster.machines.map((machine) => machine.hostName).filter((name) => name !== hostName);
@@ -50,6 +51,7 @@ export const networkFaults = {
       [two, one],
     ]);
   },
+  /** The link between two nodes goes down and comes back repeatedly. */
   async flap({ node, other, forMs }, { cluster, clock, random }) {
     if (node === other) return;
     const [one, two] = [cluster.machine(node).hostName, cluster.machine(other).hostName];
@@ -63,6 +65,7 @@ export const networkFaults = {
       spentMs += downMs + upMs;
     }
   },
+  /** Breaks all connections between the node and one peer: the other node or a client. */
   async reset({ node, other }, { cluster, random, clients }) {
     // The other node is listed twice, so that it is drawn twice as often as each client.
     const peers = [...clients, cluster.machine(other).hostName, cluster.machine(other).hostName];

@@ -16,25 +16,26 @@ export function endAnomalies(answers: readonly Latest[], sends: readonly Send[])
     const ends = new Map<number, number>();
     /** For each leader epoch, the highest offset that was acknowledged before the current request began. */
     const acknowledgedOffsets = new Map<number, number>();
-    let completedAt = 0;
-    let acknowledgedAt = 0;
+    let answerIndex = 0;
+    let sendIndex = 0;
     for (const { offset, leaderEpoch, invokedMs } of byStart) {
+      // Add the answers and the acknowledgements that arrived before this request began to the two maps.
       for (
-        let before = byCompletion[completedAt];
+        let before = byCompletion[answerIndex];
         before !== undefined && before.completedMs < invokedMs;
-        before = byCompletion[(completedAt += 1)]
+        before = byCompletion[(answerIndex += 1)]
       )
         raise(ends, before.leaderEpoch, before.offset);
       for (
-        let send = acknowledged[acknowledgedAt];
+        let send = acknowledged[sendIndex];
         send !== undefined && send.completedMs < invokedMs;
-        send = acknowledged[(acknowledgedAt += 1)]
+        send = acknowledged[(sendIndex += 1)]
       ) {
         if (send.leaderEpoch !== undefined) raise(acknowledgedOffsets, send.leaderEpoch, send.offset);
       }
-      const before = ends.get(leaderEpoch) ?? -1;
-      if (offset < before)
-        anomalies.push({ kind: "end fell", text: `${partition}@${before} was the end in epoch ${leaderEpoch}, then ${offset}` });
+      const earlierEnd = ends.get(leaderEpoch) ?? -1;
+      if (offset < earlierEnd)
+        anomalies.push({ kind: "end fell", text: `${partition}@${earlierEnd} was the end in epoch ${leaderEpoch}, then ${offset}` });
       for (const [epoch, acked] of acknowledgedOffsets)
         if (epoch <= leaderEpoch && offset <= acked)
           anomalies.push({

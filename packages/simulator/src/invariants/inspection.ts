@@ -5,6 +5,7 @@ export interface ReplicaInspection {
   readonly role: "leader" | "follower" | "none";
   readonly leaderEpoch: number;
   readonly highWatermark: number;
+  /** The last stable offset. */
   readonly stableOffset: number;
   readonly startOffset: number;
   /** The in-sync replicas; empty unless it leads. */

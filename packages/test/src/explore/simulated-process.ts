@@ -51,12 +51,14 @@ export class SimulatedProcess {
     const gate = new Gate();
     const host = this.#hostOf(gate);
     this.#gate = gate;
+    // Network faults that are in effect must apply to the new process too.
     cluster.links.apply();
-    const owner = { name, clock: host.clock, random: host.random };
+    // `currentProcess` is an AsyncLocalStorage: through it, all code that the program runs can find this process's clock and random numbers.
+    const thisProcess = { name, clock: host.clock, random: host.random };
     const connection = { host, bootstrap: cluster.bootstrap, logger: silentLogger };
     const ottla = new Ottla({ ...connection, clientId: clientIdOf(name) });
     currentProcess
-      .run(owner, async () => {
+      .run(thisProcess, async () => {
         await program(ottla, connection);
         await ottla.close();
       })
@@ -83,10 +85,12 @@ export class SimulatedProcess {
     this.machine.kill();
   }
 
-  /** Returns a host whose timers, messages and connection attempts all pass through the gate, so that none reaches the program once the gate is closed. */
+  /** Begins a new process on the machine and returns its host (clock, network, disk). Its timers, messages and connection attempts all pass through the
+   * gate, so that none reaches the program once the gate is closed. */
   #hostOf(gate: Gate): Host {
     const machine = this.machine.begin();
     const clock = new ProcessClock(machine.clock, gate);
+    // `traffic.pass()` and the messages of a `heldSession` wait until two gates are open: that of the process, and that of the network, which stays open here.
     const traffic = new Traffic(machine.clock, gate, new Gate());
     this.#clock = clock;
     const { network } = machine;

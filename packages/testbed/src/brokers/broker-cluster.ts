@@ -38,7 +38,9 @@ interface Parts {
 export class BrokerCluster implements AsyncDisposable {
   readonly brokers: readonly Broker[];
   readonly ottla: Ottla;
+  /** The faults that a test has ordered for the next requests of clients. */
   readonly faults: AnswerFaults;
+  /** Which partitions Kafka's clients fetch, so that a test can wait for the first fetch. */
   readonly fetched: FetchedPartitions;
   /** Null for a cluster without authentication. */
   readonly logins: Logins | null;
@@ -70,6 +72,8 @@ export class BrokerCluster implements AsyncDisposable {
     const isRunning = (nodeId: number): boolean => brokers.some((broker) => broker.nodeId === nodeId && broker.isRunning);
     const watched = { clock, faults, fetched, coordinator, isRunning };
     const clients = new OpenClients();
+    // The brokers pass each client connection through these hooks, which count it and inject `faults`.
+    // `withFaults` is for Kafka's clients, `sessionWithFaults` for `@ottla/client`.
     const clientConnections: ClientConnections = {
       opened: (connection) => clients.opened(connection),
       withFaults: (connection) => watchedConnection(connection, watched),
@@ -127,6 +131,7 @@ export class BrokerCluster implements AsyncDisposable {
    * @returns true if the cluster is already closed; otherwise `closed` is called later */
   async release(closed: () => void): Promise<boolean> {
     await this.ottla.close();
+    // `heal` ends all faults of a broker, and starts it if it is not running.
     await Promise.all(this.brokers.map((broker) => broker.heal()));
     const endMs = performance.now() + DISCONNECT_TIMEOUT_MS;
     const canClose = (): boolean => this.#clients.isEmpty || performance.now() > endMs;

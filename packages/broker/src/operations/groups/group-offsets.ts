@@ -5,7 +5,8 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { checkProducer } from "../transactions/transactions.ts";
 
-// The controllers store committed offsets. Brokers check the rights and relay the request.
+// The controllers store committed offsets. Brokers check the rights and relay the request. `needs.x` lists the ACL rights that operation x requires, and
+// a refusal is an authorization error. `parts` holds the broker's components; `parts.access.isOn` says whether ACLs are enforced.
 
 /** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
 export async function commitOffsets(
@@ -15,7 +16,9 @@ export async function commitOffsets(
 ): Promise<pb.CommitOffsetsAnswer> {
   const refusal = commitRefusal(parts, context, call);
   if (refusal !== null) throw refusal;
+  // Throws if the producer id or epoch is negative.
   checkProducer(call.transaction);
+  // `refusals` gives the refusal for a topic id, if there is one. It is itself null if ACLs are not enforced.
   const refusals = topicRefusals(parts, context, needs.commitOffsets);
   const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
   const commit = (offsets: readonly pb.OffsetCommit[]): Promise<pb.OffsetOutcome[]> => relayCommit(parts, context, call, offsets);

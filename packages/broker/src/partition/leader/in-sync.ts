@@ -6,7 +6,7 @@ import { type ReportedLog, RemoteReplica } from "./remote-replica.ts";
 /** The backoff before the next proposal, after the controllers have refused one. */
 const PAUSE_AFTER_REFUSAL_MS = 500;
 
-/** With these errors the controllers refuse a proposal because they have a newer record of the partition. */
+/** With these errors the controllers refuse a proposal because they have newer metadata of the partition. */
 const newerRecordErrors: ReadonlySet<string> = new Set(["INVALID_UPDATE_VERSION", "FENCED_LEADER_EPOCH", "NOT_LEADER_OR_FOLLOWER"]);
 
 /** A leader's proposal of a new in-sync set. The epochs make it a compare-and-set. */
@@ -27,15 +27,20 @@ export interface InSyncProposal {
 /** A leader's view of the in-sync replicas (ISR): the set that the controllers have committed, the set that the leader has proposed, and the state of each
  * follower's log. */
 export class InSync {
+  /** The leader's own replica. Its `environment.peers` stands for the other brokers and the controllers. */
   readonly #replica: Replica;
+  /** Decides which replicas must leave the set and which may join it. */
   readonly #rules: InSyncRules;
+  /** What the leader knows about each follower, by node id. A follower is attached while this leader is sending it the partition. */
   readonly #remotes = new Map<number, RemoteReplica>();
+  /** The partition's metadata (replicas, ISR, epochs), as the controllers have committed it. */
   #record: pb.PartitionRecord;
   #maximal: readonly number[];
   #pending: InSyncProposal | null = null;
   #pausedUntilMs = -Infinity;
   #ended = false;
 
+  /** @param startOffset the offset at which this leader epoch begins */
   constructor(replica: Replica, record: pb.PartitionRecord, startOffset: number) {
     this.#replica = replica;
     this.#record = record;
@@ -59,6 +64,7 @@ export class InSync {
     return remote && this.#rules.heldBy(remote);
   };
 
+  /** Call this when the controllers have committed new metadata of the partition. */
   update(record: pb.PartitionRecord): void {
     this.#record = record;
     // Invariant P10: a proposal for an older partition epoch has either been committed, or never will be.
@@ -66,8 +72,8 @@ export class InSync {
     this.#updateMaximal();
   }
 
-  /** Whether a replica that could be elected leader is not attached, which means that this leader is not sending it the partition. The eligible leader
-   * replicas (ELR, KIP-966) and the replicas in this leader's pending proposal count too. */
+  /** Whether a replica that could be elected leader is not attached. The eligible leader replicas (ELR, KIP-966) and the replicas in this leader's
+   * pending proposal count too. */
   get someDetached(): boolean {
     return [...this.#maximal, ...this.#record.elr].some(
       (nodeId) => nodeId !== this.#replica.environment.nodeId && this.#remotes.get(nodeId)?.attached !== true,
@@ -163,6 +169,7 @@ export class InSync {
     for (const remote of this.#remotes.values()) remote.leaderLogGrown(this.#replica.log.endOffset, nowMs);
   }
 
+  /** Call this when the leadership ends. Nothing is proposed afterwards. */
   end(): void {
     this.#ended = true;
   }

@@ -10,13 +10,16 @@ export interface FollowersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: ClusterImage;
+  /** Looks up a partition of which this broker has a replica. */
   find(topicId: Uuid, index: number): Partition | undefined;
 }
 
-/** The replication sessions that followers have opened to this broker, one for each node. */
+/** The leader's side of replication: the sessions that followers have opened to this broker, one for each node. */
 export class Followers {
+  /** The network service that followers dial. The node's listener passes each new replication session to its `accept`. */
   readonly service: Service;
   readonly #options: FollowersOptions;
+  /** The replication throttles, which all sessions share. */
   readonly #rates: ThrottledRates;
   readonly #sessions = new Map<number, { readonly incarnation: string; readonly followerSession: FollowerSession }>();
   #closed = false;
@@ -27,8 +30,8 @@ export class Followers {
     this.service = { name: services.replication, accept: (session) => this.#accept(session) };
   }
 
-  /** Call this when the metadata image or the partitions have changed. Retries the requests that waited for newer metadata, and closes the sessions of
-   * processes that are no longer registered. */
+  /** Call this when the metadata image or the partitions have changed. Retries the requests that arrived early, before this broker had the
+   * metadata for them, and closes the sessions of processes that are no longer registered. */
   changed(): void {
     for (const [nodeId, { incarnation, followerSession }] of this.#sessions) {
       if (this.#incarnationOf(nodeId) === incarnation) followerSession.retryEarly();

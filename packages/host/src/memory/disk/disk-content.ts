@@ -10,6 +10,7 @@ export class DirectoryNode {
   readonly kind = "directory";
   /** The entries that running programs see. A power failure may revert them to `durable`. */
   cached = new Map<string, Node>();
+  /** The entries that are certain to survive a power failure. */
   durable = new Map<string, Node>();
   /** The entries of a key-value store that lives in this directory. */
   store: StoreContent | null = null;
@@ -23,7 +24,7 @@ export type Node = FileNode | DirectoryNode;
  * durable up to the last change of that file's name. An open file cannot be replaced, and its directories cannot be renamed. */
 export type DurableNames = "directories" | "files";
 
-/** Changes of directory entries that become durable together. */
+/** Changes of directory entries that become durable together. A `node` of null removes the entry. */
 export type NameChange = readonly { readonly directory: DirectoryNode; readonly name: string; readonly node: Node | null }[];
 
 /** A name in a directory, whether or not it exists there. */
@@ -38,6 +39,7 @@ export class DiskContent {
   readonly capacityBytes: number;
   readonly durableNames: DurableNames;
   readonly root = new DirectoryNode();
+  /** The directories on which a process holds a lock. */
   readonly locked = new Set<DirectoryNode>();
   /** The number of open handles of each file. */
   readonly open = new Map<FileNode, number>();
@@ -135,7 +137,7 @@ export class DiskContent {
         toCommit.push(change);
       } else stillPending.push(change);
     }
-    for (const change of toCommit.reverse()) apply(change);
+    for (const change of toCommit.reverse()) applyDurably(change);
     this.#journal = stillPending.reverse();
   }
 
@@ -153,7 +155,7 @@ export class DiskContent {
   /** Makes the journal durable up to and including `last`. */
   commitUpTo(last: NameChange | null | undefined): void {
     const until = this.#journal.findIndex((change) => change === last) + 1;
-    for (const change of this.#journal.splice(0, until)) apply(change);
+    for (const change of this.#journal.splice(0, until)) applyDurably(change);
   }
 
   /** Whether the node is an open file, or a directory with one below it. */
@@ -176,7 +178,7 @@ export class DiskContent {
         (change.some(({ directory }) => lost.has(directory)) || this.random.below(3) === 0)
       ) {
         for (const { directory } of change) lost.add(directory);
-      } else apply(change);
+      } else applyDurably(change);
     }
     this.locked.clear();
     this.open.clear();
@@ -184,7 +186,7 @@ export class DiskContent {
     this.#restart(this.root, keep);
   }
 
-  /** Simulates a killed process: each of its store batches in flight is randomly kept or lost, and its locks are released. */
+  /** Simulates a killed process: each write batch in flight to a key-value store is randomly kept or lost, and the process's locks are released. */
   killed(directory: DirectoryNode = this.root): void {
     if (directory === this.root) {
       this.locked.clear();
@@ -246,6 +248,7 @@ export class DiskContent {
     }
   }
 
+  /** Rebuilds the cached state of a directory tree from what has survived a power failure, and adds its files to `usedBytes`. */
   #restart(directory: DirectoryNode, keep: KeepUnsynced): void {
     directory.cached = new Map(directory.durable);
     directory.store?.crash(keep, this.random);
@@ -259,7 +262,7 @@ export class DiskContent {
   }
 }
 
-function apply(change: NameChange): void {
+function applyDurably(change: NameChange): void {
   for (const { directory, name, node } of change) {
     if (node === null) directory.durable.delete(name);
     else directory.durable.set(name, node);

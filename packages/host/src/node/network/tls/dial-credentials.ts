@@ -43,12 +43,14 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
       });
       secured.once("error", fail);
       const proceed = (): void => {
+        // OpenSSL has verified the certificate already, but it also trusts the CAs in a PKCS#12 key file. This check accepts only those in `keys.ca`.
         if (!isTrusted(secured, keys)) {
           fail("UNABLE_TO_GET_ISSUER_CERT");
           return void secured.destroy();
         }
         secured.off("error", fail);
-        // `onCertified` must come first: on the client side getPeerX509Certificate removes the certificate from the chain.
+        // `onCertified` gets the connection with its certificate chain, to close it if a certificate is revoked later. It must come first: on the client
+        // side getPeerX509Certificate removes the certificate from the chain.
         onCertified?.(certifiedConnection(secured, peer));
         const presented = secured.getPeerX509Certificate();
         certificate = presented === undefined ? null : peerCertificate(presented);

@@ -15,6 +15,7 @@ export const offsetForLeaderEpoch = defineApi<kafka.OffsetForLeaderEpochRequest,
   handle,
 });
 
+/** `operations` carries out the requests of all protocols. `parts` holds the broker's components, such as its metadata image. */
 function handle(
   { operations, parts, metrics }: KafkaParts,
   { version, context, body }: KafkaRequest<kafka.OffsetForLeaderEpochRequest>,
@@ -28,6 +29,7 @@ function handle(
         const end = operations.call("epochEnd", context, { topicId, partition, leaderEpoch: currentLeaderEpoch, epoch });
         if (!(end instanceof ProtocolError)) return { errorCode: 0, partition, leaderEpoch: end.epoch, endOffset: end.endOffset };
         metrics.failed("OffsetForLeaderEpoch", end.code);
+        // This client names topics, so UNKNOWN_TOPIC_ID has to be translated. The result depends on whether it has the ACL rights in `needs.epochEnd`.
         const { error } = errorByTopicName(parts, context, needs.epochEnd, end, topic);
         return { errorCode: wireCode(kafka.apis.offsetForLeaderEpoch.name, version, error), partition };
       }),
