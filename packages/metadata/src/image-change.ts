@@ -12,7 +12,7 @@ export interface ImageChange {
   /** Deleted topics. */
   readonly deleted: ReadonlySet<Uuid>;
   readonly brokers: ReadonlySet<number>;
-  /** Producers whose {@link ClusterImage.markers} have changed. */
+  /** The ids of producers whose entry in {@link ClusterImage.markers} has changed: the transaction markers that are still to be written. */
   readonly markers: ReadonlySet<number>;
   /** Whether the defaults for all topics ({@link ClusterImage.brokerDefaults}) or the dynamic settings of a broker have changed. */
   readonly configs: boolean;
@@ -35,6 +35,7 @@ export class ChangeCollector implements ImageChange {
   }
 
   add({ before, after }: Change): void {
+    // A fact is the latest metadata record under a key. `before` is null for a new key, and `after` for a removed one.
     const fact = after ?? before;
     switch (fact?.case) {
       case "broker":

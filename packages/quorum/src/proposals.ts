@@ -22,6 +22,7 @@ export class Proposals {
   }
 
   /** Adds a proposal.
+   * @param lastIndex the last index of the Raft log, which does not include the collected proposals yet
    * @returns the index that its entry gets
    * @throws ProtocolError THROTTLING_QUOTA_EXCEEDED */
   add(proposal: Proposal, term: number, lastIndex: number): number {

@@ -24,22 +24,23 @@ export async function offsetsAtTime(
     const offset = listed[at]?.offset ?? -1;
     return { topic, partition, end, offset: offset < 0 ? end : Math.min(offset, end) };
   });
-  const open = new Map(found.filter(({ offset, end }) => offset < end).map((one) => [`${one.topic}/${one.partition}`, one]));
-  if (open.size === 0) return found;
-  const assign = Array.from(open.values(), ({ topic, partition, offset }) => ({ topic, partition, offset }));
+  // The partitions whose records must still be read. The values are the objects in `found`, whose offsets the loop below moves forward.
+  const searching = new Map(found.filter(({ offset, end }) => offset < end).map((one) => [`${one.topic}/${one.partition}`, one]));
+  if (searching.size === 0) return found;
+  const assign = Array.from(searching.values(), ({ topic, partition, offset }) => ({ topic, partition, offset }));
   await using consumer = ottla.consumer({ assign, until: "end", ...FETCH, ...options });
   for await (const { topic, partition, records } of consumer.batches()) {
-    const one = open.get(`${topic}/${partition}`);
-    if (one === undefined) continue;
+    const result = searching.get(`${topic}/${partition}`);
+    if (result === undefined) continue;
     // The first record that is new enough, or beyond the end, ends the search. The result moves past the older records before it.
-    const first = records.findIndex((record) => record.timestamp >= timestamp || record.offset >= one.end);
+    const first = records.findIndex((record) => record.timestamp >= timestamp || record.offset >= result.end);
     const lastOlder = first < 0 ? records.at(-1) : records[first - 1];
-    if (lastOlder !== undefined) one.offset = lastOlder.offset + 1;
+    if (lastOlder !== undefined) result.offset = lastOlder.offset + 1;
     if (first < 0) continue;
-    open.delete(`${topic}/${partition}`);
-    if (open.size === 0) break;
+    searching.delete(`${topic}/${partition}`);
+    if (searching.size === 0) break;
     // Skip the rest of this partition. Pausing it instead would keep the consumer from ever finishing.
-    await consumer.seek(one, one.end);
+    await consumer.seek(result, result.end);
   }
   options.signal.throwIfAborted();
   return found;

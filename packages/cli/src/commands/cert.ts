@@ -19,7 +19,7 @@ interface Options {
 /** A certificate, and what the command has done with it. */
 type Outcome = Issued & {
   readonly done: "created" | "renewed" | "kept" | "revoked" | null;
-  /** The path of the certificate, if that is not in the folder. */
+  /** The path of the certificate, if it may differ from the subject's file in the folder. */
   readonly file?: string;
 };
 
@@ -67,6 +67,7 @@ function createCommand(context: CommandContext): Command {
       const directory = await open(options);
       const existing = await directory.issued();
       const outcomes: Outcome[] = [];
+      // A subject is the node or client that a certificate is for. An existing certificate is kept if it covers the requested hosts and role.
       for (const subject of asked.length === 0 ? [parseNode("1")] : asked) {
         const before = existing.find((one) => nameOf(one.subject) === nameOf(subject));
         if (before === undefined || before.isRevoked) outcomes.push({ ...(await directory.issue(subject, days)), done: "created" });

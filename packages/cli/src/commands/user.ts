@@ -75,6 +75,7 @@ function deleteCommand(context: CommandContext): Command {
 
 /** @throws UsageError when no password is given and there is no terminal to prompt on */
 async function newPassword(name: string, flags: SetFlags, { env, terminal, signal }: CommandContext): Promise<string> {
+  // `fileReaderOf` returns a function that reads the file which the flag or the variable names; undefined if neither is given.
   const given = fileReaderOf("--new-password-file", flags.newPasswordFile, "OTTLA_NEW_PASSWORD_FILE", env)?.() ?? env.OTTLA_NEW_PASSWORD;
   const password = given ?? (await promptForPassword(name, terminal, signal));
   if (password === "") throw new UsageError(`The password of user ${JSON.stringify(name)} must not be empty`);
@@ -94,6 +95,7 @@ async function showUsers({ context, json }: ClusterOptions, users: readonly User
     empty: "There are no users; add one with: ottla user set NAME",
     columns: [{ title: "USER" }, { title: "MECHANISMS" }],
     row: ({ name, mechanisms }) => [
+      // Escapes control characters in the name, without adding quotes.
       JSON.stringify(name).slice(1, -1),
       mechanisms.map((mechanism) => `${mechanism.name} (${mechanism.iterations})`).join(" "),
     ],

@@ -54,6 +54,7 @@ function parse(args: readonly string[]): ParsedArgs {
 export async function rpk(args: readonly string[], context: CommandContext): Promise<void> {
   const { words, flags } = parse(args);
   const [subject = "", verb = "", ...names] = words;
+  // The settings given as `-X name=value`.
   const set = new Map((flags.get("set") ?? []).map((text) => text.split("=", 2) as [name: string, value: string]));
   const servers =
     flags.get("brokers")?.[0] ?? set.get("brokers") ?? context.env.RPK_BROKERS ?? context.env.REDPANDA_BROKERS ?? "localhost:9092";

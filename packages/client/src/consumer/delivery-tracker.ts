@@ -12,8 +12,11 @@ export interface RecordBudget {
 
 /** The last record or batch that was delivered, and that the reader is still processing. */
 interface UnfinishedDelivery {
+  /** Decoded records of one partition. Those before `cursor.index` have been delivered. */
   readonly cursor: Cursor;
+  /** The cursor's index before this delivery. */
   readonly fromIndex: number;
+  /** The partition's position before this delivery. */
   readonly fromOffset: number;
   /** The partition is processed up to this offset once the reader has finished. */
   readonly nextOffset: number;
@@ -67,7 +70,8 @@ export class DeliveryTracker {
     if (this.#unfinished === null) return;
     const { cursor, nextOffset } = this.#unfinished;
     const { partition } = cursor;
-    // `processed` never goes back. It may be ahead already, if the reader committed these records explicitly, then failed and got them again.
+    // `processed`, the offset up to which the partition is processed, never goes back. It may be ahead already, if the reader committed these records
+    // explicitly, then failed and got them again.
     if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
     this.#unfinished = null;
     this.#stopProcessing();
@@ -135,6 +139,7 @@ export class DeliveryTracker {
     return undefined;
   }
 
+  /** Notes that the cursor's records before `index` are handed to the reader, and moves the partition's position past them. */
   #delivered(cursor: Cursor, index: number): void {
     const { partition, records } = cursor;
     const last = records[index - 1];

@@ -9,7 +9,8 @@ import type { ConsumerSettings } from "./settings.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 
-/** A partition of a fetch request, with the token of its `FetchState` at that time. If the token has changed since, the answer is ignored. */
+/** A partition of a fetch request. `token` identifies that fetch: if the partition's `fetchState` has another token by now, the fetch was abandoned and
+ * its answer is ignored. */
 export interface SentPartition {
   readonly partition: Partition;
   readonly token: number;
@@ -42,6 +43,7 @@ export class FetchResponseHandler {
     for (const answer of response.partitions) {
       const { partition, token } = sentByKey.get(`${uuidFromBytes(answer.topicId)}-${answer.partition}`) ?? {};
       if (partition === undefined || partition.fetchState.token !== token) continue;
+      // `node` is the broker to which a fetch is in flight.
       partition.fetchState.node = null;
       if (answer.errorCode === 0) this.#onPartitionData(partition, answer);
       else this.#onPartitionError(partition, answer);
@@ -58,7 +60,7 @@ export class FetchResponseHandler {
       const { fetchState } = partition;
       if (fetchState.token !== token) continue;
       fetchState.drop();
-      // After a failure of a preferred read replica, the leader is asked without a delay.
+      // `abandon` switches from a preferred read replica back to the leader, and returns whether it did. The leader is then asked without a delay.
       if (!fetchState.readReplica.abandon(cluster.host.clock.monotonicMs())) this.backOff(partition);
     }
   }
@@ -68,6 +70,7 @@ export class FetchResponseHandler {
   backOff(partition: Partition): number {
     const { clock, random } = this.#options.cluster.host;
     const { fetchState, topic, partition: number } = partition;
+    // The leader and its epoch are remembered, because a new leader is tried without the delay.
     fetchState.leadershipAtFailure = this.#options.cluster.metadata.leadership(topic.id, number);
     fetchState.retryAtMs = clock.monotonicMs() + backoffMs(random, ++fetchState.failures, RETRY);
     return fetchState.retryAtMs;

@@ -4,7 +4,8 @@ import type { Delivery } from "./batch.ts";
 import type { Outgoing } from "./outgoing.ts";
 import { abortedSend } from "./unsent-errors.ts";
 
-/** A call of `send` or `sendAll` whose records are being added to the producer's buffer. As a `Delivery`, it receives the result of each record. */
+/** A call of `send` or `sendAll` whose records are being added to the producer's buffer. As a `Delivery`, it receives the result of each record,
+ * through `delivered` or `failed`. */
 export interface SendCall extends Delivery {
   readonly count: number;
   /** The index of the first record that is not in the buffer yet. */
@@ -18,7 +19,8 @@ export interface SendCall extends Delivery {
   refuse(error: ProduceError): void;
   /** Like {@link refuse}, when the caller aborts the call. */
   abort(reason: unknown): void;
-  /** Called once all records of the call are in the buffer or refused; null if the call is not waiting. */
+  /** A callback that the producer sets while the call waits for metadata or for room in the buffer; otherwise null. It runs when the wait ends: all
+   * records are in the buffer or refused, or the call is aborted. */
   admitted: (() => void) | null;
 }
 

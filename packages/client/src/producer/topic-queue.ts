@@ -52,6 +52,7 @@ export class TopicQueue {
     return this.#queues;
   }
 
+  /** The calls that are waiting, oldest first. */
   get calls(): Fifo<SendCall> {
     return this.#calls;
   }
@@ -104,7 +105,7 @@ export class TopicQueue {
       const outgoing = call.record(call.next);
       if (!this.#options.hasRoom(outgoing.bytes)) return false;
       if (info.isCompacted && outgoing.key === null) {
-        if (this.#awaitsRefresh()) return false;
+        if (this.#refreshBeforeRefusing()) return false;
         call.failed(missingKey(this.name), call.next);
         continue;
       }
@@ -112,7 +113,7 @@ export class TopicQueue {
         this.#options.append(this.#partitionQueue(info, this.#options.partitioner.choose(info, outgoing)), outgoing, call);
       } catch (error) {
         if (!(error instanceof ProduceError)) throw error;
-        if (error.error === "UNKNOWN_TOPIC_OR_PARTITION" && this.#awaitsRefresh()) return false;
+        if (error.error === "UNKNOWN_TOPIC_OR_PARTITION" && this.#refreshBeforeRefusing()) return false;
         call.failed(error, call.next);
       }
     }
@@ -122,7 +123,7 @@ export class TopicQueue {
 
   /** Refreshes the metadata before a record is refused: another client may have added the partition, or changed the topic's settings.
    * @returns whether the record has to wait for that */
-  #awaitsRefresh(): boolean {
+  #refreshBeforeRefusing(): boolean {
     if (this.#metadata === "cached") {
       this.#metadata = "refreshing";
       void this.#options.refresh().then(() => {

@@ -14,9 +14,11 @@ export function requireClusterPermission({ draft, config, requester }: Context, 
   // `instead` is another permission on the cluster that is sufficient by itself.
   const { cluster: required, instead } = permissionsFor(command) ?? {};
   if (required === undefined || requester === undefined || config.authorizerClassName === "") return;
+  // `alias` is a second name of the principal, as some certificates have.
   const { host, alias } = requester;
   const principal = requester.principal === "" ? ANONYMOUS : requester.principal;
   const resource = { resourceType: resourceTypes.cluster, resource: CLUSTER_RESOURCE };
+  // `decide` evaluates the ACLs. `draft` is the log entry being built; its `state` has the newest ACLs.
   const allows = (operation: AccessOperation): boolean =>
     decide(draft.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...resource }).allowed;
   if (allows(required) || (instead !== undefined && allows(instead))) return;

@@ -5,10 +5,11 @@ import { checkGroupId } from "./group-id.ts";
 import { removeOffsets } from "./write-offsets.ts";
 import { forgetPendingOffsetsOf, hasPendingOffsets } from "../transactions/pending-offsets.ts";
 
-/** Deletes groups without members, together with all their committed offsets. */
+/** Deletes groups without members, together with all their committed offsets. The removals are written to `draft`, the log entry being built. */
 export function deleteGroups({ draft, allowEmptyGroup, shareMembers }: Context, call: pb.DeleteGroupsCall): pb.DeleteGroupsAnswer {
   const groups = call.groups.map((group) => ({
     group,
+    // `outcomeOf` turns a ProtocolError into the error code and message of this group alone.
     ...outcomeOf(() => {
       checkGroupId(group, allowEmptyGroup);
       const offsets = draft.state.offsets.ofGroup(group);
@@ -17,6 +18,7 @@ export function deleteGroups({ draft, allowEmptyGroup, shareMembers }: Context, 
       const members = (existing?.members.size ?? 0) + shareMembers.countOf(group);
       if (members > 0)
         throw new ProtocolError("NON_EMPTY_GROUP", `Cannot delete group "${group}": it has ${members} members; stop them first`);
+      // A share group has a metadata record for each partition, with its progress there.
       for (const { record } of [...(draft.state.shareProgress.ofGroup(group) ?? [])])
         if (record) draft.write({ case: "removeShareProgress", value: record });
       if (existing) draft.write({ case: "removeGroup", value: { group } });

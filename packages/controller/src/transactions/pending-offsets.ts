@@ -4,7 +4,8 @@ import type { Draft } from "../state/draft.ts";
 import type { PendingOffset } from "../state/pending-offsets.ts";
 import type { State } from "../state/state.ts";
 
-/** Writes a pending offset: a consumer offset that takes effect only when its transaction commits. */
+/** Writes a pending offset: a consumer offset that takes effect only when its transaction commits.
+ * @param draft the entry of the controllers' log that is being built; `draft.index` is its index, and `draft.state` includes what was written to it */
 export function addPendingOffset(draft: Draft, transactionalId: string, offset: pb.OffsetRecord): void {
   draft.write({ case: "pendingOffset", value: { transactionalId, offset, index: draft.index } });
 }
@@ -22,7 +23,7 @@ export function completePendingOffsets(draft: Draft, transactionalId: string, co
 
 /** Drops the pending offsets that were accepted before the offset that is now being committed or deleted. Otherwise their transaction would overwrite the
  * newer offset when it commits later.
- * @param index the entry that accepted the newer offset or its deletion */
+ * @param index the index of the log entry that accepted the newer offset or its deletion */
 export function dropOlderPendingOffsets(draft: Draft, { group, topicId, partition }: GroupPartition, index: number): void {
   const { pendingOffsets } = draft.state;
   if (pendingOffsets.isEmpty) return;

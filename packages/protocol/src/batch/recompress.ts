@@ -28,11 +28,12 @@ export async function recompress(batch: Uint8Array, { codec, level }: Compressio
 
 /** Finds the records without a key in a compressed batch.
  * @param batch a batch whose CRC was verified
- * @returns their positions, as {@link recordsWhere}
+ * @returns their zero-based indexes in the batch, at most the first thousand
  * @throws ProtocolError as {@link recompress} */
 export async function keylessRecords(batch: Uint8Array, codecs: Codecs): Promise<number[]> {
   const plain = await recompress(batch, { codec: "none" }, codecs);
   try {
+    // `recordTimes` is a fast scan of the records that also tells whether any of them has no key.
     return recordTimes(plain, readBatchHeader(plain)).keyless ? recordsWhere(plain, ({ keyLength }) => keyLength < 0) : [];
   } catch (error) {
     return asInvalidRecord(error);

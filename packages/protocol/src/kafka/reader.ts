@@ -27,6 +27,7 @@ export class Reader {
     this.#end = bytes.length;
   }
 
+  /** The position of the next byte to read. */
   get at(): number {
     return this.#at;
   }
@@ -169,7 +170,8 @@ export class Reader {
     this.#end = outer;
   }
 
-  /** Adds the current tagged field to the list of unknown ones. */
+  /** Skips the current tagged field, whose tag is not known, and adds its bytes to `unknown` without copying them.
+   * @returns that list, or a new one if it is undefined */
   keep(unknown: UnknownTag[] | undefined, tag: number): UnknownTag[] {
     const kept = { tag, bytes: view(this.#bytes, this.#at, this.#end) };
     this.#at = this.#end;

@@ -94,7 +94,18 @@ export interface Dump {
   readonly batches: readonly { readonly baseOffset: number; readonly lastOffset: number; readonly hash: string }[];
 }
 
-/** A violation of Kafka's guarantees that a check has found in the history. */
+/** A violation of Kafka's guarantees that a check has found in the history. The kinds:
+ * - `lost`, `doubled`, `reordered`: a record, or the result of processing it, is missing, is there twice, or is out of order
+ * - `inconsistent`: two different values were seen at one offset
+ * - `never sent`: the log has a record that nobody sent, or whose send was refused
+ * - `gap`: the final read of a partition misses offsets
+ * - `refused`: the offsets that a broker reports as damaged are not those that were damaged
+ * - `skipped`: a reader got an offset that does not directly follow its previous one
+ * - `end fell`: the end offset of a partition went back
+ * - `stale end`: a leader reported an end offset that leaves out an acknowledged record
+ * - `committed offset fell`: a fetch returned an offset that cannot be the group's latest commit
+ * - `metadata`: metadata changes share an entry of the controllers' log, or are out of order there
+ * - `diverged`: the logs of two replicas differ */
 export interface Anomaly {
   readonly kind:
     | "lost"

@@ -30,6 +30,7 @@ export interface Aggregation<A, V, K> {
 }
 
 /** Checks and returns the result of a user's function.
+ * @param step the name of the method, such as `reduce`, for the error message
  * @throws TypeError if it is undefined, or a promise */
 export function checkedResult<A>(result: A, step: string): A {
   if (result !== undefined) return synchronous(result, step);
@@ -45,6 +46,7 @@ export interface Merging<A> {
 
 /** The input step of an aggregation, and the name and codecs of its store. */
 export interface ResultParts<A, K> {
+  /** The name of the method, such as `count`. */
   readonly kind: string;
   readonly name: string;
   readonly input: Step;
@@ -88,8 +90,8 @@ export function resultOf<A, V, K, G extends object>(
   return { kind, name, input: repartition(name), keys, values: codec, ...aggregation };
 }
 
-/** Returns the aggregation's `next` for one task. A user's function may mutate the previous result, so it gets a copy if that result is still needed; see
- * {@link StepContext.keepsFormer}. */
+/** Returns the aggregation's `next` for one task. A user's function may mutate the previous result, so it gets a copy if that result is still needed
+ * ({@link StepContext.keepsFormer}): later steps may compare it with the new result, and a failed record is undone. */
 export function withCopies<A, R, B extends A | null>(
   { keepsFormer }: StepContext,
   { values, next }: { readonly values: Codec<A>; next(all: A | null, record: R): B },

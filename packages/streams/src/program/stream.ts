@@ -39,9 +39,11 @@ export interface JoinWithin {
   readonly name?: string;
 }
 
+/** The internals of a {@link Stream}. */
 interface StreamParts<V, K> {
   /** The base for the default names of stores and internal topics. */
   readonly name: string;
+  /** The step that emits the stream's records. A step is a node of the program's graph, like a processor node in Kafka Streams. */
   readonly step: Step;
   readonly keys: Codec<K>;
   readonly values: Codec<V>;
@@ -61,6 +63,7 @@ export class Stream<V, K = string> {
 
   filter(keep: (value: V, record: StreamRecord<V, K>) => boolean): Stream<V, K> {
     return this.#appendEach("filter", this.parts.values, (record, { forward }) => {
+      // `synchronous` returns its first argument, and throws if the user's function has returned a promise.
       if (synchronous(keep(record.value, record), "filter")) forward(record);
     });
   }
@@ -241,6 +244,7 @@ export class Stream<V, K = string> {
     const keyed = key === undefined ? (this as Stream<V, unknown>) : this.keyBy(key, table.keys);
     checkKeys(keyed.parts, table);
     const { parts } = keyed.#repartitioned(`${this.parts.name}-by-${table.name}`);
+    // `needsKey`: a record without a key counts as dropped, unless the key comes from the user's function, which may return null on purpose.
     const step = streamTableJoin({ kind, input: parts.step, table, isOuter, needsKey: key === undefined, pair });
     return new Stream({ ...parts, step, values: json() });
   }
@@ -281,6 +285,7 @@ export class Stream<V, K = string> {
     const { parts } = this;
     if (!parts.needsRepartition) return this;
     const topic = { name, key: parts.keys, value: parts.values, isInternal: true };
+    // `after` links the step that reads the topic to the step that writes it.
     const after = writeTo(parts.step, topic);
     return new Stream({
       ...parts,
@@ -294,7 +299,9 @@ export class Stream<V, K = string> {
     return this.#append(kind, values, (context) => ({ take: (record: StreamRecord<V, K>) => each(record, context) }));
   }
 
-  /** Appends a step whose worker `open` creates for each task. */
+  /** Appends a step.
+   * @param open creates the step's worker for one task; the worker's `take` is called with each record
+   * @param convert computes the step's output; only for stateless steps with exactly one output for each record */
   #append<W>(kind: string, values: Codec<W>, open: (context: StepContext) => Worker, convert?: Step["convert"]): Stream<W, K> {
     return new Stream({ ...this.parts, step: new Step({ kind, inputs: [this.parts.step], convert: convert ?? undefined, open }), values });
   }

@@ -20,8 +20,8 @@ const JOINS_WITHIN_MS = 5_000;
 /** The notes of processes that have ended are removed after this time. */
 const NOTE_RETENTION_MS = 86_400_000;
 
-/** The programs started in this Node.js process: maps each name in the group to whether that program is still running. Waiting for such a program to end is
- * pointless, because it cannot be a previous version. */
+/** The programs started in this Node.js process: maps the name that each has in its consumer group to whether it is still running. Waiting for such a
+ * program to end is pointless, because it cannot be a previous version. */
 const startedHere = new Map<string, boolean>();
 
 export interface SameIdOptions {
@@ -30,7 +30,7 @@ export interface SameIdOptions {
   readonly logger: Logger;
   readonly plan: Plan;
   readonly id: string;
-  /** The name of this process in the group. */
+  /** The name of this process in the program's consumer group: its group instance id. */
   readonly name: string;
   readonly signal: AbortSignal | undefined;
 }
@@ -54,6 +54,7 @@ export async function checkSameId(options: SameIdOptions): Promise<void> {
   const { id, name, logger, plan, clock } = options;
   const own = namesOf(plan);
   const notes = await exchangeNotes(options, own);
+  // `areVersions` tells whether two programs are versions of one program: "yes" if they write to a common topic, "perhaps" if they share only a store name.
   const others = notes.filter(({ program }) => areVersions(own, program) === "no");
   if (others.length > 0) await waitForEnd(options, own, others);
   const possibleVersions = notes.filter(({ program }) => areVersions(own, program) === "perhaps");
@@ -103,7 +104,7 @@ export function programEnded(name: string): void {
   startedHere.set(name, false);
 }
 
-/** Describes a program for a message, such as `writes to "totals"`. */
+/** Describes a program for a message, such as `writes to "totals"`. `writes` names the program's output topics, and `remembers` its stores. */
 function actionOf({ writes, remembers }: ProgramNames): string {
   const named = (names: readonly string[]): string => names.map((each) => `"${each}"`).join(", ");
   return writes.length > 0 ? `writes to ${named(writes)}` : `has the state ${named(remembers)}`;

@@ -19,21 +19,29 @@ export interface TaskOpenerOptions {
   readonly ottla: Ottla;
   readonly clock: Clock;
   readonly settings: RunSettings;
+  /** The program's steps, divided into stages (Kafka Streams' sub-topologies). A task runs one stage for one partition. */
   readonly plan: Plan;
+  /** The program's topics, including the changelog of each store. */
   readonly layout: Layout;
+  /** This process's local copy of the stores. */
   readonly state: State;
+  /** The contents of the global tables. */
   readonly globals: GlobalValues;
   readonly dropped: DroppedRecords;
   readonly counts: StepCounts;
+  /** The standby copies of stores. `release` stops copying the stores of a task, because the task is about to run in this process. */
   readonly standbys: Pick<Standbys, "release">;
+  /** Buffers the records that tasks have written until they are sent. */
   readonly outbox: Outbox;
-  /** The internal topics whose readers hold back stream time until all tasks that write them have reached it. */
+  /** The internal topics that hold back stream time: a task that reads such a topic advances to a time only once all tasks that write the topic have
+   * reached that time. */
   readonly heldTopics: ReadonlySet<string>;
   /** Aborts when the session ends. */
   readonly signal: AbortSignal;
 }
 
-/** Opens the tasks of a session: restores each task's state from the changelogs, then creates the task. */
+/** Opens the tasks of a session, which is one membership of this process in the program's group. Restores each task's state from the changelogs, then
+ * creates the task. */
 export class TaskOpener {
   readonly #options: TaskOpenerOptions;
   readonly #restoring = new Set<StoreCopy>();

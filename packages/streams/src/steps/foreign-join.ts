@@ -11,7 +11,9 @@ import { inheritedWindows } from "./computed-table.ts";
 import { materialized } from "./stored-table.ts";
 import { type SubscriptionAnswer, answerSubscriptions, type Subscription } from "./subscriptions.ts";
 
+/** The definition of a foreign-key join. The left table, `table`, has keys K and values V; `other` has keys N and values W; R is the result. */
 export interface ForeignJoinParts<V, W, R, K, N> {
+  /** The name of the method, such as `leftJoin`. */
   readonly kind: string;
   /** The prefix of the names of the join's topics and stores. */
   readonly name: string;
@@ -27,7 +29,7 @@ export interface ForeignJoinParts<V, W, R, K, N> {
 
 /** The stored join state of one row of the left table: the value that the other table has for the row's foreign key. */
 interface Match {
-  /** The foreign key, as latin1 text; null if the row has none. */
+  /** The foreign key, encoded, as latin1 text (one character for each byte); null if the row has none. */
   readonly foreign: string | null;
   /** The other table's encoded value, as latin1 text; null if it has none. */
   readonly value: string | null;
@@ -53,6 +55,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
     meaning: "matches by foreign key",
     key: table.keys,
     value: json(),
+    // This store needs the complete history of these stores, so the join cannot be added to a program that has already run with one of them.
     follows: upstreamStores(table.step),
   };
   const subscriptionWriter = writeTo(subscribeStep(joined, store), subscriptions);
@@ -81,6 +84,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
       const results = lookup(stores);
       const isInSpan = ({ start }: Windowed<unknown>): boolean => start >= fromMs && start <= toMs;
       for await (const [key] of stores.store(store).scan()) {
+        // Only windowed tables have `groupKeys`.
         if (table.groupKeys !== undefined && !isInSpan(key as Windowed<unknown>)) continue;
         const result = results.get(key);
         if (result !== null) yield [key, result] as const;
@@ -93,6 +97,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
 function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, store: StoreDefinition<Match, K>): Step {
   const { name, table, other } = options;
   const times = streamTimeStore(name);
+  // Only windowed tables have `groupKeys`.
   const hasWindows = table.groupKeys !== undefined;
   return new Step({
     kind: "subscribe",
@@ -101,6 +106,7 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
     open(context) {
       const { forward, partition, attempt } = context;
       const [matches, values] = [context.store(store), table.lookup(context)];
+      /** @param isWanted true to subscribe, false to unsubscribe */
       const sendSubscription = (record: StreamRecord, key: K, foreign: N, isWanted: boolean): void =>
         forward({ ...record, key: foreign, value: { key: textOf(table.keys.encode(key)), partition, isWanted } satisfies Subscription });
 
@@ -111,9 +117,11 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
           if (waiting !== undefined) continue;
           matches.set(key, null);
           const record = { key, value: null, timestamp: time?.now ?? 0, headers: [] };
+          // `attempt` runs a function outside the processing of an input record, and undoes its changes and output if a step fails.
           if (foreign !== null) attempt(() => sendSubscription(record, key, other.keys.decode(bytesOf(foreign)), false));
         }
       }
+      // The stream time of this step. `unsubscribeDeleted` runs whenever it has advanced.
       const time = hasWindows ? context.openTime(times, unsubscribeDeleted) : null;
 
       return {
@@ -131,6 +139,7 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
   });
 }
 
+/** Runs the join in one task: stores the answer for each row, and emits a change of the result when the row or its answer changes. */
 class ForeignJoin<V, W, R, K, N> implements Worker {
   readonly #options: ForeignJoinParts<V, W, R, K, N>;
   readonly #context: StepContext;
@@ -169,7 +178,7 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
         });
       return;
     }
-    // A row with a foreign key has its answer stored by now. In a left join a row without one gets an empty match; any other row has none.
+    // A row with a foreign key has its answer stored by now. In a left join, a row without a foreign key gets an empty match. Any other row has no match.
     const match = foreign !== null ? storedMatch : after !== null && isOuter ? { foreign: null, value: null } : null;
     if (match !== storedMatch) this.#matches.set(key, match);
     this.#emit(record, resultOf(this.#options, storedMatch, before), resultOf(this.#options, match, after));

@@ -66,6 +66,7 @@ const WAIT_MAX_MS = 300_000;
 
 /** Reads from many partitions. While it has fewer than `minBytes`, it waits for more records, for at most `maxWaitMs`. An error in any partition ends the
  * wait, except a new leader's OFFSET_NOT_AVAILABLE, which is temporary.
+ * @param parts the components of the broker
  * @throws the reason of the context's signal when the client disconnects */
 export async function fetch(parts: BrokerParts, context: RequestContext, request: FetchRequest): Promise<FetchAnswer> {
   const maxBytes = Math.min(request.maxBytes, parts.config.fetchMaxBytes);
@@ -77,9 +78,10 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
   const first = request.begin === "any" && partitions.length > 1 ? parts.random.below(partitions.length) : 0;
   for (;;) {
     context.signal.throwIfAborted();
-    // The rights are checked again after each wait, because the client may have lost them meanwhile.
+    // The rights are checked again after each wait, because the client may have lost them meanwhile. `needs` lists the rights that each operation
+    // requires. `refusalFor` returns the authorization error for a topic; the function is null if there is no authorizer.
     const refusalFor = topicRefusals(parts, context, needs.fetch);
-    // A view is a snapshot of a partition's readable offsets, or its error.
+    // A view is a snapshot of a partition's readable offsets, or its error. `mapInTurns` spreads a long list over turns of the event loop.
     const viewAll = (): PartitionView[] | Promise<PartitionView[]> =>
       mapInTurns(parts.clock, partitions, (wanted) =>
         viewPartition(
@@ -94,6 +96,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     // After OFFSET_OUT_OF_RANGE a client resets its position. So this broker must be sure that it still leads: if it was frozen for a while, another
     // leader may have taken over and have more records.
     if (views.some(({ isBeyondEnd }) => isBeyondEnd)) {
+      // Waits until this broker has the controllers' latest metadata; false if they cannot be reached in time.
       const isCurrent = await parts.link.caughtUp();
       views = await viewAll();
       if (!isCurrent) views = views.map(makeBeyondEndRetriable);
@@ -107,8 +110,10 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     });
     // Releases the reserved memory that the records do not need.
     reservation.shrinkTo(bytes);
+    // `draining` aborts when the connection is about to close, or when requests behind this one hold memory that others need. The fetch then stops waiting.
     const leftMs = context.draining.aborted ? 0 : untilMs - parts.clock.monotonicMs();
     if (bytes >= minBytes || leftMs <= 0 || views.length === 0 || fetched.some((one, i) => mustReturnNow(one, views[i]))) {
+      // Counts the bytes in the traffic statistics of each topic, and against the client's quota.
       for (let i = 0; i < fetched.length; i++) views[i]?.partition?.traffic.fetched(fetched[i]?.bytes ?? 0);
       context.quota.use(needs.fetch.quota, bytes);
       return { partitions: fetched, bytes, release: () => reservation.shrinkTo(0) };
@@ -144,5 +149,6 @@ function reserveMemory(
   if (largestBatch === 0) return MemoryReservation.none;
   // The first batch is returned even when it is larger than the request allows, so its size counts too.
   const bytes = Math.min(Math.max(maxBytes, largestBatch), wanted + largestBatch);
+  // The bytes are taken from two memory budgets for responses: the client's and the broker's.
   return MemoryReservation.take([context.quota.answerBytes, parts.answerBytes], bytes, context.signal);
 }

@@ -15,7 +15,8 @@ export interface Stream {
   fail(reason: { code: string; message: string }): void;
 }
 
-/** A session on top of a gRPC stream. It stops reading from the stream while {@link WINDOW_BYTES} of received messages are unread. */
+/** A session on top of a gRPC stream. It stops reading from the stream while {@link WINDOW_BYTES} of received messages are unread. The base class provides
+ * `inbox` (the received messages), `window` (flow control for sending) and `ended` (why the session has ended; null while it is open). */
 export class GrpcSession extends WindowedSession {
   readonly certificate: PeerCertificate | null;
   readonly attributes: Attributes;
@@ -52,11 +53,13 @@ export class GrpcSession extends WindowedSession {
     // that `send` does not resolve and the sender does not change the parts.
     const message = new MessageParts(frame, () => this.window.release(sending));
     const { length } = message;
-    const sending = this.window.add(length, true);
+    const isHeld = true;
+    const sending = this.window.add(length, isHeld);
     this.#stream.write(message, () => this.window.consumed(length));
     return this.window.waitUntilInWindow(sending);
   }
 
+  /** Called when the reader has taken messages out of the inbox, which makes room for more. */
   protected onConsumed(): void {
     this.#requestNextMessage();
   }

@@ -17,7 +17,9 @@ import type { SimulatedVoter } from "./voter.ts";
  * - `deliver [FROM->TO]...`: delivers all messages, or those of these routes
  * - `drop [FROM->TO]...`: loses all messages, or those of these routes
  * - `settle [NODE...]`: delivers and syncs until nothing is left to do; messages of other nodes are lost
- * - `broken NODE PEER`, also `lost` and `reached`: gives the node this {@link Input}
+ * - `broken NODE PEER`: tells the node that its connection to the peer broke
+ * - `lost NODE PEER`: tells the node that the first attempt to reconnect failed too
+ * - `reached NODE PEER`: tells the node that the connection works
  * - `crash NODE`: restarts the node; unsynced writes are lost
  *
  * Requests to a node:
@@ -39,7 +41,9 @@ import type { SimulatedVoter } from "./voter.ts";
  * - `log`: shows the log of every node
  * - `quietly COMMAND`: runs a command without output */
 export class Story {
+  /** The simulated nodes, the messages between them, and the lines of output. */
   readonly #stage = new Stage();
+  /** The disks that `save` has copied, by node id. */
   readonly #copies = new Map<number, SimulatedDisk>();
 
   /** @returns the script with the output of this run */
@@ -134,6 +138,7 @@ export class Story {
       case "reached":
         return this.#stage.step(node(), { kind: command, peer: Number(words[1]) });
       case "crash":
+        // With a random source that always returns 0, the disk loses everything that was not synced.
         node().restart({ below: () => 0 });
         return this.#stage.print(`${words[0]} restarts: ${this.#stage.summary(node())}`);
       case "log":

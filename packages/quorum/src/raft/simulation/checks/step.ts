@@ -9,6 +9,7 @@ export interface StateBeforeStep {
   readonly last: LogPosition;
   readonly votedFor: Voter | null;
   readonly voters: VoterSet | null;
+  /** Whether the node is handing over its leadership. */
   readonly transferring: boolean;
   readonly appliedIndex: number;
 }
@@ -18,7 +19,9 @@ export interface Step {
   readonly voter: SimulatedVoter;
   readonly before: StateBeforeStep;
   readonly input: Input;
+  /** What Raft asks its caller to do after the step, such as writing to the disk and sending messages. */
   readonly effects: Effects;
+  /** The messages that may be sent now, including those of earlier steps that were waiting for the disk. */
   readonly messages: readonly Envelope[];
 }
 

@@ -13,6 +13,7 @@ export const addPartitionsToTxn = defineApi({
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { transactionalId, producerId, producerEpoch } = body;
     checkItemCount("AddPartitionsToTxn", body.topics, ({ partitions }) => partitions);
+    // `needs` lists the permissions that each operation requires; `refusalOf` returns the authorization error, or null. `parts` are the broker's components.
     const refusal = refusalOf(parts, context, needs.joinTransaction, "transactionalId", transactionalId);
     const refusals = new Map(
       body.topics.map(({ name }) => [name, refusal ?? refusalOf(parts, context, needs.joinTransaction, "topic", name)] as const),
@@ -29,6 +30,7 @@ export const addPartitionsToTxn = defineApi({
         partitions: [...indexes],
       }));
       const producer = { transactionalId, producerId, producerEpoch };
+      // `joinTransaction` adds partitions or a group to the transaction. With `onlyCheck` it would only verify that the partitions are in it.
       await operations
         .call("joinTransaction", transactionContext(parts, context), { producer, partitions, group: "", onlyCheck: false })
         .catch((cause: unknown) => (error = transactionError(cause)));
