@@ -38,6 +38,7 @@ export function addressesOf(nodes: ClusterDescription["nodes"]): Addresses {
     const endpoint = endpoints.find(({ listener }) => isWanted(listener));
     return endpoint === undefined ? null : `${endpoint.host}:${endpoint.port}`;
   };
+  // GRPC is the listener for Ottla's clients, HTTP for the HTTP API and NODE for other nodes. Any other listener speaks Kafka's protocol.
   return {
     ottla: addressOf((listener) => listener === "GRPC") ?? DEFAULT_ADDRESS,
     kafka: addressOf((listener) => !["GRPC", "HTTP", "NODE"].includes(listener)),

@@ -7,6 +7,7 @@ interface PendingRead {
 
 /** The pending calls of `readIndex`. Calls in the same turn of the event loop share one round of heartbeats. */
 export class Reads {
+  /** Asks Raft to confirm the leadership for the read `id`. The result comes back through {@link answer}. */
   readonly #startRead: (id: number) => void;
   readonly #notLeader: () => NotLeaderError;
   #nextId = 1;
@@ -20,6 +21,7 @@ export class Reads {
     this.#notLeader = notLeader;
   }
 
+  /** Resolves with the read index, once a majority has confirmed that this node still leads. */
   wait(signal: AbortSignal): Promise<number> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);

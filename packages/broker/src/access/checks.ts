@@ -6,6 +6,7 @@ import type { AccessOperation, RequestingClient, ResourceType } from "./access.t
 /** `Needs` lists the rights (ACL operations) that a broker operation requires, by resource type. This type is the resource types in such a list, except
  * the cluster, which has no resource name. */
 type NamedType<N extends Needs> = Exclude<keyof N & ResourceType, "cluster">;
+/** The components of the broker that the checks use: `access` evaluates the ACLs (`isOn` is false without an authorizer), `image` is the cluster metadata. */
 type Parts = Pick<BrokerParts, "access" | "image">;
 
 /** The authorization error for an operation on a topic, a group or a transactional id; null if the client is authorized. The result does not depend on

@@ -10,6 +10,7 @@ export interface SharedByClients {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: RequestMetrics;
+  /** Shares the event loop fairly among the connections. */
   readonly scheduler: FairScheduler;
   /** Memory for requests in flight. */
   readonly requestBytes: Budget;
@@ -17,6 +18,7 @@ export interface SharedByClients {
   readonly requestSlots: Budget;
   /** Memory for responses that are ready but that the clients have not read yet. */
   readonly answerBytes: Budget;
+  /** The setting connections.max.idle.ms. */
   readonly maxIdleMs: number;
   /** This broker's copy of the cluster metadata. */
   readonly image: ClusterImage;

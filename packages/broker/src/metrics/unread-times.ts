@@ -63,7 +63,8 @@ export class UnreadTimes {
   async #find({ partition, next, end }: GroupPosition, from: number): Promise<FoundRecord> {
     try {
       const stableOffset = partition.lastStableOffset;
-      const { offset, timestamp } = await recordAt(partition, from, -1, "read_committed", this.#codecs);
+      const noLeaderEpoch = -1;
+      const { offset, timestamp } = await recordAt(partition, from, noLeaderEpoch, "read_committed", this.#codecs);
       if (offset < 0) return { next, unreadOffset: end, sinceMs: null, isFinal: false };
       return { next, unreadOffset: offset, sinceMs: timestamp < 0 ? null : timestamp, isFinal: offset < stableOffset };
     } catch {

@@ -12,6 +12,7 @@ export class OpenedBatch {
   /** The leader epoch in which the batch was read. After an unclean election the same offsets may hold other records. */
   readonly #leaderEpoch: number;
   readonly #batch: Uint8Array;
+  /** The decompressed bytes of all records. */
   readonly #records: Uint8Array;
   /** Where each record begins in `#records`. One more entry holds the end of the last record. */
   readonly #starts: Uint32Array;
@@ -35,9 +36,10 @@ export class OpenedBatch {
     const found: FoundRecord[] = [];
     while (cursor.next()) {
       const { offset, headers, bytes, keyFrom, keyUntil } = cursor;
+      // `cursor.from` and `cursor.until` are the positions in `bytes` at which the current record begins and ends.
       starts[found.length] = cursor.from;
-      const key = keyFrom < 0 ? null : murmur2(bytes.subarray(keyFrom, keyUntil));
-      found.push({ offset, key, notBeforeMs: headers.length === 0 ? 0 : deliverAtMs(headers) });
+      const keyHash = keyFrom < 0 ? null : murmur2(bytes.subarray(keyFrom, keyUntil));
+      found.push({ offset, key: keyHash, notBeforeMs: headers.length === 0 ? 0 : deliverAtMs(headers) });
     }
     starts[found.length] = cursor.until;
     return new OpenedBatch(partition, batch, cursor.bytes, starts, found);
@@ -59,7 +61,7 @@ export class OpenedBatch {
     if (offsets.length === this.found.length) return this.#batch;
     const parts: Uint8Array[] = [];
     let count = 0;
-    // `next` is an index in `offsets`, and `at` one in `found`. An offset that the batch does not contain is skipped.
+    // `next` is an index in `offsets`, and `at` one in `recordInfos`. An offset that the batch does not contain is skipped.
     for (let next = 0, at = this.#indexOf(offsets[0] ?? 0); next < offsets.length; next++) {
       const offset = offsets[next] ?? 0;
       if (this.found[at]?.offset !== offset) at = this.#indexOf(offset);
@@ -70,10 +72,11 @@ export class OpenedBatch {
       parts.push(this.#records.subarray(this.#starts[first], this.#starts[at]));
       count += at - first;
     }
+    // The result looks like a batch after compaction: it keeps its range of offsets, but has only the selected records.
     return compactedBatch(this.#batch, { bytes: Buffer.concat(parts), codec: "none", count, maxTimestamp: this.header.maxTimestamp });
   }
 
-  /** The index in `found` of the first record at or after an offset. */
+  /** The index in `recordInfos` of the first record at or after an offset. */
   #indexOf(offset: number): number {
     let [from, until] = [0, this.found.length];
     while (from < until) {

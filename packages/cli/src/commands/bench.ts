@@ -37,9 +37,9 @@ function produceBench(context: CommandContext): Command {
     .option("--rate <records>", "the maximum number of records per second")
     .option("--linger <ms>", "how long a batch waits for more records", "5")
     .option("--warmup <records>", "records to send before the measurement starts", "0")
-    .action(async (word: string | undefined, options: Options & { size: string; rate?: string; linger: string; warmup: string }) => {
+    .action(async (topicArg: string | undefined, options: Options & { size: string; rate?: string; linger: string; warmup: string }) => {
       const cluster = clusterOptions(options, context);
-      const topic = topicOf(word, options);
+      const topic = topicOf(topicArg, options);
       const records = wholeNumber("--records", options.records, 1);
       const size = wholeNumber("--size", options.size, 1, 64 * 1024 * 1024);
       const rate = options.rate === undefined ? undefined : wholeNumber("--rate", options.rate, 1);
@@ -68,8 +68,8 @@ function consumeBench(context: CommandContext): Command {
     .argument("[topic]", `default: ${DEFAULT_TOPIC}`)
     .option("-t, --topic <name>", "the same as the argument")
     .option("-n, --records <count>", "the number of records", "1000000")
-    .action(async (word: string | undefined, options: Options) => {
-      const topic = topicOf(word, options);
+    .action(async (topicArg: string | undefined, options: Options) => {
+      const topic = topicOf(topicArg, options);
       const cluster = clusterOptions(options, context);
       const count = wholeNumber("--records", options.records, 1);
       await withClient(cluster, async (ottla) => {
@@ -94,10 +94,10 @@ function consumeBench(context: CommandContext): Command {
     });
 }
 
-function topicOf(word: string | undefined, { topic }: Options): string {
-  if (word !== undefined && topic !== undefined && word !== topic)
-    throw new UsageError(`The topic is given twice, as ${word} and with --topic ${topic}; give one of them`);
-  return word ?? topic ?? DEFAULT_TOPIC;
+function topicOf(topicArg: string | undefined, { topic }: Options): string {
+  if (topicArg !== undefined && topic !== undefined && topicArg !== topic)
+    throw new UsageError(`The topic is given twice, as ${topicArg} and with --topic ${topic}; give one of them`);
+  return topicArg ?? topic ?? DEFAULT_TOPIC;
 }
 
 interface Load {
@@ -114,7 +114,7 @@ async function produce(
 ): Promise<{ elapsedMs: number; latencies: Latencies; sent: number }> {
   using progress = new Progress(terminal, `Producing to ${topic}`, records);
   const latencies = new Latencies();
-  // Random values that differ, because equal ones would compress better than real data.
+  // Each value is a slice of these random bytes, from one of 4096 start positions: equal values would compress better than real data.
   const pool = randomBytes(size + 4096);
   let inFlight = 0;
   let sent = 0;

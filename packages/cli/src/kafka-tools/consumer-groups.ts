@@ -6,7 +6,8 @@ import { wholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { Options } from "./options.ts";
 
-const table = {
+/** The options of the tool. A "flag" has no value, and "values" may be repeated. `instead` marks an unsupported option, and says what to use. */
+const optionTable = {
   ...connectionOptions,
   list: "flag",
   describe: "flag",
@@ -37,7 +38,8 @@ const table = {
 
 /** Emulates kafka-consumer-groups: lists, describes and deletes groups, and resets or deletes their offsets. */
 export async function consumerGroups(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, table);
+  const options = new Options(args, optionTable);
+  // `options.action` returns the one of these options that was given, and throws for none or several.
   const action = options.action("list", "describe", "delete", "reset-offsets", "delete-offsets");
   const { terminal, signal } = context;
   await withCluster(options, context, async (ottla) => {
@@ -121,6 +123,7 @@ async function describe(admin: Admin, groups: readonly string[], options: Option
       continue;
     }
     if (members.length === 0) terminal.error(`\nConsumer group '${group}' has no active members.\n`);
+    // `ages: false` leaves out the lag in time, which is not shown here.
     const rows = options.has("members")
       ? [
           ["GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS"],

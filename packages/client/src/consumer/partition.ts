@@ -51,7 +51,9 @@ export class Partition {
   suspended = false;
   /** Backpressure: set while a `run` with concurrency has enough unfinished records of this partition, so that other partitions are delivered first. */
   heldBack = false;
+  /** The fetch in flight, and when a failed fetch may be retried. */
   readonly fetchState = new FetchState();
+  /** Whether the reader is still processing records. Its `overtaken` is set while a record is unfinished although later ones were delivered. */
   readonly processing = new ProcessingState();
   /** The offset after the last record that this consumer may read, according to the last response. With `read_committed` and open transactions it is below the high watermark of
    * the log. */
@@ -67,6 +69,7 @@ export class Partition {
   #position = -1;
   #processed = -1;
   #committed = { offset: -1, leaderEpoch: -1 };
+  /** The leader epochs of the fetched records, kept from `processed` on. */
   readonly #epochs = new ReadEpochs();
   /** The last range of fetched offsets without a record for the reader: it holds transaction markers, and records that were aborted or compacted away. */
   #gap = { from: -1, until: -1 };
@@ -219,7 +222,7 @@ export class Partition {
     return 0;
   }
 
-  /** Called when the leader cannot compare the epoch of the record before `fetchOffset` with its log. */
+  /** Called when a fetch has failed because the leader does not know the epoch of the last fetched record. From then on that epoch counts as unknown. */
   forgetEpochs(): void {
     this.#epochs.reset(this.fetchOffset, -1);
   }

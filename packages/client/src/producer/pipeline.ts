@@ -49,7 +49,7 @@ export class Pipeline {
     this.#responses = new ResponseHandler({
       ...options,
       pendingRecords,
-      pause: (queue) => this.#pause(queue),
+      pause: (queue) => this.#startBackoff(queue),
       wake: (queue) => this.wake(queue),
     });
     this.accumulator = new RecordAccumulator({
@@ -73,7 +73,7 @@ export class Pipeline {
   /** Called after each change of the metadata: the partition may have a new leader. */
   leaderMayHaveMoved(queue: PartitionQueue): void {
     const leader = this.#cluster.metadata.partition(queue.topic.id, queue.partition)?.leader ?? -1;
-    // Only an idempotent batch may be sent to the new leader while the old one may still answer.
+    // Only an idempotent batch may be sent to the new leader while the old one may still answer. `leaderMoved` marks the batches in flight for retry.
     if (queue.idempotent && leader >= 0 && queue.sentTo !== null && queue.sentTo !== leader) {
       queue.leaderMoved(new ProtocolError("NOT_LEADER_OR_FOLLOWER", `broker ${leader} leads the partition now instead of ${queue.sentTo}`));
       queue.sentTo = null;
@@ -99,7 +99,7 @@ export class Pipeline {
     return overdue;
   }
 
-  /** Fails all remaining batches and stops sending. */
+  /** Fails all remaining batches and stops sending. A batch in flight (`batch.inFlight`) is reported as possibly appended. */
   close(queues: Iterable<PartitionQueue>, why: string): void {
     this.#closed = true;
     for (const queue of queues) {
@@ -111,7 +111,7 @@ export class Pipeline {
     for (const sender of this.#senders.values()) sender.close();
   }
 
-  /** Fails all batches of the queue. */
+  /** Fails all batches of the queue. A batch in flight is reported as possibly appended. */
   fail(queue: PartitionQueue, error: ProtocolError): void {
     for (const batch of [...queue.batches()]) this.#responses.fail(queue, batch, error.error, error.message, batch.inFlight, error);
   }
@@ -165,8 +165,11 @@ export class Pipeline {
   }
 
   #encode(queue: PartitionQueue, batch: Batch): void {
-    const failed = (error: unknown): void =>
-      this.#responses.fail(queue, batch, error instanceof ProtocolError ? error.error : "INVALID_RECORD", messageOf(error), false, error);
+    const maybeAppended = false;
+    const failed = (error: unknown): void => {
+      const errorName = error instanceof ProtocolError ? error.error : "INVALID_RECORD";
+      this.#responses.fail(queue, batch, errorName, messageOf(error), maybeAppended, error);
+    };
     try {
       encode(batch, queue.producerId, this.#settings.compression, this.#cluster.host.codecs)?.then(() => this.wake(queue), failed);
     } catch (error) {
@@ -191,11 +194,12 @@ export class Pipeline {
         continue;
       }
       for (const batch of queue.batches()) batch.lastError = failure ?? batch.lastError;
-      this.#pause(queue);
+      this.#startBackoff(queue);
     }
   }
 
-  #pause(queue: PartitionQueue): void {
+  /** Delays the queue's next attempt. The current leader and its epoch are remembered, so that a change of either can end the delay early. */
+  #startBackoff(queue: PartitionQueue): void {
     queue.leadershipAtFailure = this.#cluster.metadata.leadership(queue.topic.id, queue.partition);
     if (!this.#closed) this.#backoff.start(queue);
   }
@@ -204,6 +208,6 @@ export class Pipeline {
     if (this.#closed) return;
     if (error instanceof ProtocolError && !error.retriable) this.fail(queue, error);
     for (const batch of queue.batches()) batch.lastError = error instanceof ProtocolError ? error : batch.lastError;
-    this.#pause(queue);
+    this.#startBackoff(queue);
   }
 }

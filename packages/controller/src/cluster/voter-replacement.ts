@@ -9,6 +9,7 @@ const CHECK_EVERY_MS = 1000;
 export class VoterReplacement {
   readonly #clock: Clock;
   readonly #logger: Logger;
+  /** This controller's replicated state, with its Raft node (`quorum`) and the `proposer`, which writes log entries while this controller leads. */
   readonly #replica: Replica;
   #timer: Timer | null = null;
   /** Whether the leader is finding out which of the other voters are alive. */
@@ -28,6 +29,7 @@ export class VoterReplacement {
   }
 
   #scheduleCheck(): void {
+    // A coalesced timer may fire a little early, if the process is awake anyway.
     this.#timer = coalescedTimer(this.#clock, CHECK_EVERY_MS, () => {
       this.#check();
       if (!this.#closed) this.#scheduleCheck();
@@ -37,12 +39,14 @@ export class VoterReplacement {
   #check(): void {
     const { proposer, quorum, state } = this.#replica;
     if (!proposer.leading || this.#confirming) return;
+    // One removal or one addition: `record` is the voters after it, and `text` describes it for the log.
     const nextStep = quorum.replacement(state.votersRecord);
     if (nextStep === null) return;
     const leaving = state.voters.find(({ nodeId }) => !nextStep.record.voters.some((voter) => voter.nodeId === nodeId));
     // A voter can be added at once. Before one is removed, the leader must know that the remaining voters have a live majority.
     if (leaving === undefined) return this.#replace();
     this.#confirming = true;
+    // `confirmAlive` probes the voters other than the leaving one.
     void quorum.confirmAlive(leaving.nodeId).then(() => {
       this.#confirming = false;
       this.#replace();
@@ -52,6 +56,7 @@ export class VoterReplacement {
   #replace(): void {
     const { proposer, quorum } = this.#replica;
     if (!proposer.leading || this.#closed) return;
+    // `decide` queues the function, which then writes its records to `draft`, the log entry being built. The voters may have changed by then.
     proposer.decide((draft) => {
       const nextStep = quorum.replacement(draft.state.votersRecord);
       if (nextStep === null) return;

@@ -12,10 +12,11 @@ import {
   type Session,
 } from "../network.ts";
 
-/** The simulated network has only sessions. A session with this service name stands in for a raw TCP byte stream. */
+/** The simulated network has only sessions: connections that carry whole messages to a named service.
+ * A session with this service name stands in for a raw TCP byte stream. */
 export const BYTE_STREAM_SERVICE = "bytes";
 
-/** Reading pauses while this many received bytes wait for the reader. */
+/** Reading the byte stream pauses while this many received bytes wait to be taken from `frames`. */
 const MAX_UNREAD_BYTES = 65_536;
 
 /** A connection with length-prefixed messages on top of a simulated byte stream. */
@@ -46,6 +47,7 @@ export class MemoryFramedConnection implements FramedConnection {
       maxFrameBytes: options.maxFrameBytes,
       budget: options.largeFrameBudget,
       onFrame: (frame) => this.#queue.push(frame),
+      // A group is the messages that arrived complete with one read.
       onGroup: (group) => this.#queue.pushGroup(group),
       onMalformed: (head) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: options.describeMalformed(head) }),
       onNoMemory: (bytes) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: noMemoryFor(bytes) }),
@@ -101,6 +103,7 @@ export class MemoryFramedConnection implements FramedConnection {
     this.#localCloseReason = reason;
     this.#assembler.end();
     this.#wakeReader?.();
+    // Large messages that nobody will read now give their memory back to the budget.
     const { largeFrameBudget } = this.#options;
     for (const { byteLength } of this.#queue.discard())
       if (byteLength > LARGE_FRAME_BYTES) largeFrameBudget.give(Math.min(byteLength, largeFrameBudget.limit));

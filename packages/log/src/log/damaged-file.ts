@@ -3,7 +3,8 @@ import type { Shared } from "../directory/open-shared.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
-/** Copies a damaged file to PATH.damaged, so that an expert can try to rescue data. If the copy fails, only a warning is logged. */
+/** Copies a damaged file to PATH.damaged, so that an expert can try to rescue data. If the copy fails, only a warning is logged.
+ * @param shared the resources that all logs of the directory share */
 export async function backUpDamagedFile(shared: Shared, from: DiskFile, path: string, sizeBytes: number): Promise<void> {
   const copy = `${path}.damaged`;
   try {

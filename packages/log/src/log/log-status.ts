@@ -12,7 +12,7 @@ export interface DamagedOffsets {
   readonly file: string;
 }
 
-/** A range of offsets without records. */
+/** A range of offsets whose records are damaged or lost in this log. */
 export interface Gap {
   readonly from: number;
   /** Exclusive. */
@@ -25,6 +25,8 @@ export interface Gap {
 
 /** The read-only view of a log: its offsets, leader epochs, damage and compaction state. No member accesses the disk. `Log` extends it. */
 export class LogStatus {
+  /** The mutable state of the log. Each range in its `damage` has a status: `damaged` (other replicas may have the records), `lost` (no replica has them;
+   * reads fail) or `accepted` (an operator has given them up; reads skip them). */
   readonly #core: LogCore;
 
   constructor(core: LogCore) {
@@ -64,7 +66,8 @@ export class LogStatus {
     return this.#core.durable.offset;
   }
 
-  /** Whether unsynced batches of this log count as replicated, which the flush policies `interval` and `os` allow. See {@link RelaxedDurability}. */
+  /** Whether unsynced batches of this log count as replicated. The flush policies `interval` and `os` allow that, once a flag that says so is recorded on
+   * disk. See {@link RelaxedDurability}. */
   get relaxedDurability(): boolean {
     return this.#core.relaxedDurability.isRecorded;
   }

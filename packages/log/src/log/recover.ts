@@ -14,6 +14,7 @@ import { scanSegment } from "./scan-segment.ts";
 import { TornTail } from "./torn-tail.ts";
 
 export interface RecoverOptions {
+  /** What all logs of the directory share: the disk, the saved state of each log (`states`) and the durable mark of each log (`marks`). */
   readonly shared: Shared;
   readonly name: string;
   readonly indexIntervalBytes: number;
@@ -33,6 +34,7 @@ export async function recover(options: RecoverOptions): Promise<{ content: LogCo
 class Recovery {
   readonly #options: RecoverOptions;
   readonly #path: string;
+  /** The saved state of the log: everything except its batches, such as its start offset and its recovery point (`point`). Null if none was saved. */
   readonly #state: LogState | null;
   /** The recovery point: all batches before it are known to be valid, so the scan starts here. */
   #recoveryPoint: Mark = markAtSegmentStart(0);
@@ -46,11 +48,13 @@ class Recovery {
   #lastEpoch = -1;
   /** Whether the scan found leader epochs that are not in the saved state. */
   #foundEpochs = false;
+  /** Removes a torn tail and counts its bytes: `cut` truncates a segment, `drop` deletes whole segments. */
   readonly #tornTail: TornTail;
   #scannedBatches = 0;
   #startOffset = 0;
   /** The end offset of the last scanned batch from which compaction has removed records. */
   #sparseTo = 0;
+  /** Whether the directory of the log exists. It is created at the first append. */
   onDisk = false;
 
   constructor(options: RecoverOptions) {
@@ -90,6 +94,7 @@ class Recovery {
       durable: this.#end,
       epochs: this.#epochs,
       damage: this.#damage,
+      // Whether unsynced batches counted as replicated before the crash, so that this replica may lack acknowledged records.
       relaxedDurability: this.#state?.relaxedDurability ?? false,
       compaction: this.#compaction(),
       recovery: {
@@ -265,6 +270,7 @@ class Recovery {
     };
   }
 
+  /** The saved compaction state, updated with what the scan has found and cut to the recovered end of the log. */
   #compaction(): CompactionState {
     const sparseTo = this.#sparseTo;
     // Without a reliable saved state, any record that compaction removed may have been a tombstone, so tombstones count as removed up to `sparseTo`.

@@ -27,6 +27,7 @@ export interface DamagedBytes {
 export interface InspectOptions {
   readonly file: DiskFile;
   readonly sizeBytes: number;
+  /** Where the scan starts. `lastEpoch` is the leader epoch of the batch before that position. */
   readonly from: { readonly offset: number; readonly position: number; readonly lastEpoch: number };
   readonly mark: SegmentMark;
   readonly epochs: EpochCache;
@@ -47,6 +48,7 @@ export interface Inspection {
  * beyond the mark the log ends at the first invalid batch. */
 export async function inspect(options: InspectOptions): Promise<Inspection> {
   const { mark, sizeBytes } = options;
+  // A `Window` is a buffered reader of the file.
   const window = new Window(options.file, sizeBytes);
   const damage: DamagedBytes[] = [];
   let { offset, position, lastEpoch } = options.from;
@@ -58,6 +60,7 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
   while (position < sizeBytes) {
     const expected: ExpectedBatch = { offset, epochs: options.epochs, epochsKnownUntil: options.epochsKnownUntil, lastEpoch };
     const batch = await batchAt(window, position);
+    // In `batch` and `header`, a string is the reason why there is no valid batch at this position.
     const header = typeof batch === "string" ? batch : verifyAgainstMark(batch, expected, mark, position);
     if (typeof batch !== "string" && typeof header !== "string") {
       options.onBatch(header, batch, position);

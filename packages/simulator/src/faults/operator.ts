@@ -24,7 +24,7 @@ export class Operator {
   readonly #context: OperatorContext;
   #busy = false;
   #removingVoter = false;
-  #topics = 0;
+  #topicsCreated = 0;
 
   constructor(context: OperatorContext) {
     this.#context = context;
@@ -62,9 +62,9 @@ export class Operator {
     });
   }
 
-  /** Creates a topic, sends a few records to it and deletes it. */
+  /** Creates a topic, sends a few records to it and deletes it after `forMs`. */
   createAndDeleteTopic(forMs: number): Promise<void> {
-    const name = `passing-${(this.#topics += 1)}`;
+    const name = `passing-${(this.#topicsCreated += 1)}`;
     return this.#perform("create and delete a topic", async (ottla) => {
       const { clock } = this.#context;
       await this.#retry(() => ottla.admin().createTopic({ name, partitions: 2 }, { timeoutMs: CALL_TIMEOUT_MS }), "TOPIC_ALREADY_EXISTS");
@@ -76,12 +76,12 @@ export class Operator {
     });
   }
 
-  /** Reassigns a partition to the original members in another order. */
+  /** Reassigns a partition to nodes that have been in the cluster from the beginning (`cluster.members`), in random order. */
   movePartition(): Promise<void> {
     return this.#perform("move a partition", (ottla) => this.#move(ottla, this.#context.cluster.members));
   }
 
-  /** Removes a node from the voters and adds it again. */
+  /** Removes a node from the voters and adds it again after `forMs`. */
   changeVoters(node: number, forMs: number): Promise<void> {
     return this.#perform(`remove and re-add voter ${node}`, async (ottla) => {
       this.#removingVoter = true;
@@ -95,7 +95,8 @@ export class Operator {
     });
   }
 
-  /** Starts the cluster's spare node, moves replicas to it, drains it and removes it from the cluster. */
+  /** Starts the spare node, which is not in the cluster at first, and moves replicas to it. After `forMs` it moves all replicas off that node (drains it)
+   * and removes the node from the cluster. */
   joinAndDrain(forMs: number): Promise<void> {
     return this.#perform("let a node join and drain it", async (ottla) => {
       const { cluster, clock } = this.#context;
@@ -135,7 +136,7 @@ export class Operator {
     });
   }
 
-  /** Reassigns a random partition to the members in random order. */
+  /** Reassigns a random partition to at most three of the nodes `members`, in random order. */
   async #move(ottla: Ottla, members: readonly number[], first?: number): Promise<void> {
     const { random, topic, partitions } = this.#context;
     // `first`, if given, becomes the first replica. The others follow in the order of a Fisher-Yates shuffle.

@@ -6,8 +6,11 @@ import { Violation } from "./violation.ts";
 
 /** Checks that every replica which may be elected as leader (a member of ISR or ELR) has all committed records, byte for byte (P3, P4, P5, P8, P9 of
  * docs/invariants.md), and that the current leader waits for each of them before it commits (P6).
+ * @param ledger what the checks know: the metadata that the controllers have committed (`decisions`), and the files on the nodes' disks (`observed`)
+ * @param log the key of a partition: its topic id and its number
  * @throws Violation */
 export function checkCandidates(ledger: Ledger, log: string): void {
+  // The partition's metadata: its leader, ISR and ELR.
   const record = ledger.decisions.partitions.get(log)?.record;
   if (record === undefined) return;
   const committed = ledger.committedLog(log);
@@ -17,7 +20,7 @@ export function checkCandidates(ledger: Ledger, log: string): void {
     // Skips a broker that is down, or whose process is not the one that the controllers have registered.
     if (node === undefined || !node.running || node.brokerEpoch === null || node.brokerEpoch !== broker?.brokerEpoch) continue;
     const held = ledger.observed.replicaLog(nodeId, log);
-    // `afterDamage` counts batches that were damaged in every replica as held, because a log may end before them.
+    // A replica may lack batches that are damaged in every replica. If its log ends at such batches, `afterDamage` returns the offset after them.
     const heldUntil = committed.afterDamage((ledger.observed.acknowledgesUnsynced ? held?.endOffset : held?.durableOffset) ?? 0);
     const status = record.leader === nodeId ? "leads" : record.isr.includes(nodeId) ? "is in sync" : "is eligible";
     if (heldUntil < committed.highWatermark && committed.highWatermark > committed.startOffset)
@@ -25,8 +28,8 @@ export function checkCandidates(ledger: Ledger, log: string): void {
         "P3",
         `node ${nodeId} ${status} for ${committed.name}, but has records only up to ${heldUntil}${ledger.observed.acknowledgesUnsynced ? "" : " durably"}, while the committed offset is ${committed.highWatermark}; ${recordText(record)}`,
       );
-    const different = committed.check(nodeId, held, committed.highWatermark);
-    if (different !== null) throw new Violation("P5", `node ${nodeId} ${status}, but ${different}; ${recordText(record)}`);
+    const difference = committed.check(nodeId, held, committed.highWatermark);
+    if (difference !== null) throw new Violation("P5", `node ${nodeId} ${status}, but ${difference}; ${recordText(record)}`);
   }
   const leader = leaderOf(ledger, record, log);
   // A leader with too few in-sync replicas commits nothing, so it does not matter which replicas it waits for.

@@ -7,7 +7,9 @@ import type { StoreCopy } from "./store-copy.ts";
 const RETRY_MS = 20;
 
 /** Restores one store partition: applies its changelog up to the end. Called after the committed offsets of the task were fetched, so that the changelog has all changes that
- * belong to these offsets. */
+ * belong to these offsets.
+ * @param options.copy writes the records to the local store. Its `source` is the changelog partition, and `offset` the next offset to read. Its `begin`
+ * sets `end`, and sets `offset` to where the local state ends, or to 0 if that state is unusable. */
 export async function restore(options: {
   readonly ottla: Ottla;
   readonly clock: Clock;

@@ -16,7 +16,8 @@ const CLOSE_TIMEOUT_MS = 1_000;
 
 /** The statistics of a process since it started. */
 interface Statistics {
-  /** One entry for each step, in the order of `listSteps`. */
+  /** One entry for each step (operator) of the program, in the order of `listSteps`: how many records it has passed on, and how many it has dropped for
+   * each reason. */
   readonly steps: readonly { readonly records: number; readonly dropped?: object }[];
   /** The size in bytes of each store in this process. */
   readonly stores: Readonly<Record<string, number>>;
@@ -28,6 +29,7 @@ export interface WorkStatisticsOptions {
   readonly settings: RunSettings;
   readonly plan: Plan;
   readonly counts: StepCounts;
+  /** The local stores of this process. Its `name` identifies the process. */
   readonly state: State;
   /** The tasks that this process has now. */
   tasks(): readonly RunningTask[];
@@ -61,24 +63,24 @@ export class WorkStatistics implements AsyncDisposable {
     const { clock, state } = this.#options;
     const { signal } = this.#stop;
     const sizes = new StoreSizes(state);
-    let previous = JSON.stringify([this.#steps(), []]);
+    let previous = JSON.stringify([this.#stepCounts(), []]);
     /** How many more times to write the current statistics. Each change is written twice: two equal records tell readers that the work has stopped. */
     let writesLeft = 0;
     while (!signal.aborted) {
       await delay(clock, PUBLISH_INTERVAL_MS, signal).catch(() => {});
-      const [steps, stores] = [this.#steps(), this.#partitions()];
+      const [steps, stores] = [this.#stepCounts(), this.#storePartitions()];
       const current = JSON.stringify([steps, stores]);
       if (current !== previous) writesLeft = 2;
       previous = current;
       if (writesLeft === 0) continue;
+      // `measure` scans a part of the stores, and returns true once it has covered all of them. Only such a round counts as one of the two writes.
       const isMeasured = signal.aborted || (await sizes.measure(stores).catch(() => true)); // ignore read errors: the program detects damaged state on its own
-      // Measuring large stores takes several rounds, and only a round that completes a measurement counts as one of the two writes.
       if (isMeasured) writesLeft--;
       if (this.#writing === null && (this.#hasTopic || !signal.aborted)) this.#writing = this.#write({ steps, stores: sizes.of(stores) });
     }
   }
 
-  #steps(): Statistics["steps"] {
+  #stepCounts(): Statistics["steps"] {
     const { plan, counts } = this.#options;
     return plan.stages.flatMap(({ steps }) =>
       steps.map((step) => {
@@ -88,7 +90,7 @@ export class WorkStatistics implements AsyncDisposable {
     );
   }
 
-  #partitions(): StorePartition[] {
+  #storePartitions(): StorePartition[] {
     return this.#options.tasks().flatMap(({ task: { stage, partition } }) => stage.stores.map(({ name }) => ({ store: name, partition })));
   }
 

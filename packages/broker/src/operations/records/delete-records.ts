@@ -7,12 +7,14 @@ import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "..
 /** The timeout of each partition is this much shorter than that of the call, so that the answer can still name the partitions that did not finish. */
 const ANSWER_MARGIN_MS = 200;
 
-/** DeleteRecords: deletes the records below an offset in each partition. Each partition gets its new log start offset, or an error. */
+/** DeleteRecords: deletes the records below an offset in each partition. Each partition gets its new log start offset, or an error.
+ * @param parts the components of this broker */
 export async function deleteRecords(
   parts: BrokerParts,
   context: RequestContext,
   call: pb.DeleteRecordsCall,
 ): Promise<pb.DeleteRecordsAnswer> {
+  // `needs` lists the ACL rights that each operation requires. `refusalFor` returns the authorization error for a topic; it is null without an authorizer.
   const refusalFor = topicRefusals(parts, context, needs.deleteRecords);
   const timeoutMs = Math.max(0, context.deadlineMs - parts.clock.monotonicMs() - ANSWER_MARGIN_MS);
   const partitions = await Promise.all(

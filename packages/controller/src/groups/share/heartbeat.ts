@@ -13,6 +13,7 @@ const LEAVE_EPOCH = -1;
  * @throws ProtocolError UNSUPPORTED_VERSION, INVALID_GROUP_ID, INVALID_REQUEST, GROUP_ID_NOT_FOUND for a group of another type,
  * INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED */
 export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): pb.ShareHeartbeatAnswer {
+  // `draft` is the log entry that the controller is building; `draft.state` is the state with that entry's records applied.
   const { draft, config, shareMembers } = context;
   const { group, memberId, memberEpoch, topics } = call;
   requireShareGroupSupport(context);
@@ -30,6 +31,7 @@ export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): p
   const member = existing && memberEpoch !== 0 ? existing : join(context, call);
   shareMembers.recordHeartbeat(group, member, topics);
   const settings = groupConfig(config, draft.state.groupConfigs.of(group));
+  // `topics.changes` counts the changes of topics and partitions. If it has risen, so does the group's epoch, and the members get new assignments.
   const epoch = shareMembers.refreshEpoch(group, draft.state.topics.changes);
   const isOutdated = member.epoch !== epoch || memberEpoch !== epoch;
   member.epoch = epoch;
@@ -58,7 +60,8 @@ function join({ draft, config, requester, shareMembers }: Context, call: pb.Shar
   return shareMembers.join(group, { memberId, rack, topics, clientId, clientHost: `/${host}` });
 }
 
-/** @throws ProtocolError INCONSISTENT_GROUP_PROTOCOL if the member requires per-key ordering and its group does not provide it */
+/** @throws ProtocolError INCONSISTENT_GROUP_PROTOCOL if the member requires per-key ordering and its group does not provide it. The member
+ * requires it through `initialConfigs`, the settings that it wants for the group if the group is new. */
 function requireOrder({ shareOrder }: GroupConfig, { group, initialConfigs }: pb.ShareHeartbeatCall): void {
   if (shareOrder === "key" || !initialConfigs.some(({ name, value }) => name === "share.order" && value === "key")) return;
   throw new ProtocolError(

@@ -9,6 +9,7 @@ const request = struct({
   generationIdOrMemberEpoch: since(1, int32, -1),
   memberId: since(1, string),
   groupInstanceId: since(7, nullable(string)),
+  // Clients may send Long.MAX_VALUE here; `saturatingInt64` reads it as the largest safe integer.
   retentionTimeMs: between(2, 4, saturatingInt64, -1),
   topics: array(
     struct({
