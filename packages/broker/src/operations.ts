@@ -41,6 +41,7 @@ interface Operation<Request, Answer> {
   /** The rights (ACL operations) that the operation needs, and the quota that it is charged to. The right on the whole cluster is checked before `answer`
    * is called. `answer` checks the rights on the resources that the request names. */
   readonly needs: Needs | ((request: Request) => Needs);
+  /** The handler. `parts` are the components of the broker, such as its partitions and its copy of the metadata. */
   readonly answer: (parts: BrokerParts, context: RequestContext, request: Request) => Answer;
 }
 
@@ -49,7 +50,8 @@ type Call = NonNullable<pb.CallRequest["call"]["case"]>;
 type CallOf<Name extends Call> = Extract<pb.CallRequest["call"], { case: Name }>["value"];
 type AnswerTo<Name extends Call> = Extract<pb.CallResponse["answer"], { case: Name }>["value"];
 
-/** Every call of client.proto, under its name. A `relayOperation` only forwards its call to the controllers. */
+/** Every call of client.proto, under its name. `needs` is the table of the rights and the quota of each operation. A `relayOperation` only forwards its call
+ * to the controllers, after the validation that is its second argument. */
 const calls = {
   metadata: { needs: needs.metadata, answer: metadata },
   createTopics: { needs: needs.createTopics, answer: createTopics },
@@ -108,6 +110,7 @@ const calls = {
 const otherOperations = {
   produce: { needs: needs.produce, answer: produce },
   fetch: { needs: needs.fetch, answer: fetch },
+  // Kafka's OffsetForLeaderEpoch.
   epochEnd: { needs: needs.epochEnd, answer: epochEnd },
   describeProducers: { needs: needs.describeProducers, answer: describeProducers },
   configResources: { needs: needs.listConfigResources, answer: configResources },
@@ -120,8 +123,11 @@ const otherOperations = {
   findGroups: { needs: needs.describeGroups, answer: findGroups },
   deleteShareOffsets: { needs: needs.deleteShareOffsets, answer: deleteShareOffsets },
 
+  // As `initProducerId`, for a transactional producer, which may name the id and epoch that it had so far.
   initProducer: { needs: needs.initProducerId, answer: initProducer },
+  // Adds partitions or a group to a transaction, as Kafka's AddPartitionsToTxn and AddOffsetsToTxn do.
   joinTransaction: { needs: needs.joinTransaction, answer: joinTransaction },
+  // As `abortTransaction`, by producer id instead of transactional id.
   abortTransactionOf: { needs: needs.abortTransaction, answer: abortTransactionOf },
 };
 

@@ -39,6 +39,7 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
     terminal: given.terminal ?? processTerminal(),
     env: given.env ?? process.env,
     signal: given.signal ?? interruptSignal(),
+    // Commands that run until they are stopped call this, so that an interrupt counts as success.
     runsUntilStopped: () => {
       interruptExitCode = exitCodes.ok;
     },
@@ -95,7 +96,9 @@ export function createProgram(context: CommandContext): Command {
   ])
     program.addCommand(createCommand(context));
   program.addCommand(completionCommand(context, program));
+  // The shell scripts that `ottla completion` prints call `ottla complete`.
   program.addCommand(completeCommand(context, program), { hidden: true });
+  // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.
   program.addCommand(kafkaCommand(context), { hidden: true });
   for (const command of [...program.commands, ...program.commands.flatMap((one) => one.commands)]) command.copyInheritedSettings(program);
   return program;
@@ -115,6 +118,7 @@ function report(error: unknown, command: string | undefined, terminal: Terminal)
   if (error instanceof OutputClosedError) return exitCodes.ok;
   if (!(error instanceof Error)) throw error;
   if (error instanceof TypeError || error instanceof RangeError || error.name === "AssertionError") throw error;
+  // For an authorization error, `refusalAdvice` adds the command that grants the missing right.
   terminal.error(`ottla: ${error.message}${refusalAdvice(error.message, command)}\n`);
   return error instanceof UsageError || usageErrors.has(error.name) ? exitCodes.usage : exitCodes.failed;
 }

@@ -62,7 +62,9 @@ const RECORDS_PATH = /^\/api\/topics\/([^/]+)\/records$/;
 /** Serves the web console and the HTTP API of a node: records as JSON, text or CSV, and every call of client.proto by its name. */
 export class Gateway {
   readonly #options: GatewayOptions;
-  readonly #callers: ClientPool;
+  /** One client of the cluster for each caller (a user at an address), with the rights and quotas of that user. */
+  readonly #clients: ClientPool;
+  /** The worker thread that decodes and formats records for large reads, off the event loop. */
   readonly #thread: ReadingThread;
   readonly #closed = new AbortController();
   /** The HTTP requests and gRPC calls in flight, which `close` waits for. The gRPC listener limits the number of calls. */
@@ -72,7 +74,7 @@ export class Gateway {
 
   constructor(options: GatewayOptions) {
     this.#options = options;
-    this.#callers = new ClientPool(options.host);
+    this.#clients = new ClientPool(options.host);
     this.#thread = new ReadingThread(options.host.clock, options.failed);
   }
 
@@ -105,10 +107,10 @@ export class Gateway {
     await this.#track(answered).finally(() => this.#requests--);
   }
 
-  /** Answers a call of `ottla.v1.Records`.
-   * @returns the attributes with which its session is accepted */
+  /** Answers a call (`session`) of the gRPC service `ottla.v1.Records`.
+   * @returns the headers of the response: none */
   accept(session: Session, caller: Caller): Attributes {
-    const answered = answerRecordCall(session, this.#callers.connect(caller), this.#closed.signal).catch(this.#options.failed);
+    const answered = answerRecordCall(session, this.#clients.connect(caller), this.#closed.signal).catch(this.#options.failed);
     void this.#track(answered);
     return {};
   }
@@ -117,7 +119,7 @@ export class Gateway {
   async close(): Promise<void> {
     this.#closed.abort(new ProtocolError("BROKER_NOT_AVAILABLE", "This node is stopping; ask another one"));
     await Promise.all(this.#running);
-    await Promise.all([this.#callers.close(), this.#thread.close()]);
+    await Promise.all([this.#clients.close(), this.#thread.close()]);
   }
 
   async #track(answered: Promise<void>): Promise<void> {
@@ -133,7 +135,7 @@ export class Gateway {
     if (request.method === "POST" && LOGIN_PATH.test(url.pathname))
       return answerLogIn(received, this.#options.host.clock, AbortSignal.any(abortSignals));
     const caller = await received.authenticate();
-    using client = this.#callers.connect(caller);
+    using client = this.#clients.connect(caller);
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.
     if (request.method === "POST") closeIfBodyStalls(request, response, BODY_TIMEOUT_MS);
     else request.resume();
@@ -165,6 +167,7 @@ export class Gateway {
       calls: callNames,
       readOnly: isReadOnly,
       user: caller.user,
+      // How the user has authenticated: by password, token or certificate.
       proof: caller.proof,
       hasRights,
       grpcSecurityProtocol,
@@ -179,6 +182,7 @@ export class Gateway {
       return await (mayTail(request, query) ? this.#follow(read) : read());
     }
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
+    // This always throws, with "Writing records is refused: …".
     if (this.#options.isReadOnly) requireReadOnly("Writing records");
     const { written, failure } = await writeRecords(client, topic, request, query, signal);
     if (failure === null) reply(response, 200, written);

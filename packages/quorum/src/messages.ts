@@ -3,7 +3,7 @@ import type { Entry, Message, Voters } from "./raft/index.ts";
 
 /** Encodes a Raft message as protobuf, for the stream to another controller. */
 export function encodeMessage(message: Message): Uint8Array {
-  return pb.RaftMessage.encode({ term: message.term, message: body(message) });
+  return pb.RaftMessage.encode({ term: message.term, message: messageToProto(message) });
 }
 
 /** @throws ProtocolError INVALID_REQUEST */
@@ -16,6 +16,7 @@ export function decodeMessage({ term, message }: pb.RaftMessage): Message {
     case "voteReply":
       return { kind: "vote-reply", term, preVote: message.value.preVote, granted: message.value.granted };
     case "appendRequest": {
+      // `round` numbers the leader's heartbeats. The reply echoes it, which confirms the leadership (ReadIndex).
       const { previousIndex, previousTerm, commitIndex, round, entries } = message.value;
       requireOrder(term, message.value);
       const previous = { index: previousIndex, term: previousTerm };
@@ -28,6 +29,7 @@ export function decodeMessage({ term, message }: pb.RaftMessage): Message {
     case "timeoutNow":
       return { kind: "timeout-now", term, last: { index: message.value.lastIndex, term: message.value.lastTerm } };
     case "suspended":
+      // The leader tells a voter that has lost acknowledged entries to stop voting and acknowledging.
       return { kind: "suspended", term, matchIndex: message.value.matchIndex };
     default:
       throw new ProtocolError("INVALID_REQUEST", `Cannot read a Raft message of term ${term}: its type is unknown`);
@@ -36,19 +38,19 @@ export function decodeMessage({ term, message }: pb.RaftMessage): Message {
 
 /** Encodes the voters of an entry for the log, which stores them beside the entry's data. */
 export function encodeVoters(voters: Voters): Uint8Array {
-  return pb.RaftVoters.encode(toProto(voters));
+  return pb.RaftVoters.encode(votersToProto(voters));
 }
 
 /** @throws ProtocolError INVALID_REQUEST */
 export function decodeVoters(bytes: Uint8Array): Voters {
-  return fromProto(pb.RaftVoters.decode(bytes));
+  return votersFromProto(pb.RaftVoters.decode(bytes));
 }
 
 function decodeEntry({ index, term, data, voters }: pb.RaftEntry): Entry {
-  return { index, term, data, voters: voters === undefined ? null : fromProto(voters) };
+  return { index, term, data, voters: voters === undefined ? null : votersFromProto(voters) };
 }
 
-function fromProto({ voters }: pb.RaftVoters): Voters {
+function votersFromProto({ voters }: pb.RaftVoters): Voters {
   const found = voters.map(({ nodeId, directoryId }) => ({ nodeId, directoryId: uuidFromBytes(directoryId) }));
   const unsorted = found.some(({ nodeId }, at) => nodeId <= (found[at - 1]?.nodeId ?? -1));
   if (found.length === 0 || unsorted)
@@ -59,11 +61,11 @@ function fromProto({ voters }: pb.RaftVoters): Voters {
   return found;
 }
 
-function toProto(voters: Voters): pb.RaftVoters {
+function votersToProto(voters: Voters): pb.RaftVoters {
   return { voters: voters.map(({ nodeId, directoryId }) => ({ nodeId, directoryId: uuidToBytes(directoryId as Uuid) })) };
 }
 
-function body(message: Message): pb.RaftMessage["message"] {
+function messageToProto(message: Message): pb.RaftMessage["message"] {
   switch (message.kind) {
     case "vote-request":
       return { case: "voteRequest", value: { preVote: message.preVote, lastIndex: message.last.index, lastTerm: message.last.term } };
@@ -86,7 +88,7 @@ function body(message: Message): pb.RaftMessage["message"] {
 }
 
 function encodeEntry({ index, term, data, voters }: Entry): pb.RaftEntry {
-  return { index, term, data, voters: voters === null ? undefined : toProto(voters) };
+  return { index, term, data, voters: voters === null ? undefined : votersToProto(voters) };
 }
 
 /** Checks that entries follow each other without gaps and that their terms never decrease.

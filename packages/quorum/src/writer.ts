@@ -51,6 +51,7 @@ export class Writer {
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.sinceMs;
   }
 
+  /** Starts a write that Raft has requested: a vote, a truncation and new entries, each of them optional. */
   save(persist: Persist): void {
     const { id, vote, truncateFrom, entries } = persist;
     if (truncateFrom !== null) for (const earlier of this.#pending) earlier.lastIndex = Math.min(earlier.lastIndex, truncateFrom - 1);
@@ -68,7 +69,7 @@ export class Writer {
     this.#append();
   }
 
-  /** Called when more of the log is on disk, or when the log has failed. */
+  /** Reports the completed writes through `onPersisted`, or starts to reopen a failed log. Called when more of the log is on disk, or when it has failed. */
   check(): void {
     const { log, onPersisted } = this.#options;
     if (log.failure !== null) {

@@ -13,7 +13,7 @@ export interface Scenario {
   readonly workers: number;
   /** Whether each node is in its own rack, and programs read from the replica in theirs. */
   readonly racks: boolean;
-  /** The number of programs that write a result for each record, exactly once. */
+  /** The number of programs that read records and write a result for each of them, exactly once. */
   readonly processors: number;
   /** The number of processes that run a program of `@ottla/streams`. */
   readonly streams: number;
@@ -25,7 +25,7 @@ export interface Scenario {
   readonly sharersKeepOrder: boolean;
   /** The mean time between two bursts of sends of one program. */
   readonly paceMs: number;
-  /** The setting log.flush.policy of the brokers. */
+  /** The setting log.flush.policy of the brokers. With `commit` they sync records before they acknowledge them. */
   readonly flushPolicy: string;
   /** Whether brokers acknowledge records before these are synced. Then a power failure may lose acknowledged records. */
   readonly acknowledgesUnsynced: boolean;
@@ -59,7 +59,7 @@ const pacesMs = [50, 100, 200, 400, 400, 800, 800, 800];
 /** Values of `flushPolicy`, drawn with equal probability. */
 const flushPolicies = ["commit", "commit", "commit", "commit", "commit", "commit", "os", "interval:200"];
 
-/** Draws a scenario; by default with three nodes and 60 s of faults. */
+/** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */
 export function scenarioOf({
   seed,
   nodes = 3,
@@ -101,7 +101,7 @@ export function scenarioOf({
   // In a log that is not synced, damage at the end looks like records that were never written.
   const mayBeDamaged = streams + sharers === 0 && loss === null && !acknowledgesUnsynced && random.below(3) === 0;
   const damage = mayBeDamaged ? { partition: random.below(scenario.partitions), seed: random.below(2 ** 32) } : null;
-  // Drawn from a separate random stream, so that the other values of a seed stay as they were before there were racks.
+  // These two are drawn from separate random streams (the constants are arbitrary), so that they do not change the other values of a seed.
   const racks = workers > 0 && processors === 0 && streams === 0 && new SeededRandom(seed ^ 0x7ac4).below(3) > 0;
   const sharersKeepOrder = sharers > 0 && new SeededRandom(seed ^ 0x0de2).below(2) === 0;
   return { ...scenario, acknowledgesUnsynced, loss, flushChangesMs, damage, racks, sharersKeepOrder };

@@ -87,6 +87,7 @@ export interface BrokerParts {
   readonly random: Random;
   readonly codecs: Codecs;
   readonly logger: Logger;
+  /** Cheap, coarse timers for the timeouts of requests. */
   readonly timeouts: Timeouts;
   /** This broker's copy of the cluster metadata. */
   readonly image: ClusterImage;
@@ -98,14 +99,19 @@ export interface BrokerParts {
   readonly partitions: Partitions;
   /** This broker's session with the controller leader. */
   readonly link: ControllerLink;
+  /** The brokers that have just died, so that metadata requests can wait for the new leaders. */
   readonly lostBrokers: LostBrokers;
   readonly producerIds: ProducerIds;
+  /** Recompresses produced batches whose codec differs from their topic's compression.type. */
   readonly recompression: Recompression;
+  /** Batches the heartbeats of group members into one command to the controllers. */
   readonly heartbeats: MemberHeartbeats;
   readonly shareGroups: ShareGroups;
   /** Sends requests to other brokers with this broker's own identity, which has all rights. */
   readonly askBroker: AskBroker;
+  /** Verifies with the controllers that a transaction is open, before its first batch in a partition is appended (KIP-890). */
   readonly transactionStarts: TransactionStarts;
+  /** Ends the sessions of group members whose connection has broken, if they have asked for that. */
   readonly memberConnections: MemberConnections;
   /** Writes the commit and abort markers of transactions. */
   readonly markers: MarkerWriter;

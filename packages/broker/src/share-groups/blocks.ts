@@ -3,7 +3,7 @@ import type { pb } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** Decodes one block of a share group's progress. The controllers store the records that the group has not finished in blocks of OFFSETS_PER_SHARE_BLOCK
- * offsets, as runs of consecutive records with the same state. */
+ * offsets, as runs of consecutive records with the same delivery count (`deliveries`) and earliest delivery time (`notBeforeMs`). */
 export function runsOf({ block, starts, lengths, deliveries, notBeforeMs }: pb.ShareBlockRecord): UnfinishedRun[] {
   return starts.map((start, at) => ({
     offset: block * OFFSETS_PER_SHARE_BLOCK + start,

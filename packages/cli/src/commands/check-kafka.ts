@@ -6,11 +6,14 @@ import type { ClusterOptions } from "../invocation.ts";
 import { openSocket, tlsOptions } from "../open-socket.ts";
 import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress } from "./check-advice.ts";
 
+/** The settings of the listeners for Kafka's clients have no prefix, unlike grpc.listeners, for example. */
+const KAFKA_SETTINGS_PREFIX = "";
+
 /** Checks the listeners for Kafka's clients. Some listeners may be meant only for clients elsewhere, such as inside a container network. So if one listener
  * name works on every broker, the names that fail on some broker are not reported. */
 export async function checkKafka(
   brokers: readonly AdvertisedBroker[],
-  entry: string,
+  bootstrapAddress: string,
   { security, timeoutMs }: ClusterOptions,
   signal: AbortSignal,
 ): Promise<CheckedAddress[]> {
@@ -21,7 +24,7 @@ export async function checkKafka(
     kafkaListeners.map(async ({ nodeId, name, address }) => {
       const problem = await kafkaProblem(address, security, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
       signal.throwIfAborted();
-      const fix = problem === null ? null : unreachableBrokerAdvice({ nodeId, address }, entry, "");
+      const fix = problem === null ? null : unreachableBrokerAdvice({ nodeId, address }, bootstrapAddress, KAFKA_SETTINGS_PREFIX);
       return { name, checked: { address, what: `listener ${name} of broker ${nodeId} for Kafka's clients`, problem, fix } };
     }),
   );

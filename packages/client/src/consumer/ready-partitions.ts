@@ -9,7 +9,7 @@ export class ReadyPartitions {
   readonly #freed: (bytes: number) => void;
   readonly #ready = new Set<Partition>();
   readonly #failed = new Set<Partition>();
-  /** Whether the consumer delivers {@link UnreadBatch}es, which decode their records on demand, instead of records. */
+  /** Whether the consumer delivers lazily decoded batches (`UnreadBatch`) instead of records. */
   decodesLazily = false;
 
   /** @param freed called with the number of bytes that left the buffer */
@@ -28,8 +28,8 @@ export class ReadyPartitions {
     this.#failed.add(partition);
   }
 
-  /** Decodes the next records. Returns null synchronously if no partition has any, so that the caller cannot miss the next arrival. "obsolete" means that the
-   * partition was moved by a seek meanwhile, or that the batch held no records.
+  /** Decodes the next records of one partition into a `Cursor`. Returns null synchronously if no partition has any, so that the caller cannot miss the next
+   * arrival. "obsolete" means that there is nothing to deliver: a seek or the partition's removal came in between, or the batch held no records.
    * @throws ConsumeError of a failed partition without buffered records, even if other partitions still have some */
   next(): Promise<Cursor | "obsolete"> | null {
     const failure = this.#nextFailure();
@@ -55,6 +55,7 @@ export class ReadyPartitions {
   }
 
   async #cursor(partition: Partition): Promise<Cursor | "obsolete"> {
+    // Records that were already decoded when the reader stopped or the partition was paused go first.
     const { undelivered } = partition;
     if (undelivered !== null) {
       partition.undelivered = null;
@@ -64,6 +65,7 @@ export class ReadyPartitions {
     try {
       const { cursor, bytes } = await decodeNext(partition, this.#codecs, this.decodesLazily);
       this.#freed(bytes);
+      // A seek or the partition's removal increments its `generation`.
       if (cursor.generation !== partition.generation) return "obsolete";
       if (cursor.records.length > 0) return cursor;
       partition.skipTo(cursor.nextOffset);

@@ -8,7 +8,7 @@ import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type WorkSettings } f
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
-const ATTEMPT_MS = 5_000;
+const HEARTBEAT_TIMEOUT_MS = 5_000;
 const LEAVE_TIMEOUT_MS = 2_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
 
@@ -29,6 +29,7 @@ export class Membership {
       { name: "share.auto.offset.reset", value: settings.offsetReset },
       { name: "share.isolation.level", value: "read_committed" },
       { name: "share.order", value: keepsOrder ? "key" : "none" },
+      // `attempts` is the option `retry.attempts`. The extra deliveries are for consumers that crash while they hold a record.
       { name: "share.delivery.count.limit", value: String(attempts + EXTRA_DELIVERIES_FOR_CRASHES) },
     ];
   }
@@ -41,7 +42,7 @@ export class Membership {
     for (let failures = 0; !signal.aborted;) {
       let pauseMs: number;
       try {
-        const { memberEpoch, heartbeatIntervalMs, assignment } = await this.#heartbeat(this.#epoch, ATTEMPT_MS);
+        const { memberEpoch, heartbeatIntervalMs, assignment } = await this.#heartbeat(this.#epoch, HEARTBEAT_TIMEOUT_MS);
         this.#epoch = memberEpoch;
         if (assignment !== undefined && !signal.aborted) onAssigned(assignment.topics);
         [failures, pauseMs] = [0, heartbeatIntervalMs];
@@ -69,9 +70,9 @@ export class Membership {
   }
 
   #heartbeat(memberEpoch: number, timeoutMs: number): Promise<pb.ShareHeartbeatAnswer> {
-    const { group, names } = this.#settings;
+    const { group, names: topicNames } = this.#settings;
     // After a controller election, a member is known only from its heartbeats, so every heartbeat carries all fields.
-    const value = { group, memberId: this.id, memberEpoch, rack: "", topics: [...names], initialConfigs: this.#initialConfigs };
+    const value = { group, memberId: this.id, memberEpoch, rack: "", topics: [...topicNames], initialConfigs: this.#initialConfigs };
     return this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, { timeoutMs });
   }
 

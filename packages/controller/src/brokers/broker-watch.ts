@@ -19,10 +19,12 @@ const RETRY_MS = 1000;
 export class BrokerWatch {
   readonly #host: Host;
   readonly #state: State;
+  /** `decide` queues a function that writes records to `draft`, the entry of the controllers' log that is being built. */
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #environment: Environment;
   /** Since when each broker has been live. For brokers that were live before this controller became the leader, it is the time of the election. */
   readonly #liveSinceMs = new Map<number, number>();
+  /** The session of each broker, and the deadline for its next heartbeat. */
   readonly #liveness: Liveness<BrokerSession>;
   /** When each session first tried to register a node id that another session holds. */
   readonly #firstTryMs = new WeakMap<BrokerSession, number>();
@@ -105,7 +107,8 @@ export class BrokerWatch {
   }
 
   /** Tells whether the registered incarnation of a broker still runs, when another session wants to register the same node id. After a crash the old session may
-   * stay open for a while, but only a process that is alive sends further messages on it. */
+   * stay open for a while, but only a process that is alive sends further messages on it.
+   * @returns "gone" if the old session is closed, "sending" if messages still arrive on it, and "connected" if it is open but silent so far */
   formerStatusOf(session: BrokerSession): FormerStatus {
     const other = this.#liveness.sessionOf(session.nodeId);
     if (other === null || other === session || !other.open) return "gone";
@@ -129,6 +132,7 @@ export class BrokerWatch {
     return this.#liveness.sessionOf(nodeId)?.open === true;
   }
 
+  /** Called periodically. Fences the brokers whose heartbeat is overdue. */
   tick(nowMs: number): void {
     for (const { nodeId, brokerEpoch, session } of this.#liveness.tick(nowMs)) {
       this.#fence(nodeId, brokerEpoch, "it sent no heartbeat within broker.session.timeout.ms");

@@ -10,7 +10,8 @@ import { checkGroupId } from "./group-id.ts";
 import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
 import { rebalanceInProgress, throwIfShareGroup, requireMember } from "./members.ts";
 
-/** Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own. */
+/** Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own: `outcomeOf` turns a ProtocolError into
+ * that offset's error code. The offsets are written to `context.draft`, the entry of the controllers' log that is being built. */
 export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.CommitOffsetsAnswer {
   const commit = new Commit(context, call, call.offsets.length);
   const offsets = call.offsets.map((offset) => {
@@ -63,7 +64,8 @@ class Commit {
     if (!producer || member) requireMayCommit(context, group, producer !== undefined);
     this.#context = context;
     this.#call = call;
-    // 0 means that offsets.retention.minutes applies. Below this metadata.version an offset cannot have a retention time of its own.
+    // 0 means that offsets.retention.minutes applies.
+    // Below the metadata.version LEVEL_OF_CONSUMER_GROUPS, an offset cannot have a retention time of its own.
     this.#retentionMs = metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS ? 0 : retentionMs;
     this.#mayExceedLimit = draft.state.offsets.count + count > config.offsetsMaxCount;
   }
@@ -96,6 +98,7 @@ class Commit {
     }
     for (const offset of this.#accepted) {
       if (transaction) addPendingOffset(draft, transaction.transactionalId, offset);
+      // A plain commit discards the offsets that open transactions hold for the partition, which would otherwise overwrite it when they commit.
       else dropOlderPendingOffsets(draft, offset, draft.index);
     }
   }

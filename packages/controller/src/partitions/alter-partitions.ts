@@ -11,6 +11,7 @@ import { changePartition, type PartitionChange } from "./partition-change.ts";
 /** Handles a leader's request to change the in-sync replicas of its partitions, by compare-and-set: the sender must be the recorded leader and must
  * send the current epochs, and the brokers must not have restarted since the leader saw them (P10 and P8 in docs/invariants.md). */
 export function alterPartitions(context: Context, command: pb.AlterPartitionsCommand): pb.AlterPartitionsReply {
+  // `draft` is the entry of the controllers' log that is being built. `events` are the cluster events that `ottla cluster events` shows.
   const { draft } = context;
   const changes: PartitionChange[] = [];
   const events: PartitionEvent[] = [];
@@ -19,6 +20,7 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     try {
       const before = findPartition(draft.state, topicId, partition);
       const isr = checkedIsr(context, before, request);
+      // `unclean` replicas may lack acknowledged records, so they do not become eligible leader replicas. `change` is null if nothing changes.
       const change = changePartition(draft, context, before, { isr, unclean: request.damaged, byLeader: true });
       if (change) {
         changes.push(change);
@@ -34,6 +36,7 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     }
   });
   const [reason] = command.partitions.map((each) => each.reason).filter((each) => each !== "");
+  // The callback writes one summary in place of the events if there are too many.
   writePartitionEvents(draft, "isr", events, () => {
     const partitionList = describePartitions(
       draft,
@@ -62,6 +65,7 @@ function checkedIsr({ draft, nodeId }: Context, before: pb.PartitionRecord, requ
   const { state } = draft;
   const name = nameOf(draft, before);
   const brokerEpoch = state.brokers.get(nodeId)?.brokerEpoch;
+  // `leaderBrokerEpoch` is the leader's broker epoch at its election: a broker that has restarted since then no longer leads.
   if (before.leader !== nodeId || before.leaderBrokerEpoch !== brokerEpoch)
     throw new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${nodeId} does not lead ${name}: ${leaderText(before)}`);
   if (request.leaderEpoch !== before.leaderEpoch)

@@ -17,12 +17,14 @@ export function identityOf({ producerId, producerEpoch }: pb.TransactionRecord):
   return { producerId, producerEpoch };
 }
 
-/** The next epoch, or a new producer id with epoch 0 once the epochs are used up. */
+/** The next epoch, or a new producer id with epoch 0 once the epochs are used up.
+ * The allocation of a new id is written to `draft`, the log entry being built. */
 export function nextIdentity(draft: Draft, { producerId, producerEpoch }: pb.TransactionRecord): Identity {
   if (producerEpoch < MAX_EPOCH) return { producerId, producerEpoch: producerEpoch + 1 };
   return { producerId: newProducerId(draft), producerEpoch: 0 };
 }
 
+/** Allocates a producer id, and writes the raised counter to `draft`. */
 export function newProducerId(draft: Draft): number {
   const { nextProducerId } = draft.state;
   draft.write({ case: "producerIds", value: { nextId: nextProducerId + 1 } });

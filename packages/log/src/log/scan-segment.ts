@@ -3,7 +3,8 @@ import { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
 import { headerCrcOf } from "../segment/verify.ts";
 
-/** The inherited {@link InspectOptions} name the file to scan and the batch to start at. */
+/** The inherited {@link InspectOptions} name the file to scan, the batch to start at (`from`), and the log's leader epoch cache (`epochs`), which is
+ * complete below the offset `epochsKnownUntil`. */
 export interface ScanOptions extends Omit<InspectOptions, "onBatch"> {
   /** The base offset of the segment. */
   readonly base: number;
@@ -24,7 +25,7 @@ export interface ScannedSegment {
   readonly batches: number;
   /** The leader epoch of the last batch. */
   readonly lastEpoch: number;
-  /** Whether batches had leader epochs that were not in the saved state. */
+  /** Whether batches had leader epochs that `epochs` lacked. */
   readonly foundEpochs: boolean;
   /** The end of the last batch from which compaction has removed records; 0 if there is none. */
   readonly sparseTo: number;

@@ -5,6 +5,7 @@ import type { IndexEntry } from "./segment-index.ts";
 import { offsetIndexName, timeIndexName } from "./segment.ts";
 
 // Each segment has two index files, with one entry each for the same batches: relative offset to byte position, and timestamp to relative offset.
+// The timestamp (`timestampBefore`) is the largest one in the segment before that batch. `base` is the segment's base offset.
 const offsetFormat: FileFormat = { magic: "OTTLAIDX", version: 1 };
 const timeFormat: FileFormat = { magic: "OTTLATIX", version: 1 };
 const OFFSET_ENTRY_BYTES = 8;
@@ -61,6 +62,7 @@ async function readPayload(disk: Disk, path: string, format: FileFormat): Promis
 function decode(offsets: FieldReader, times: FieldReader, base: number): StoredIndex | null {
   // Both files begin with the base offset and the number of covered bytes. -1 stands for a file of another segment.
   const coveredBytes = [offsets, times].map((reader) => (reader.i64() === base ? reader.i64() : -1));
+  // `count` reads the number of entries, and throws if the rest of the file is too short for them.
   const count = offsets.count(OFFSET_ENTRY_BYTES);
   const [covered] = coveredBytes;
   if (covered === undefined || covered < 0 || coveredBytes[1] !== covered || times.count(TIME_ENTRY_BYTES) !== count) return null;

@@ -25,6 +25,8 @@ export class ReflectionService {
     for (const session of this.#sessions) session.close();
   }
 
+  /** Starts to answer a call (a `Session`).
+   * @returns the headers of the response: none */
   #accept(session: Session): Attributes {
     this.#sessions.add(session);
     void session.closed.then(() => this.#sessions.delete(session));

@@ -28,7 +28,7 @@ export interface CollectedSettings {
   readonly secretFiles: Set<string>;
 }
 
-/** The names of all settings, including those in larger units. */
+/** The names of all settings, including their variants in larger units (`coarser`), such as log.retention.hours for log.retention.ms. */
 export const settingNames: ReadonlySet<string> = new Set(
   Object.entries(nodeSettings).flatMap(([key, setting]) => [
     dottedName(key),
@@ -47,8 +47,8 @@ export function addEntry(entry: Entry, { entries, problems, warnings }: Collecte
     entries.set(entry.name, entry);
     return;
   }
-  const ignored = ignoredKafkaSetting(entry.name);
-  if (ignored !== null) warnings.add(`${entry.name} (${entry.where}) ${ignored}`);
+  const whyIgnored = ignoredKafkaSetting(entry.name);
+  if (whyIgnored !== null) warnings.add(`${entry.name} (${entry.where}) ${whyIgnored}`);
   else
     problems.push({
       name: entry.name,

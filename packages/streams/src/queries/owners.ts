@@ -11,10 +11,11 @@ export interface Owner {
   readonly partitions: ReadonlySet<number>;
 }
 
-/** Finds which process owns a partition of a program, by describing its consumer group: the description has each member's assignment, and the member's client
- * id contains the address where it listens. */
+/** Finds which process owns a partition of a streams program, by describing its consumer group: the description has each member's assignment, and the
+ * member's client id contains the address where it listens. */
 export class Owners {
   readonly #admin: Admin;
+  /** The program's id, which is the name of its consumer group. */
   readonly #program: string;
   /** The latest description of the group; null if it has to be fetched. */
   #group: ReturnType<Admin["describeGroups"]> | null = null;
@@ -24,11 +25,11 @@ export class Owners {
     this.#program = program;
   }
 
-  /** Finds the process that has a partition of a stage.
+  /** Finds the process that has a partition of a stage (a sub-topology in Kafka Streams).
    * @param topics the topics that the stage reads. The partitions with the same number in all of them belong to one process
    * @throws RefusedError if the process does not listen; Error if no process has the partition */
   async find(topics: readonly StageTopic[], partition: number, signal: AbortSignal): Promise<Owner> {
-    const topic = topics.find(({ partitions }) => partition < partitions)?.name;
+    const topic = topics.find(({ partitions: partitionCount }) => partition < partitionCount)?.name;
     this.#group ??= this.#admin.describeGroups([this.#program], { signal });
     const members = (await this.#group).flatMap((group) => group.members);
     const owner = members.find(({ assigned }) => assigned.some((each) => each.topic === topic && each.partition === partition));

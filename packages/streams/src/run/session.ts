@@ -40,16 +40,20 @@ export interface SessionOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly settings: RunSettings;
+  /** The program's steps, divided into stages (sub-topologies in Kafka Streams). A task runs one stage for one partition. */
   readonly plan: Plan;
+  /** The program's topics. */
   readonly layout: Layout;
+  /** This process's local copy of the state stores. */
   readonly state: State;
+  /** The contents of the global tables. */
   readonly globals: GlobalValues;
   readonly dropped: DroppedRecords;
   readonly counts: StepCounts;
 }
 
-/** One membership of this process in the program's group. It reads the assigned partitions, processes their records in transactions, and ends with the first error. `App` then
- * starts another session, which continues after the last commit. */
+/** One membership of this process in the consumer group of a streams program. It reads the assigned partitions, processes their records in transactions,
+ * and ends with the first error. `App` then starts another session, which continues after the last commit. */
 export class Session implements AsyncDisposable {
   readonly #options: SessionOptions;
   readonly #consumer: Consumer<UnreadBatch>;
@@ -58,11 +62,16 @@ export class Session implements AsyncDisposable {
   readonly #assignments: Assignments;
   readonly #paused: PausedInputs;
   readonly #standbys: Standbys;
+  /** Exchanges stream times with the other processes, so that tasks that read repartition topics do not run ahead of the tasks that write them. */
   readonly #time: SharedTime;
+  /** Advances the stream time of idle tasks with the clock (the option `idleAfter`). */
   readonly #idle: IdleTime;
+  /** While records with old timestamps are processed, makes the other inputs wait briefly for an input that has run empty. */
   readonly #oldRecords: OldRecords;
+  /** Commits output, state changes and offsets, exactly once or at least once. */
   readonly #delivery: Delivery;
   readonly #committer: Committer;
+  /** Deletes processed records from the repartition topics. */
   readonly #purge: Purge;
   readonly #ending = new AbortController();
   /** The monotonic time since which at least one input has been behind; null if no input is behind. */
@@ -75,7 +84,7 @@ export class Session implements AsyncDisposable {
     const { id, instanceId, commitMs, idleMs } = settings;
     const name = instanceId ?? state.name;
     const { signal } = this.#ending;
-    const passGaps = (input: Input): Promise<void> => this.#skipOffsetGaps(input);
+    const skipOffsetGaps = (input: Input): Promise<void> => this.#skipOffsetGaps(input);
     const fail = (error: unknown): void => this.#fail(error);
     setMaxListeners(0, signal); // each pending call adds an abort listener
     this.#options = options;
@@ -121,7 +130,7 @@ export class Session implements AsyncDisposable {
       layout,
       plan,
       signal,
-      skipOffsetGaps: passGaps,
+      skipOffsetGaps,
       memberId: () => this.#consumer.memberId,
       isIdleTimeOn: idleMs < Infinity,
       onProgress: () => this.#tasks.wake(),
@@ -140,7 +149,7 @@ export class Session implements AsyncDisposable {
       layout,
       state,
       outbox,
-      skipOffsetGaps: passGaps,
+      skipOffsetGaps,
       delivery: this.#delivery,
       idle: this.#idle,
       oldRecords: this.#oldRecords,
@@ -149,12 +158,13 @@ export class Session implements AsyncDisposable {
     });
     this.#purge = new Purge(ottla, clock, layout);
 
+    // The repartition topics whose readers hold back their stream time for the writers.
     const { heldTopics } = this.#time;
     this.#opener = new TaskOpener({ ...options, standbys: this.#standbys, outbox, heldTopics, signal });
     this.#assignments = new Assignments({
       ottla,
       clock,
-      skipOffsetGaps: passGaps,
+      skipOffsetGaps,
       logger,
       id,
       layout,
@@ -235,7 +245,10 @@ export class Session implements AsyncDisposable {
   }
 
   async #read(): Promise<void> {
-    for await (const batch of this.#consumer.batches()) if (this.#tasks.add(batch)) this.#paused.pause(batch);
+    for await (const batch of this.#consumer.batches()) {
+      const isBufferFull = this.#tasks.add(batch);
+      if (isBufferFull) this.#paused.pause(batch);
+    }
     this.#ending.abort(new Error("the consumer was closed"));
     this.#tasks.wake();
   }
@@ -252,7 +265,9 @@ export class Session implements AsyncDisposable {
       const behind = tasks.flatMap((task) => task.behind);
       const idleInMs = this.#idle.waitMs(tasks);
       if (!this.#isHeldBack(behind) && (idleInMs <= 0 || tasks.some(hasWork))) {
-        this.#transaction = this.#committer.commit(tasks, behind.length === 0);
+        // The transaction processes records and commits. It pauses for an input that falls behind, unless the wait for one has just timed out.
+        const waitsForInputs = behind.length === 0;
+        this.#transaction = this.#committer.commit(tasks, waitsForInputs);
         this.#purge.committed(await this.#transaction);
       } else if (behind.length > 0) {
         for (const input of behind) await this.#skipOffsetGaps(input);
@@ -270,6 +285,7 @@ export class Session implements AsyncDisposable {
 
   /** Moves the position of an empty input past offsets that have no records for it, such as transaction markers. */
   async #skipOffsetGaps(input: Input): Promise<void> {
+    // `arrivals` counts how often records were added to the input.
     const { arrivals } = input;
     const position = await positionOf(input, this.#consumer);
     if (position === null) return;
@@ -309,7 +325,7 @@ export class Session implements AsyncDisposable {
 }
 
 /** Whether a task has work for the next transaction. A task's first transaction also commits the offsets of inputs without records; see
- * {@link Input.committed}. */
+ * {@link Input.committed}. `nextMs` is the timestamp of the task's next record, and `isAhead` means that the task is paused for slower tasks. */
 function hasWork({ task, inputs, isAhead, nextMs }: RunningTask): boolean {
   const needsFirstCommit = inputs.some(({ input }) => input.committed < 0 && input.position >= 0);
   return task.hasTimeAdvanced || (!isAhead && nextMs < Infinity) || needsFirstCommit;

@@ -13,7 +13,7 @@ export const RETAINED_BATCH_MARKERS = 200_000;
 export interface StateDirectory {
   readonly path: string;
   readonly store: Store;
-  /** The number of the next batch. */
+  /** The sequence number for the next write batch to the store; see {@link batchKey}. */
   readonly next: number;
   /** Lets other processes use the directory. The store must be closed. */
   release(): Promise<void>;
@@ -101,6 +101,7 @@ async function nextBatch(store: Store): Promise<number | null> {
   return next ?? RETAINED_BATCH_MARKERS;
 }
 
+/** The marker key that the write batch with this sequence number stores. */
 export function batchKey(number: number): Buffer {
   return Buffer.from(BATCH_PREFIX + String(number).padStart(16, "0"));
 }

@@ -118,6 +118,7 @@ class ProcessWorker<V, S, W, K> {
     this.#codecs = codecs;
   }
 
+  /** Processes one input record, after the due alarms of its key, or defers it. */
   take(record: StreamRecord<V, K>): void {
     const { key, value, timestamp, headers } = record;
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
@@ -138,6 +139,7 @@ class ProcessWorker<V, S, W, K> {
       due.sort(([one], [other]) => one.start - other.start || one.end - other.end);
       for (const [at, item] of due) {
         this.#due.set(at, null);
+        // `attempt` undoes the state changes and the output of its function if a step fails.
         if (item === 1) this.#context.attempt(() => this.#fireAlarms(at.key, at.start));
         else this.#processDeferred(at, item);
       }
@@ -199,6 +201,7 @@ class ProcessWorker<V, S, W, K> {
       key,
       timestamp,
       now: Math.max(timestamp, this.#time.now),
+      // The user's function may modify the state in place, so it gets a copy if the former value is still needed, for example to undo a failed record.
       state: state !== null && this.#context.keepsFormer ? copyOf(state, this.#codecs.states) : state,
       emit: (value) => this.#context.forward({ key, value, timestamp, headers }),
       wakeAt: (at) => {
@@ -207,6 +210,7 @@ class ProcessWorker<V, S, W, K> {
         this.#due.set({ key, start, end: 0 }, 1);
       },
     };
+    // Throws if the user's function returns a promise.
     synchronous(run(moment), `process "${this.#options.name}"`);
     const after = { state: moment.state, alarms: [...alarmTimes].sort((one, other) => one - other) };
     // `waitsUntil` is kept while a deferred record is still to come. An entry with nothing left in it is deleted, if one was stored.

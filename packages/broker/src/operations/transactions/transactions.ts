@@ -4,13 +4,16 @@ import { mayList, refusalById, requireIdempotentWrite, requireRight } from "../.
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
+// The controllers are the transaction coordinator. These handlers check the client's rights (`needs` lists them for each operation) and `relay` a command to
+// the controllers. `parts` are the components of the broker.
+
 /** How long a request waits until all partitions of the producer's last transaction have its end marker. Usually that takes milliseconds. If a
  * partition has no leader it may take longer, and the producer's next transaction then waits. */
 const MARKERS_TIMEOUT_MS = 5_000;
 
 type ProducerIdAndEpoch = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
 
-/** False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support transactions. */
+/** False until the cluster's metadata.version has reached LEVEL_OF_TRANSACTIONS. Until then a controller may run a version without transactions. */
 export function hasTransactions({ image }: BrokerParts): boolean {
   return image.metadataVersion >= LEVEL_OF_TRANSACTIONS;
 }
@@ -56,6 +59,7 @@ export async function initProducer(
 /** Makes partitions or a group part of a producer's transaction.
  * @returns the transaction's number; a producer's transactions are numbered within each epoch */
 export async function joinTransaction(parts: BrokerParts, context: RequestContext, command: pb.JoinTransactionCommand): Promise<number> {
+  // `access.isOn`: the cluster checks ACLs.
   if (parts.access.isOn) requireJoinRights(parts, context, command);
   requireTransactions(parts);
   checkProducer(command.producer);
@@ -66,8 +70,8 @@ function requireJoinRights(parts: BrokerParts, context: RequestContext, { produc
   requireRight(parts, context, needs.joinTransaction, "transactionalId", producer?.transactionalId ?? "");
   if (group !== "") requireRight(parts, context, needs.joinTransaction, "group", group);
   for (const { topicId } of partitions) {
-    const refusal = refusalById(parts, context, needs.joinTransaction, uuidFromBytes(topicId));
-    if (refusal !== null) throw refusal;
+    const authorizationError = refusalById(parts, context, needs.joinTransaction, uuidFromBytes(topicId));
+    if (authorizationError !== null) throw authorizationError;
   }
 }
 
@@ -116,7 +120,7 @@ async function allTransactions(
   return hasTransactions(parts) ? relay(parts, context, "describeTransactions", call) : { transactions: [] };
 }
 
-/** Aborts the open transaction of a producer.
+/** Aborts the open transaction of the producer with this producer id.
  * @returns false if it has none */
 export async function abortTransactionOf(
   parts: BrokerParts,
@@ -129,6 +133,7 @@ export async function abortTransactionOf(
   return open !== undefined;
 }
 
+/** Aborts the open transaction of a transactional id, at an administrator's request. */
 export async function abortTransaction(
   parts: BrokerParts,
   context: RequestContext,

@@ -14,6 +14,7 @@ export interface LeavingReplica {
 
 /** Decides which replicas may be in sync with a leader, in one leader epoch. */
 export class InSyncRules {
+  /** The leader's own replica. */
   readonly #replica: Replica;
   /** The end of the leader's log when its epoch began. */
   readonly #startOffset: number;
@@ -27,14 +28,16 @@ export class InSyncRules {
   }
 
   /** The offset up to which a follower has stored the log as durably as the flush policy requires. Records that are written but not synced count only if the
-   * policy is not `commit` and the follower's log is in relaxed-durability mode. */
+   * policy is not `commit` (sync before acknowledging) and the follower is `relaxed`: it has noted on disk that a crash may lose its unsynced records. */
   heldBy({ reported: { endOffset, durableOffset, relaxed } }: RemoteReplica): number {
     return this.#replica.settings.flushPolicy.kind === "commit" || !relaxed ? durableOffset : endOffset;
   }
 
   /** Whether at least min.insync.replicas members of the ISR accept writes. If so, the members that refuse writes can be removed at once. Otherwise they
    * stay until they lag: removing them would not let anything be committed, and waiting batches are still acknowledged if they accept writes again in
-   * time. */
+   * time.
+   * @param record the partition's metadata, as the controllers have committed it
+   * @param remotes what the leader knows of each follower, by node id */
   enoughAcceptWrites(record: pb.PartitionRecord, remotes: ReadonlyMap<number, RemoteReplica>): boolean {
     const { refusesWrites, environment, settings } = this.#replica;
     const writable = record.isr.filter((nodeId) =>

@@ -17,9 +17,12 @@ export interface LeaderLinkOptions extends LeaderConnectorOptions {
 /** The follower side of the replication session with one leader. It carries all partitions that this broker replicates from that leader. */
 export class LeaderLink {
   readonly #options: LeaderLinkOptions;
+  /** This broker's replicas that follow the leader, one for each partition, by {@link keyOf}. */
   readonly #followers = new Map<string, Follower>();
   readonly #toAttach = new Set<Follower>();
-  readonly #progressed = new Set<Follower>();
+  /** The followers whose progress is yet to be reported to the leader. */
+  readonly #toReport = new Set<Follower>();
+  /** Flow control: data frames are acknowledged only while this broker's disk keeps up. */
   readonly #window = new ReceiveWindow();
   readonly #connector: LeaderConnector;
   #session: Session | null = null;
@@ -48,19 +51,21 @@ export class LeaderLink {
     const key = keyOf(follower.topicId, follower.replica.index);
     if (this.#followers.get(key) !== follower) return;
     this.#followers.delete(key);
-    for (const each of [this.#toAttach, this.#progressed, this.#window]) each.delete(follower);
+    for (const each of [this.#toAttach, this.#toReport, this.#window]) each.delete(follower);
     this.#sendDetach(follower);
     // The receive window no longer counts this follower's unwritten data, so the leader may be allowed to send the next frame.
     this.#sendSoon();
   }
 
+  /** Queues the follower's request that the leader start sending its partition. */
   attachAgain(follower: Follower): void {
     this.#toAttach.add(follower);
     this.#sendSoon();
   }
 
+  /** Queues a report to the leader of how far the follower has stored the log. */
   progressed(follower: Follower): void {
-    this.#progressed.add(follower);
+    this.#toReport.add(follower);
     this.#sendSoon();
   }
 
@@ -105,6 +110,7 @@ export class LeaderLink {
         for (const each of frame.header.partitions) this.#find(each)?.updateWatermarks(each.highWatermark, each.logStartOffset);
         return;
       case "producers":
+        // A snapshot of the producer state, which the leader sends before it makes a follower reset its log.
         return this.#passTo(frame.header, (follower) => follower.receiveProducers(frame.header.offset, frame.body));
       case "attached":
         for (const each of frame.header.partitions) this.#passTo(each, (follower) => follower.attached(each));
@@ -113,6 +119,7 @@ export class LeaderLink {
         for (const each of frame.header.partitions) this.#passTo(each, (follower) => follower.diverged(each));
         return;
       case "gap":
+        // A range of offsets that all replicas have lost.
         return this.#passTo(frame.header, (follower) => follower.skipGap(frame.header));
       case "repairRequest":
         return this.#passTo(frame.header, (follower) => void this.#sendRepair(follower, frame.header));
@@ -215,8 +222,8 @@ export class LeaderLink {
   }
 
   #sendProgress(session: Session): void {
-    const partitions = [...this.#progressed].flatMap((follower) => follower.progressReport() ?? []);
-    this.#progressed.clear();
+    const partitions = [...this.#toReport].flatMap((follower) => follower.progressReport() ?? []);
+    this.#toReport.clear();
     const { framesTaken, hasAdvanced } = this.#window.acknowledge();
     if (hasAdvanced || partitions.length > 0) session.send(encodeFrame("progress", { partitions, framesTaken })).catch(() => {});
   }

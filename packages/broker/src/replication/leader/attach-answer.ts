@@ -20,8 +20,9 @@ export function resetIfTombstonesMissed(
   { endOffset, tombstonesRemovedTo }: Pick<pb.AttachPartition, "endOffset" | "tombstonesRemovedTo">,
   log: Log,
 ): AttachAnswer {
-  const hasTombstones = Math.max(endOffset, tombstonesRemovedTo) >= log.tombstonesRemovedTo;
-  return answer.kind !== "continue" || hasTombstones ? answer : { kind: "reset", offset: answer.firstOffset };
+  // Compaction has removed a log's tombstones below its `tombstonesRemovedTo`. The follower sends its own value; `log` is the leader's log.
+  const missedNoTombstones = Math.max(endOffset, tombstonesRemovedTo) >= log.tombstonesRemovedTo;
+  return answer.kind !== "continue" || missedNoTombstones ? answer : { kind: "reset", offset: answer.firstOffset };
 }
 
 /** Compares the end of a follower's log with the leader's by the epochs that both have seen. @see KIP-101, KIP-320 */
@@ -54,8 +55,8 @@ async function firstBatchOffset(log: Log): Promise<number> {
 /** The base offset of the batch that contains `offset`. */
 async function batchOffset(log: Log, offset: number): Promise<number> {
   if (offset >= log.endOffset || offset < log.startOffset) return offset;
-  // The batch of a lost offset cannot be read (`accepted` is false until an operator has accepted the loss). Once the follower is attached, it is told to
-  // skip the lost offsets.
+  // A gap is a range of offsets whose records were lost, so their batch cannot be read. `accepted` is false until an operator has accepted the loss.
+  // Once the follower is attached, it is told to skip the gap.
   if (log.gapAt(offset)?.accepted === false) return offset;
   const { parts } = await log.read({ from: offset, until: log.endOffset, maxBytes: 1 });
   const [first] = parts;

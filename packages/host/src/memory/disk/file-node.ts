@@ -1,7 +1,7 @@
 import type { SeededRandom } from "../seeded-random.ts";
 import { Bytes } from "./bytes.ts";
 
-/** Which unsynced changes survive a power failure: none, all, or random sectors and names. */
+/** Which unsynced changes survive a power failure: none, all, or a random choice of sectors and directory entries. */
 export type KeepUnsynced = "none" | "all" | "random";
 
 /** A disk writes each sector entirely or not at all. */
@@ -17,6 +17,7 @@ export class FileNode {
   readonly cached = new Bytes();
   readonly #durable = new Bytes();
   #pending: Change[] = [];
+  /** The number of changes that have left `#pending`, whether they became durable or were lost. */
   #committed = 0;
 
   /** The number of changes made so far, to pass to {@link commit}. */

@@ -3,6 +3,7 @@ import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
 
+/** Kafka's Heartbeat request, from a member of a classic group. The operation `heartbeatGroup` passes it to the controllers, which coordinate the groups. */
 export const heartbeat = defineApi({
   api: kafka.apis.heartbeat,
   versions: [0, 4],
@@ -15,6 +16,7 @@ export const heartbeat = defineApi({
       const reason = groupError(error);
       // This error tells members that a rebalance has begun, so it is not counted as a failure.
       if (reason !== "REBALANCE_IN_PROGRESS") metrics.failed("Heartbeat", errors[reason].code);
+      // `wireCode` chooses a code that clients of this version of the request know.
       return { errorCode: wireCode("Heartbeat", version, reason) };
     }
   },
