@@ -4,13 +4,13 @@ import { type Sample, samplesOf } from "./record-samples.ts";
 import { parseLine, type DisplayRecord } from "./record-store.ts";
 
 /** The callbacks of a live view of a topic. */
-interface Follower {
+interface LiveView {
   receive(record: DisplayRecord): void;
   /** Called instead of `receive` while records arrive too fast and the topic is only sampled. */
   sampled(sample: Sample): void;
   /** Called with true when the connection breaks, and with false when it is open again. */
   disconnected(isDisconnected: boolean): void;
-  /** Called when the node refuses the request, which ends the search. */
+  /** Called when the node refuses the request. No more records arrive then. */
   refused(reason: string): void;
 }
 
@@ -19,7 +19,7 @@ interface Follower {
  * @param path the URL path of the topic's records
  * @param query the query string that selects the records
  * @returns a function that switches to sampling (polling only the newest records); the EventSource resumes once a sample skips no record */
-export function followTopic(path: string, query: string, follower: Follower, signal: AbortSignal): () => void {
+export function followTopic(path: string, query: string, view: LiveView, signal: AbortSignal): () => void {
   let source: EventSource | null = null;
   let isSampling = false;
   /** The id of the last event. It encodes the next offset of each partition, so the stream can resume from it. */
@@ -28,15 +28,15 @@ export function followTopic(path: string, query: string, follower: Follower, sig
     const address = `${path}?${query}${lastId === "" ? "" : `&after=${encodeURIComponent(lastId)}`}`;
     const opened = new EventSource(address);
     source = opened;
-    opened.addEventListener("open", () => follower.disconnected(false));
+    opened.addEventListener("open", () => view.disconnected(false));
     opened.addEventListener("error", () => {
       // An EventSource reconnects by itself after a network error, but closes for good if the node refuses the request.
-      if (opened.readyState === EventSource.CLOSED) void fetchErrorMessage(address, signal).then((reason) => follower.refused(reason));
-      else follower.disconnected(true);
+      if (opened.readyState === EventSource.CLOSED) void fetchErrorMessage(address, signal).then((reason) => view.refused(reason));
+      else view.disconnected(true);
     });
     opened.addEventListener("message", ({ data, lastEventId }: MessageEvent<string>) => {
       lastId = lastEventId;
-      follower.receive(parseLine(data));
+      view.receive(parseLine(data));
     });
   };
   const sample = async (): Promise<void> => {
@@ -44,7 +44,8 @@ export function followTopic(path: string, query: string, follower: Follower, sig
     source?.close();
     const positions = parseEventId(lastId);
     try {
-      for await (const each of samplesOf(path, positions, signal)) follower.sampled(each);
+      // `samplesOf` advances `positions`, the next offset of each partition.
+      for await (const each of samplesOf(path, positions, signal)) view.sampled(each);
     } catch {
       // The EventSource, which is opened again below, detects whether the node is down, and retries.
     }

@@ -11,12 +11,16 @@ export interface ReplicaOptions {
   readonly nodeId: number;
   readonly directory: string;
   readonly directoryId: Uuid;
-  /** The cluster that the data directory names, null if it names none yet. */
+  /** The cluster id that is stored in the data directory; null if there is none yet. */
   readonly clusterId: string | null;
+  /** The range of metadata.version that this node supports. */
   readonly metadataVersions: MetadataVersions;
   readonly logger: Logger;
+  /** Called for errors after which the process must exit, such as a failed sync. */
   onFatal(error: Error): void;
+  /** The address at which other nodes reach this node. */
   nodeAddress(): Address;
+  /** Opens a session (a two-way stream) to a service of another controller. `attributes` are the headers of the session. */
   dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   /** The directory of a checkpoint that led to a wrong state and must not be used, or null. */
   readonly badCheckpoint: string | null;

@@ -11,10 +11,11 @@ const BETWEEN_ATTEMPTS_MS = 10_000;
 export class Transfers {
   readonly #clock: Clock;
   readonly #logger: Logger;
+  /** Runs this node's Raft algorithm, and holds its queued proposals and its disk writer. */
   readonly #engine: Engine;
   readonly #electionTimeoutMs: number;
   readonly #isConnected: (nodeId: number) => boolean;
-  /** Callbacks that resolve the pending calls of `begin`. */
+  /** Callbacks that resolve the pending calls of `handOver`. */
   #waiting: (() => void)[] = [];
   #nextAttemptMs = 0;
 
@@ -26,7 +27,7 @@ export class Transfers {
     this.#isConnected = isConnected;
   }
 
-  /** Hands over leadership.
+  /** Hands over leadership, and waits until the transfer has ended, for at most one election timeout.
    * @param to the successor; null for the voter with the longest log
    * @returns whether another controller leads now */
   async begin(signal: AbortSignal, to: number | null): Promise<boolean> {
@@ -56,6 +57,7 @@ export class Transfers {
     if (this.#waiting.length > 0 && this.#hasNoSuccessor) for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
+  /** Starts a transfer if this node leads and a write has been waiting for its disk for `SLOW_WRITE_MS`. */
   transferIfDiskIsSlow(): void {
     const { raft, writer } = this.#engine;
     if (raft.role !== "leader" || raft.transferring || raft.followers.length === 0) return;

@@ -44,6 +44,7 @@ function membersOf(value: Uint8Array | null): Map<string, string> | null {
   } catch {
     return null;
   }
+  // `partsOf` yields each member with its original JSON text, so numbers keep all their digits.
   return new Map(Array.from(partsOf(text), (part) => [part.name ?? "", cellOf(part.text)]));
 }
 

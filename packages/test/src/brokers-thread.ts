@@ -19,8 +19,10 @@ interface Pending {
 /** The test's handle on the worker thread in which the brokers run. */
 export class BrokersThread {
   readonly #worker: Worker;
+  /** Shared memory in which the brokers' thread reports the outcome of the cluster's start; see `addresses`. */
   readonly #started: SharedArrayBuffer;
   readonly #pending = new Map<number, Pending>();
+  /** Why the thread has ended, which is the error message of all further calls; null while it runs. */
   #endReason: string | null = null;
   #nextCallId = 0;
 

@@ -5,8 +5,8 @@ import { type BrokerParts, hostOf, type RequestContext } from "./context.ts";
 /** Sends a client's command to the controllers and returns their reply. Gives up at the request's deadline, or when the client disconnects. A command that
  * may wait for minutes, such as a join that waits for other group members, is also aborted when this broker shuts down: the client can resend it to any
  * other broker.
- * @throws ProtocolError from the controllers; NOT_COORDINATOR when the broker shuts down; REQUEST_TIMED_OUT: the outcome is unknown; what
- * {@link Contact.throwIfLost} throws; the abort reason of the context's signal */
+ * @throws ProtocolError from the controllers; NOT_COORDINATOR when the broker shuts down; REQUEST_TIMED_OUT: the outcome is unknown;
+ * NOT_CONTROLLER when this broker has lost contact with the controllers; the abort reason of the context's signal */
 export async function relay<K extends CommandKind>(
   { clock, link, access }: BrokerParts,
   context: RequestContext,
@@ -18,7 +18,7 @@ export async function relay<K extends CommandKind>(
   const { deadlineMs, signal, draining, allowEmptyGroup, clientId, peer } = context;
   // For a pattern subscription the controllers must know who the consumer is, to decide which of the matching topics it may see.
   const reader = kind === "consumerHeartbeat" ? access.patternSubscriberOf(context) : undefined;
-  // The client's names in ACLs.
+  // The names by which ACLs may refer to the client. The alias is a second principal, which a client with a certificate may have.
   const [principal = "", alias] = access.namesInRules(context);
   const requester = { principal, alias, clientId, host: hostOf(peer), reader };
   const send = (until: AbortSignal): Promise<ReplyOf<K>> =>

@@ -54,6 +54,7 @@ export class HighWatermarks {
 
   /** Begins to save regularly. Must be called after all logs have been opened: the file gets only the high watermarks of open logs. */
   start(): void {
+    // A coalesced timer fires once, and may fire a little early if the process is awake anyway.
     this.#timer = coalescedTimer(this.#environment.clock, SAVE_EVERY_MS, () => {
       this.#saving = this.#save().finally(() => {
         if (this.#timer !== null) this.start();

@@ -3,7 +3,8 @@ import type { Partition } from "../partition/partition.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
 import type { ShareRecordReader } from "./record-reading.ts";
 
-/** The parts of the broker that share groups use. */
+/** The parts of the broker that share groups use. `codecs` are the compression codecs, `image` is the cluster metadata, and `link` is the connection to
+ * the controllers. */
 export interface ShareParts extends Pick<BrokerParts, "clock" | "codecs" | "config" | "image" | "link" | "logger"> {
   readonly records: ShareRecordReader;
 }

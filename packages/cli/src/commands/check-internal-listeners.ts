@@ -6,13 +6,13 @@ import { openSocket, tlsOptions } from "../open-socket.ts";
 import { type AdvertisedListener, type CheckedAddress, isLoopback } from "./check-advice.ts";
 
 /** Checks a node's NODE listener (for other nodes) or HTTP listener (for health and metrics), for `ottla cluster check --all-listeners`.
- * @param entry the bootstrap address through which the cluster was reached
+ * @param bootstrapAddress the bootstrap address through which the cluster was reached
  * @returns null for other kinds of listeners, and for an HTTP listener on the loopback address of a remote machine */
 export async function checkInternalListener(
   cluster: ClusterOptions,
   nodeId: number,
   { name, address }: AdvertisedListener,
-  entry: string,
+  bootstrapAddress: string,
   signal: AbortSignal,
 ): Promise<CheckedAddress | null> {
   if (name === "NODE") {
@@ -20,7 +20,7 @@ export async function checkInternalListener(
     const fix = `set node.advertised.listeners of node ${nodeId} to where the other nodes reach it`;
     return { address, what: `listener of node ${nodeId} for other nodes`, problem, fix: problem === null ? null : fix };
   }
-  if (name !== "HTTP" || (isLoopback(address) && !isLoopback(entry))) return null;
+  if (name !== "HTTP" || (isLoopback(address) && !isLoopback(bootstrapAddress))) return null;
   const problem = await httpProblem(address, cluster, signal);
   const fix = `check http.listeners of node ${nodeId}, and that nothing blocks the connection`;
   return { address, what: `listener of node ${nodeId} for health and metrics`, problem, fix: problem === null ? null : fix };
@@ -29,6 +29,7 @@ export async function checkInternalListener(
 /** A listener for nodes refuses clients with UNSUPPORTED_ENDPOINT_TYPE: that error shows that it works. With TLS, a completed handshake is enough. */
 async function nodeListenerProblem(cluster: ClusterOptions, address: string, signal: AbortSignal): Promise<string | null> {
   if (await finishesHandshake(address, cluster, signal)) return null;
+  // Unchecked: the client is created without first checking that a node can be reached.
   return await withClientUnchecked(cluster, async (ottla) => {
     try {
       await ottla.admin().describeCluster({ signal });

@@ -22,6 +22,7 @@ const knownDataDirectories = [
 ] as const;
 
 /** Sets `data.dir` to the subfolder `ottla` of the volume that is mounted for Kafka, so that Kafka's own files stay untouched.
+ * @param kafka the container's environment variables; `take` returns the value of a Kafka setting and hides its variable from the node
  * @returns a note for the user, or null
  * @throws UsageError if this container may not write to the volume */
 export function chooseDataDirectory(

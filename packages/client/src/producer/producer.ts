@@ -25,6 +25,8 @@ import { Transactions } from "./transactions/transactions.ts";
 
 const MAX_WAITING_CALLS = 1_000_000;
 const CLOSE_TIMEOUT_MS = 30_000;
+/** `rejectWaitingCalls` rejects the calls that began before a given time. This time includes all calls. */
+const ALL_CALLS = Number.POSITIVE_INFINITY;
 /** If an acknowledgement takes longer, the metadata is refreshed, because another broker may lead by now. */
 const OVERDUE_MS = 1_000;
 
@@ -35,7 +37,9 @@ const OVERDUE_MS = 1_000;
 export class Producer implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #settings: ProducerSettings;
+  /** Buffers records in batches and sends these to the partition leaders. */
   readonly #pipeline: Pipeline;
+  /** For each topic, passes the records of `send` and `sendAll` calls to its partitions in order, and holds the calls that have to wait. */
   readonly #topicQueues: TopicQueues;
   /** null without a transactional id. */
   readonly #transactions: Transactions | null;
@@ -162,6 +166,7 @@ export class Producer implements AsyncDisposable {
   }
 
   async #close(timeoutMs: number): Promise<void> {
+    // A child signal, which aborts when the whole client is closed.
     using closing = follow(this.#cluster.closing);
     const limit = deadline(this.#cluster.host.clock, timeoutMs, "Flushing the producer", closing.signal);
     try {
@@ -172,8 +177,7 @@ export class Producer implements AsyncDisposable {
     } finally {
       limit.cancel();
       this.#timeoutCheck?.cancel();
-      for (const topicQueue of this.#topicQueues)
-        topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => producerClosed(topicQueue.name));
+      for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed after ${timeoutMs} ms of flushing`);
       this.#topicQueues.close();
       this.#onClosed();
@@ -202,10 +206,11 @@ export class Producer implements AsyncDisposable {
       this.#waitingCalls--;
       stopListening?.();
     };
-    // The topic may have been created since the last refresh. If not, the next refresh rejects the waiting calls.
+    // `info` is null while the topic is unknown. The topic may have been created since the last refresh. If not, the next refresh rejects the waiting calls.
     if (topicQueue.info === null) this.#cluster.metadata.requestRefresh();
   }
 
+  /** The methods through which transactions send their records with this producer. */
   #recordSender(): RecordSender {
     return {
       send: (topic, record, options) => this.#send(topic, record, options),
@@ -213,8 +218,7 @@ export class Producer implements AsyncDisposable {
       flush: () => this.flush(),
       discard: (reason) => {
         const error = abortedWith(reason);
-        for (const topicQueue of this.#topicQueues)
-          topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
+        for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => unusableTopic(topicQueue.name, error));
         for (const queue of this.#topicQueues.partitionQueues()) this.#pipeline.fail(queue, error);
       },
       resetSequences: () => {
@@ -229,10 +233,10 @@ export class Producer implements AsyncDisposable {
     const { deliveryTimeoutMs } = this.#settings;
     return clock.after(Math.min(1_000, Math.max(5, deliveryTimeoutMs / 20)), () => {
       const nowMs = clock.monotonicMs();
-      const beforeMs = nowMs - deliveryTimeoutMs;
+      const timedOutBeforeMs = nowMs - deliveryTimeoutMs;
       const { metadata } = this.#cluster;
       for (const topicQueue of this.#topicQueues) {
-        topicQueue.rejectWaitingCalls(beforeMs, () => {
+        topicQueue.rejectWaitingCalls(timedOutBeforeMs, () => {
           const why =
             topicQueue.info === null || topicQueue.refreshing
               ? unknownTopicReason(this.#cluster)
@@ -240,7 +244,7 @@ export class Producer implements AsyncDisposable {
           return sendTimeout(topicQueue.name, deliveryTimeoutMs, why, metadata.failure);
         });
       }
-      const overdue = this.#pipeline.expireBatches(this.#topicQueues.partitionQueues(), beforeMs, nowMs - OVERDUE_MS);
+      const overdue = this.#pipeline.expireBatches(this.#topicQueues.partitionQueues(), timedOutBeforeMs, nowMs - OVERDUE_MS);
       const waitsForMetadata = [...this.#topicQueues].some((topicQueue) => topicQueue.info === null && topicQueue.calls.length > 0);
       if (overdue || waitsForMetadata) metadata.requestRefresh();
       this.#timeoutCheck = this.#waitingCalls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#scheduleTimeoutCheck() : null;

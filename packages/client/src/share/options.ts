@@ -45,7 +45,7 @@ export interface ShareRunOptions<R> {
   readonly signal?: AbortSignal;
 }
 
-/** {@link ShareConsumerOptions} after validation. `names` are the topic names. */
+/** {@link ShareConsumerOptions} after validation. `names` are the topic names; `codecs` has, by name, the topics that were given with codecs. */
 export interface ShareSettings {
   readonly group: string;
   readonly names: readonly string[];

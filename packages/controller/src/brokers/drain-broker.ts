@@ -18,6 +18,7 @@ import {
 const MAX_MOVING = 100;
 
 /** Starts, cancels or reports on moving every replica off a broker. The drain is recorded in the state, so that the next leader continues it.
+ * `context.draft` is the log entry that is being built: each record written to it is applied to `draft.state` at once.
  * @throws ProtocolError BROKER_ID_NOT_REGISTERED, INVALID_REPLICATION_FACTOR when no other broker can take any of its replicas */
 export function drainBroker(context: Context, { nodeId, rate, cancel }: pb.DrainBrokerCall): pb.DrainBrokerAnswer {
   const { draft } = context;
@@ -109,14 +110,14 @@ function targetWithout(draft: Draft, before: pb.PartitionRecord, nodeId: number)
   const target = targetReplicas(before);
   const at = target.indexOf(nodeId);
   const others = target.filter((each) => each !== nodeId);
-  // The new replica takes the old one's position in the list: the first position is that of the preferred leader.
-  const next = placeOneMore(draft.state, others, before.replicas);
-  if (next === undefined)
+  const replacement = placeOneMore(draft.state, others, before.replicas);
+  if (replacement === undefined)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
       `No other broker can take the replica of ${name}-${before.partition}: one of its ${target.length} replicas would be missing; start another broker or lower the topic's replication factor to ${Math.max(1, others.length)}`,
     );
-  return target.map((each, position) => (position === at ? next : each));
+  // The new replica takes the old one's position in the list: the first position is that of the preferred leader.
+  return target.map((each, position) => (position === at ? replacement : each));
 }
 
 function cancelDrain(context: Context, broker: pb.BrokerRecord): void {

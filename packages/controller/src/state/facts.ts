@@ -11,8 +11,9 @@ import { transactionFacts } from "./transactions.ts";
 /** How many events of the cluster the state keeps. Event 1001 has the key of event 1 and so replaces it. */
 const MAX_EVENTS = 1000;
 
-/** How each type of metadata record changes the controllers' state, with one row per type. A fact is a record that sets the value of a key: its row gives the
- * key and updates the lookup tables. The row of a record that removes facts lists their keys. Brokers replay only the types in `clusterFacts`. */
+/** How each type of metadata record changes the controllers' state, with one row per type. The state is a map from keys to facts; a fact is a metadata
+ * record that sets the value of one key. The row of a fact computes that key and updates the lookup tables. Other records remove facts: their row is a
+ * function that lists the keys to remove. Brokers replay only the types in `clusterFacts`. */
 export const factRows: FactRows<State> = {
   ...clusterFacts,
   ...groupFacts,
@@ -22,7 +23,7 @@ export const factRows: FactRows<State> = {
   ...transactionFacts,
   ...replyFacts,
   event: {
-    // The first character of a key sorts each fact after those that it refers to.
+    // The first character of a key ("a" here, "7" below) is chosen so that, in key order, each fact comes after the facts that it refers to.
     key: ({ number }) => `a/event/${sortable(number % MAX_EVENTS)}`,
     updateTables: ({ before, after }, { events }) => events.change(before, after),
   },
@@ -51,7 +52,7 @@ export function factKey(fact: Fact): FactKey {
   return row.key(fact.value);
 }
 
-/** Encodes a fact for the digest, for checkpoints and for snapshots. The key can be derived from the result. */
+/** Encodes a fact for the state's digest (its hash), for checkpoints and for snapshots. The key can be derived from the result. */
 export function encodeFact(fact: Fact): Uint8Array {
   return pb.MetadataRecord.encode({ record: fact });
 }

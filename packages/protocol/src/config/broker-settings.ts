@@ -50,6 +50,7 @@ export const brokerSettingRows: ReadonlyMap<string, Setting<number>> = new Map(
 /** The topic defaults that may be overridden for a single broker: which segments it deletes does not affect other brokers. */
 export const perBrokerLogSettings: ReadonlySet<string> = new Set(["log.retention.ms", "log.retention.bytes"]);
 
+/** Whether a setting is in {@link brokerSettingTable}, or is inert: a setting of Kafka that is checked and stored, but has no effect. */
 export function isBrokerConfig(name: string): boolean {
   return brokerSettingRows.has(name) || inertBrokerSettings.has(name);
 }
@@ -59,13 +60,13 @@ export function isBrokerConfig(name: string): boolean {
 export function checkBrokerConfig(name: string, value: string): void {
   if (perBrokerLogSettings.has(name)) return checkTopicConfig(topicSettingName(name), value);
   const setting = brokerSettingRows.get(name) ?? inertBrokerSettings.get(name);
-  const topicName = topicSettingName(name);
-  const clusterDefaultName = brokerSettingName(topicName);
+  const topicLevelName = topicSettingName(name);
+  const clusterDefaultName = brokerSettingName(topicLevelName);
   // The two names differ if `name` is a topic setting or its broker-level default, such as segment.bytes or log.segment.bytes.
-  if (clusterDefaultName !== topicName)
+  if (clusterDefaultName !== topicLevelName)
     throw new ProtocolError(
       "INVALID_CONFIG",
-      `"${name}" cannot be set for one broker: set ${topicName} for a topic, or ${clusterDefaultName} for all brokers together`,
+      `"${name}" cannot be set for one broker: set ${topicLevelName} for a topic, or ${clusterDefaultName} for all brokers together`,
     );
   if (setting === undefined)
     throw new ProtocolError(
@@ -80,6 +81,7 @@ export function checkBrokerConfig(name: string, value: string): void {
 export function brokerSettings(stored: ReadonlyMap<string, string>): BrokerSettings {
   const valueOf = (key: keyof BrokerSettings): number => {
     const text = stored.get(dottedName(key));
+    // The second argument of `parse` receives warnings, which are ignored here.
     return text === undefined ? brokerSettingTable[key].default : brokerSettingTable[key].parse(text, () => {});
   };
   return {

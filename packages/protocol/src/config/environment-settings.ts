@@ -24,6 +24,7 @@ export function addEnvironment(
     if (prefix === "KAFKA_" && variable.startsWith("KAFKA_CFG_")) continue;
     if (isServiceVariable(variable.slice(prefix.length), text)) continue;
     const written = variable.slice(prefix.length).toLowerCase().replaceAll("_", ".");
+    // With the suffix _FILE, the value of an OTTLA_ variable is the path of a file that contains the setting's value.
     const inFile = prefix === "OTTLA_" && written.endsWith(".file") && isSetting(written.slice(0, -".file".length));
     const name = inFile ? written.slice(0, -".file".length) : written;
     const where = `environment variable ${variable}`;
@@ -42,6 +43,7 @@ export function addEnvironment(
         `${name} is set by two environment variables: ${variable} applies, not ${previousEntry.where.replace("environment variable ", "")}`,
       );
     }
+    // `ignoredKafkaSetting` is not null for a setting that Kafka has, but that has no effect here.
     if (prefix === "OTTLA_" || isSetting(name) || ignoredKafkaSetting(name) !== null) addEntry(entry, collected);
     else warnOfMisspelling(entry, prefix, collected);
   }

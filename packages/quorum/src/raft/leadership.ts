@@ -57,6 +57,7 @@ function append(core: Core, proposals: readonly Proposal[]): void {
   const added = proposals.map(({ data, voters }, i) => ({ index: next + i, term: core.term, data, voters }));
   entries.append(added);
   core.outbox.append(added);
+  // The followers have to be set up at the leader's first entry, and again when an entry changes the voters.
   if (added.some(({ index, voters }) => voters !== null || index === leadershipOf(core).firstIndex)) {
     updateFollowers(core, 0);
     // With fewer voters, entries that are in the log already may have reached a majority.
@@ -67,8 +68,8 @@ function append(core: Core, proposals: readonly Proposal[]): void {
 }
 
 /** Updates the followers that get entries, after the voters or learners have changed. A learner replaces the voter with the same node id, which has
- * lost its directory.
- * @param silentTicks initial value for new followers; 0 gives a new voter an election timeout to answer */
+ * lost its data directory. Suspended voters, which lack entries that they had acknowledged, get no entries.
+ * @param silentTicks for how many ticks a new follower counts as not having answered; 0 gives a new voter an election timeout to answer */
 export function updateFollowers(core: Core, silentTicks: number): void {
   const { followers, suspended } = leadershipOf(core);
   const wanted = new Map<NodeId, Voter>();
@@ -82,6 +83,7 @@ export function updateFollowers(core: Core, silentTicks: number): void {
 /** Ends the leadership of this node. The caller must set its next role. */
 export function stepDown(core: Core): void {
   const { announced, reads } = leadershipOf(core);
+  // Refuses the pending reads. The loss of leadership is reported to the caller only if its beginning was reported (`announced`).
   for (const read of reads) core.outbox.answer({ id: read.id, index: null });
   if (announced) core.outbox.lost(core.term);
   core.leadership = null;

@@ -6,16 +6,16 @@ export interface LostRecords extends Offsets {
   readonly afterEvents: number;
 }
 
-/** Removes from a history the acknowledgements, reads and end offsets that refer to lost records. Such a loss is allowed if brokers acknowledge
- * records before these are synced. */
+/** Removes from a history (the events that the simulated clients have recorded) the acknowledgements, reads and end offsets that refer to lost records.
+ * Such a loss is allowed if brokers acknowledge records before these are synced. */
 export function withoutLostRecords(events: readonly Event[], losses: readonly LostRecords[]): readonly Event[] {
   if (losses.length === 0) return events;
   // For each loss, the consumers that had already read something before it.
   const readersBefore = losses.map(({ afterEvents }) => new Set(events.slice(0, afterEvents).map(assignmentOf)));
-  return events.flatMap((event, number) => {
+  return events.flatMap((event, index) => {
     const changed = losses.reduce<Event | null>(
       (kept, loss, at) =>
-        kept === null ? null : withoutLoss(kept, loss, number < loss.afterEvents, readersBefore[at]?.has(assignmentOf(event)) === true),
+        kept === null ? null : withoutLoss(kept, loss, index < loss.afterEvents, readersBefore[at]?.has(assignmentOf(event)) === true),
       event,
     );
     return changed === null ? [] : [changed];
@@ -36,13 +36,14 @@ function withoutLoss(event: Event, { partition, fromOffset, untilOffset }: LostR
       // Drops earlier reads from the first lost offset on, and all later reads of a consumer that had started before the loss.
       return (before ? event.offset >= fromOffset : hadBegun) ? null : event;
     case "latest":
+      // An end offset that the leader has reported.
       return before && event.offset > fromOffset ? null : event;
     default:
       return event;
   }
 }
 
-/** The reader and its assignment; empty for other events. */
+/** Identifies the consumer of a read and its `assignment`, a number that changes when the consumer seeks or restarts. Empty for other events. */
 function assignmentOf(event: Event): string {
   return event.kind === "read" ? `${event.reader} ${event.assignment}` : "";
 }

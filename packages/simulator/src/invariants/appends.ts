@@ -4,8 +4,10 @@ import type { Ledger } from "./ledger.ts";
 import { Violation } from "./violation.ts";
 
 /** Checks what is written to the logs of replicas. A former leader must not write (P14 of docs/invariants.md), so in one epoch an offset has only one
- * content. Epochs never decrease within a log (P1). A replica must know the epoch of each of its batches (P12). */
+ * content. Epochs never decrease within a log (P1). A replica must know the epoch of each of its batches (P12).
+ * A `log` argument identifies a partition, as `topicId-partition`. */
 export class Appends {
+  /** The data that all invariant checks share: the batches on each node's disk (`observed`), and the committed records of each partition. */
   readonly #ledger: Ledger;
   /** For each log, the CRC of the batch at each offset and epoch, by {@link keyOf}. */
   readonly #crcs = new Map<string, Map<number, number>>();
@@ -51,6 +53,7 @@ export class Appends {
     for (const { baseOffset, leaderEpoch, crc } of batches) {
       const isHeld = observed.nodes.some(({ nodeId }) => {
         const held = observed.replicaLog(nodeId, log);
+        // `indexOf` finds the first batch that ends at or after the offset.
         const batch = held?.batches[held.indexOf(baseOffset)];
         return batch?.baseOffset === baseOffset && batch.leaderEpoch === leaderEpoch && batch.crc === crc;
       });
@@ -67,11 +70,11 @@ export class Appends {
     for (const { nodeId, log, batches } of unchecked) {
       const node = this.#ledger.node(nodeId);
       if (node?.running !== true) continue;
-      for (const replica of node.replicas) if (replica.log === log) this.#compare(nodeId, replica, batches);
+      for (const replica of node.replicas) if (replica.log === log) this.#checkEpochs(nodeId, replica, batches);
     }
   }
 
-  #compare(nodeId: number, replica: ReplicaInspection, batches: readonly WrittenBatch[]): void {
+  #checkEpochs(nodeId: number, replica: ReplicaInspection, batches: readonly WrittenBatch[]): void {
     const held = this.#ledger.observed.replicaLog(nodeId, replica.log);
     for (const batch of batches) {
       // The batch may have been removed again.

@@ -3,10 +3,11 @@ import { recordText } from "./decisions.ts";
 import type { Ledger } from "./ledger.ts";
 import { Violation } from "./violation.ts";
 
-/** Records that were lost in an unclean leader election. The controllers must record such an election as an event. */
+/** Records that were lost in an unclean leader election. The controllers must record such an election in their log. */
 export interface ElectionLoss {
+  /** The partition, as `topicId-partition`. */
   readonly log: string;
-  /** How many events the client programs had recorded by then. */
+  /** How many operations, such as sends and reads, the simulated clients had recorded in their history by then. */
   readonly afterEvents: number;
   readonly fromOffset: number;
   readonly untilOffset: number;
@@ -15,7 +16,9 @@ export interface ElectionLoss {
 /** Checks which replica is elected as leader, and when an election may lose records (P21 of docs/invariants.md). */
 export class Elections {
   readonly losses: ElectionLoss[] = [];
+  /** The data that all invariant checks share: the files on each node's disk, and the committed records of each partition. */
   readonly #ledger: Ledger;
+  /** Returns the current length of the clients' history. */
   readonly #eventCount: () => number;
 
   constructor(ledger: Ledger, eventCount: () => number) {
@@ -29,10 +32,12 @@ export class Elections {
   }
 
   /** Called when the controllers have changed a partition.
+   * @param record the partition's new metadata; `former` is the metadata before, or null for a new partition
    * @param recordedLoss whether the same log entry records an unclean election
    * @throws Violation */
   partitionChanged(log: string, record: pb.PartitionRecord, former: pb.PartitionRecord | null, recordedLoss: boolean): void {
     const ledger = this.#ledger;
+    // Marks the partition for the next run of the checks.
     ledger.changed.add(log);
     if (former === null || record.leader < 0 || record.leaderEpoch === former.leaderEpoch) return;
     // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.
@@ -51,6 +56,7 @@ export class Elections {
     const { observed } = this.#ledger;
     const committed = this.#ledger.committedLog(log);
     const { highWatermark } = committed;
+    // The offset up to which the new leader's disk has the committed records.
     const endOffset = committed.agreesUpTo(observed.replicaLog(record.leader, log));
     if (endOffset >= highWatermark) return;
     const candidates = [...new Set(eligible)];

@@ -9,15 +9,16 @@ const OFFSETS_PER_BLOCK = 1024;
 interface Progress {
   /** Every record below this offset is finished, except those in `unfinished`. */
   end: number;
-  /** The value of `end` before the entry that is being replayed. */
+  /** The value of `end` before the entry of the controllers' log that is being replayed. */
   formerEnd: number;
   readonly unfinished: Set<number>;
 }
 
 /** Checks the share group of the simulated workers: a finished record stays finished (J1 of docs/invariants.md), an acknowledgement is confirmed only after
- * the controllers have committed it (J2), no record is finished without being processed (J3), and the records of a key keep their order (J7). */
+ * the controllers have committed it (J2), no record is finished without being processed (J3), and the records of a key keep their order (J7).
+ * A record is finished when the group will not deliver it again. */
 export class SharedRecords {
-  /** By log, which is `topicId-partition`. */
+  /** The progress that the controllers have committed, by log, which is `topicId-partition`. */
   readonly #progress = new Map<string, Progress>();
   /** By log, the offsets that a worker has processed. */
   readonly #processed = new Map<string, Set<number>>();
@@ -95,14 +96,14 @@ export class SharedRecords {
   /** Replaces the unfinished offsets of one block. The record lists them as runs, whose `starts` are relative to the block. */
   #changeBlock(log: string, { formerEnd, unfinished }: Progress, { block, starts, lengths }: pb.ShareBlockRecord): void {
     const first = block * OFFSETS_PER_BLOCK;
-    const now = new Set<number>();
+    const listed = new Set<number>();
     for (const [at, start] of starts.entries())
-      for (let offset = first + start; offset < first + start + (lengths[at] ?? 0); offset++) now.add(offset);
-    for (const offset of now)
+      for (let offset = first + start; offset < first + start + (lengths[at] ?? 0); offset++) listed.add(offset);
+    for (const offset of listed)
       if (offset < formerEnd && !unfinished.has(offset))
         throw new Violation("J1", `${log}@${offset} was finished, but is marked for delivery again`);
     for (const offset of unfinished)
-      if (offset >= first && offset < first + OFFSETS_PER_BLOCK && !now.has(offset)) unfinished.delete(offset);
-    for (const offset of now) unfinished.add(offset);
+      if (offset >= first && offset < first + OFFSETS_PER_BLOCK && !listed.has(offset)) unfinished.delete(offset);
+    for (const offset of listed) unfinished.add(offset);
   }
 }

@@ -28,7 +28,7 @@ function throwIfMapOrSet(value: unknown): void {
   if (typeof value === "object" && value !== null) Object.values(value).forEach(throwIfMapOrSet);
 }
 
-/** The codec of a table's changes in internal topics. */
+/** The codec of a table's changes in internal topics: JSON with the encoded old and new value, each as Latin-1 text (one character for each byte). */
 export function changeCodec<V>(values: Codec<V>): Codec<Change<V>> {
   const text = json<Change<string>>();
   const textOrNull = (value: V | null): string | null => (value === null ? null : textOf(values.encode(value)));
@@ -47,6 +47,7 @@ export function changeCodec<V>(values: Codec<V>): Codec<Change<V>> {
 export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
   return {
     name: `windowed ${keys.name}`,
+    // The bytes are put together as a Latin-1 string, one character for each byte: start, end, key.
     encode: latin1Encoder(({ key, start, end }) => `${timeText(start)}${timeText(end)}${encodedText(keys, key)}`),
     decode(bytes) {
       const view = asBuffer(bytes);
@@ -67,7 +68,7 @@ export function windowedText<K>(keys: Codec<K>): Codec<Windowed<K>> {
     JSON.stringify(isText && typeof key === "string" ? key.toWellFormed() : textOrBase64(keys.encode(key as K)));
   return {
     name: `windowed ${keys.name}`,
-    // Gives the same bytes as `text.encode({ key, start, end })`, in half the time.
+    // `writesText` makes an `encode` from a function that returns text. This gives the same bytes as `text.encode({ key, start, end })`, in half the time.
     encode: writesText(({ key, start, end }) => `{"key":${keyJson(key)},"start":"${isoOf(start)}","end":"${isoOf(end)}"}`),
     decode(bytes) {
       const { key, start, end } = text.decode(bytes);

@@ -47,12 +47,12 @@ export interface TableParts<V, K> {
 
 /** Describes a table with time windows, for joins with it. */
 export interface WindowedTable {
-  /** Defines the store of its stream time. */
+  /** The store that keeps the table's stream time. */
   readonly times: StoreDefinition<number, string>;
   /** Whether each result is emitted once, when its window closes. */
   readonly onClose: boolean;
-  /** The stream times of the joined tables that look up this table's results when their own windows close. This table keeps each result until all these times
-   * have passed its window. */
+  /** Other tables that are joined with this one look up its results when their own windows close. These are the stores of their stream times. This table
+   * keeps each result until all these times have passed its window. */
   readonly neededBy: Set<StoreDefinition<number, string>>;
 }
 
@@ -61,6 +61,7 @@ export interface ForeignJoinOptions {
   readonly name?: string;
 }
 
+/** The user's function that combines the two values of a join. */
 type Pair = (value: unknown, match: unknown) => unknown;
 
 export interface WindowResult<V> {
@@ -197,6 +198,7 @@ export function table(
   return new Table(read === "first" ? stored : withFormerValues(stored));
 }
 
+/** Updates a key of the table: the record's value replaces the former value. */
 function latest<V>(_: V | null, { value }: StreamRecord<V | null>): V | null {
   return value;
 }

@@ -17,23 +17,27 @@ const OWN_TOPIC_PREFIX = "@topic/";
 const INPUT_TOPIC_PREFIX = "@read/";
 
 /** Checks that a program is compatible with the state that earlier runs under the same id have left; otherwise new results would be mixed with old ones. The
- * topic `ID-program` describes that state: the content of each store, and the ids of topics. Stores and topics that are new in this run are added to that
+ * topic `ID-program` describes that state: what each store contains, and the ids of topics. Stores and topics that are new in this run are added to that
  * topic.
+ * @param plan the program's sub-topologies (stages) with their stores
+ * @param layout the program's topics in the cluster: `ownTopics` are its internal topics and changelogs, `readTopics` its other inputs
  * @throws OptionError that names the incompatibility; LostTopicError */
 export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layout, id: string, logger: Logger): Promise<void> {
   const stores = plan.stages.flatMap((stage) => stage.stores);
   if (stores.length === 0) return;
-  const entries = programTopic<string>(id);
+  const topic = programTopic<string>(id);
   await createProgramTopic(ottla, id);
   const recorded = new Map<string, string>();
-  await using consumer = ottla.consumer({ assign: [entries], offsetReset: "earliest", until: "end" });
+  await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end" });
   for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
 
   checkStores(stores, recorded, id);
   for (const [name, topicId] of layout.ownTopics)
     if ((recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId) !== topicId) throw new LostTopicError(name, id);
-  const hasInputs = [...recorded.keys()].some((key) => key.startsWith(INPUT_TOPIC_PREFIX)); // earlier versions did not record the ids of input topics
-  const isNew = (name: string): boolean => hasInputs && recorded.get(INPUT_TOPIC_PREFIX + name) !== layout.readTopics.get(name);
+  // Earlier versions did not record the ids of input topics.
+  const hasInputIds = [...recorded.keys()].some((key) => key.startsWith(INPUT_TOPIC_PREFIX));
+  const isNew = (name: string): boolean => hasInputIds && recorded.get(INPUT_TOPIC_PREFIX + name) !== layout.readTopics.get(name);
+  // Throws if the program has state but its committed offsets are missing, unless all its input topics are new.
   await checkOffsets({ ottla, layout, id, isNew });
   warnOfChangedSteps(recorded, plan, id, logger);
 
@@ -46,7 +50,7 @@ export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layou
   const added = [...current].flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
   if (added.length === 0) return;
   await using producer = ottla.producer();
-  await producer.sendAll(entries, added);
+  await producer.sendAll(topic, added);
 }
 
 /** Checks that stores have the format and the content that they had in earlier runs.

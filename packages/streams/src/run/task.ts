@@ -17,14 +17,18 @@ export interface TaskOptions {
   readonly topicNames: Plan["topicNames"];
   readonly partition: number;
   readonly clock: Clock;
+  /** The contents of the global tables. */
   readonly globals: GlobalValues;
+  /** Collects the output records until the next commit. */
   readonly outbox: Outbox;
   /** Whether the program goes on after a failed record. */
   readonly skipsFailed: boolean;
-  /** The internal topics whose readers hold back stream time until all tasks that write them have reached it; see `SharedTime`. None by default. */
+  /** The internal topics that hold back stream time: a step that reads one advances to a time only when all tasks that write the topic have reached that
+   * time. See `SharedTime`. None by default. */
   readonly heldTopics?: ReadonlySet<string>;
   /** Counts what each step does. */
   readonly counts?: StepCounts;
+  /** Returns the committed content of the store with this name. */
   committedEntries(store: string): CommittedEntries;
   onDropped(why: DropReason): void;
   /** Called when a record has set stream time far ahead of the clock. */
@@ -41,6 +45,7 @@ const MAX_AHEAD_MS = 86_400_000;
 /** A downstream step to which another step forwards its records. */
 interface Target {
   readonly step: Step;
+  /** The step's instance in this task, which processes records; not a thread. */
   readonly worker: Worker;
   /** The index of the forwarding step among this step's inputs. */
   readonly input: number;
@@ -50,6 +55,7 @@ interface Target {
 interface TimedStep {
   readonly time: StepTime;
   readonly onAdvance: () => Promise<void>;
+  /** Returns the earliest time of a result that the step will emit later. */
   readonly pendingMs: () => number;
   /** The subset of {@link TaskOptions.heldTopics} that holds back this step's stream time. */
   readonly heldTopics: readonly string[];
@@ -63,7 +69,9 @@ export class Task implements Stores {
   readonly #options: TaskOptions;
   readonly #counts: StepCounts;
   readonly #stores = new Map<StoreDefinition, Store>();
+  /** The steps that read each topic, by topic name. */
   readonly #sources = new Map<string, { readonly step: Step; readonly worker: Worker }[]>();
+  /** The steps that have their own stream time, by the store that keeps that time. */
   readonly #times = new Map<StoreDefinition<number, string>, TimedStep>();
   /** A watermark for each of {@link TaskOptions.heldTopics}: the time up to which the topic is complete, so that no earlier record will follow. */
   readonly #completeMs = new Map<string, number>();
@@ -101,6 +109,7 @@ export class Task implements Stores {
   process(topic: string, record: ConsumerRecord): void {
     const sources = this.#sources.get(topic) ?? [];
     this.#attempt(sources[0]?.step ?? null, record, () => {
+      // If the topic is also read as a global table, which may lag behind, the record is applied to that table first.
       this.#options.globals.applyEarly(topic, record);
       for (const { step, worker } of sources) this.#decodeAndProcess(step, worker, record);
     });
@@ -216,6 +225,7 @@ export class Task implements Stores {
     for (const step of this.stage.steps) {
       const opened = step.open(this.#contextFor(step, targets.get(step) ?? []));
       const convertingLoops = this.stage.convertingLoops.get(step);
+      // Converting loops lead from a topic back to the same topic through steps that only convert records. A record might circle there forever.
       const worker = convertingLoops === undefined ? opened : withEndlessLoopCheck(convertingLoops, opened);
       for (const [input, from] of step.inputs.entries()) targets.get(from)?.push({ step, worker, input });
       for (const [topic, readers] of this.stage.reads)
@@ -237,7 +247,8 @@ export class Task implements Stores {
       partition: this.partition,
       clock: this.#options.clock,
       globals: this.#options.globals,
-      // A next step that writes to a topic uses only the new value of a change; any other may also use the former one.
+      // Whether the former value of a state must stay intact when it is updated: to undo a failed record, or for a next step. A next step that writes to
+      // a topic uses only the new value of a change; any other may also use the former one.
       keepsFormer: this.#options.skipsFailed || this.stage.steps.some((next) => next.writes === null && next.inputs.includes(step)),
       forward: (record) => {
         count.records++;
@@ -256,6 +267,7 @@ export class Task implements Stores {
       },
       store: (definition) => this.store(definition),
       dropped: (why) => this.#drop(step, why),
+      // Gives the step its own stream time, which is kept in the store `definition`.
       openTime: (definition, onAdvance, { pendingMs = () => Infinity, settledMs, waitsForAll = false } = {}) => {
         // With `waitsForAll`, steps that read no topic add "" to the list. That is never a held topic, so `readsOnlyHeldTopics` is then false.
         const topics = (waitsForAll ? this.stage.steps : upstreamSources(step)).map(({ reads }) =>
@@ -289,6 +301,7 @@ export class Task implements Stores {
   #decode(topic: TopicUse, record: ConsumerRecord): StreamRecord {
     if (this.#decoded !== null && this.#decodedFrom === record && this.#decodedAs === topic) return this.#decoded;
     const { timestamp, headers } = record;
+    // An `UnreadRecord` decodes its key and value straight from the bytes of its batch.
     const isUnread = record instanceof UnreadRecord;
     const decoded = {
       key: isUnread ? record.decodeKey(topic.key) : record.key && topic.key.decode(record.key),
@@ -334,9 +347,9 @@ export class Task implements Stores {
   /** Runs steps, for a record or because stream time has advanced. If one of them fails, all changes and output of this run are undone.
    * @param first the step that runs first */
   #attempt(first: Step | null, record: ConsumerRecord | null, run: () => void): void {
-    for (const store of this.#stores.values()) store.mark();
+    for (const store of this.#stores.values()) store.mark(); // the point to which `undo` returns
     const { outbox } = this.#options;
-    const { length } = outbox;
+    const lengthBefore = outbox.length;
     const attempt = { record, isUndone: false };
     this.#currentAttempt = attempt;
     this.#failedStep = null;
@@ -345,7 +358,7 @@ export class Task implements Stores {
     } catch (cause) {
       attempt.isUndone = true;
       for (const store of this.#stores.values()) store.undo();
-      outbox.truncate(length);
+      outbox.truncate(lengthBefore);
       this.#fail(this.#failedStep ?? first, cause, record);
     } finally {
       this.#currentAttempt = null;

@@ -34,7 +34,7 @@ export class RecordPages<R extends StoredRecord, K> {
     const last = [...this.#pagesOf(key, start)].at(-1);
     const [pageKey, page] = last ?? [{ key, start, end: 0 }, []];
     const characters = page.reduce((sum, { value }) => sum + value.length, record.value.length);
-    // An empty page accepts a record of any size: a page that was skipped would hide those after it.
+    // An empty page accepts a record of any size. No page number may be skipped, because `#pagesOf` stops at the first missing page.
     if (page.length === 0 || (page.length < PAGE_RECORDS && characters <= PAGE_CHARACTERS)) this.store.set(pageKey, [...page, record]);
     else this.store.set({ ...pageKey, end: pageKey.end + 1 }, [record]);
   }

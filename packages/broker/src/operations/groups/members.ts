@@ -6,6 +6,8 @@ import { relay } from "../relay.ts";
 
 // The controllers are the group coordinator. While a member waits for other members, its broker keeps resending the command. If the resends stop, the
 // controllers consider the member gone.
+// `relay` sends a command to the controllers and returns their reply. `needs.x` lists the ACL permissions that the call x requires.
+// `LEVEL_OF_…` is the metadata.version that introduced a feature.
 
 /** False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support group membership. */
 export function groupsMayHaveMembers({ image }: BrokerParts): boolean {
@@ -46,7 +48,7 @@ export async function consumerHeartbeat(
   parts.memberConnections.recordHeartbeat(parts, context, call);
   const { group, memberId, memberEpoch, instanceId, waitMs } = call;
   const { subscription, held, tasks, rack, rebalanceTimeoutMs } = call;
-  // An absent, empty or zero field means "unchanged", so such a heartbeat only keeps the session alive.
+  // An absent, empty or zero field means "unchanged", so such a plain heartbeat only keeps the session alive.
   const isPlain = (subscription ?? held ?? tasks) === undefined && rack === "" && rebalanceTimeoutMs === 0;
   if (memberEpoch > 0 && isPlain && waitMs === 0) {
     const heartbeatIntervalMs = await sendPlainHeartbeat(parts, { group, memberId, generation: memberEpoch, instanceId, isConsumer: true });
@@ -61,7 +63,8 @@ function requireConsumerRights(parts: BrokerParts, context: RequestContext, call
   if (call.transactionalId !== "") requireRight(parts, context, needs.consumerHeartbeat, "transactionalId", call.transactionalId);
 }
 
-/** Heartbeat of the classic protocol. It is first sent in a batch, and relayed on its own only if that does not settle it. */
+/** Heartbeat of the classic protocol. It is first sent in a batch with those of other members, and relayed on its own only if the batch does not
+ * confirm that nothing has changed for the member. */
 export async function heartbeatGroup(parts: BrokerParts, context: RequestContext, command: pb.HeartbeatGroupCommand): Promise<void> {
   const { group, member } = command;
   requireRight(parts, context, needs.joinGroup, "group", group);
@@ -75,6 +78,7 @@ export async function heartbeatGroup(parts: BrokerParts, context: RequestContext
  * metadata.version has no batched heartbeats; a full heartbeat must then be sent */
 function sendPlainHeartbeat({ image, link, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
   if (image.metadataVersion < LEVEL_OF_MANY_GROUPS) return null;
+  // Throws if this broker has lost contact with the controllers.
   link.contact.throwIfLost();
   return heartbeats.send(member);
 }

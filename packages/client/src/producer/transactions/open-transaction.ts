@@ -30,12 +30,14 @@ export class OpenTransaction implements Transaction {
   readonly #options: OpenTransactionOptions;
   readonly #offsetCommits: Promise<void>[] = [];
   readonly #afterCommit: (() => void)[] = [];
+  /** Whether the callback has returned. Later operations are refused. */
   #isComplete = false;
   /** How many operations may have reached the cluster. */
   #operations = 0;
   /** The error of the first operation that failed. */
   failure: { readonly error: unknown } | null = null;
-  /** The promise of the last operation. An exactly-once consumer skips awaiting it when a callback returns it, because the commit waits for all operations. */
+  /** The promise of the last operation. If the user's callback returns this very promise, an exactly-once consumer does not await it, because the commit
+   * waits for all operations anyway. */
   latest: Promise<unknown> | null = null;
 
   constructor(options: OpenTransactionOptions) {
@@ -95,6 +97,7 @@ export class OpenTransaction implements Transaction {
   }
 
   #runOperation<T>(action: string, run: () => Promise<T>): Promise<T> {
+    // The message of this error reads "Cannot send: this transaction is over: …".
     if (this.failure === null && this.#isComplete)
       return Promise.reject(new ClosedError(action, "this transaction", "over: its callback has returned without waiting for this call"));
     const done = this.failure === null ? run() : Promise.reject(this.failure.error);

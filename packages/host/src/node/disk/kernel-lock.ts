@@ -26,9 +26,11 @@ export async function takeKernelLock(directory: string, fileToKeep: string): Pro
   };
   for (let isRetry = false; ; isRetry = true) {
     try {
+      // On Windows this retries for about a second, because a process that was just killed may still have the files open.
       return await retryWhileHeld(open, isLocked);
     } catch (error) {
       const cause = levelCause(error);
+      // The file system does not support locks.
       if (lacksLocks(cause)) throw new DiskError("lock", directory, "ENOLCK", cause);
       if (isLocked(error)) return null;
       if (isRetry) throw diskError("lock", directory, cause);

@@ -1,7 +1,7 @@
 import type { SimulatedVoter } from "../voter.ts";
 import { rule, type Step } from "./step.ts";
 
-/** Checks that a leadership transfer succeeds or is undone within one election timeout (R18 of docs/invariants.md). */
+/** Checks that a leadership transfer succeeds or is given up within one election timeout (R18 of docs/invariants.md). */
 export class TransferChecks {
   readonly #electionTicks: number;
   /** How many ticks the current transfer of each node has lasted. */
@@ -11,10 +11,12 @@ export class TransferChecks {
     this.#electionTicks = electionTicks;
   }
 
+  /** Called when a node starts or restarts. */
   started({ self }: SimulatedVoter): void {
     this.#transferTicks.delete(self.nodeId);
   }
 
+  /** Called after each step of a node. Each `rule` throws unless its first argument is true. */
   after({ voter, before, input, effects }: Step): void {
     const node = voter.self.nodeId;
     const { transferring, role, term } = voter.raft;
