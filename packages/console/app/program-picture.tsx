@@ -7,9 +7,10 @@ import { layOut, type Point, type Size } from "./program-layout.ts";
 import { lagOf } from "./program-stages.ts";
 import { formatLag, droppedText, stepLabel, stepDetails, formatRate } from "./program-words.ts";
 
-/** Lengths in rem, as in programs.css. */
+/** The height of a line of text, and the padding of a box. All lengths are in rem, as in programs.css. */
 const LINE = 1.4;
 const PADDING = 0.4;
+/** The gaps between the boxes of one layer (a row of the diagram), and between two layers. */
 const GAPS = { beside: 1, below: 2.2 };
 /** The width of a box, on a wide and on a narrow screen. */
 const [WIDE, NARROW] = [14, 9.2];

@@ -19,16 +19,17 @@ interface PageData {
 /** The page of one `@ottla/streams` program: its steps with their throughput, lag and dropped records. */
 export function ProgramView({ id }: { id: string }): JSX.Element {
   // The program's processes write JSON records about themselves (notes) to two internal topics: their steps, and their statistics.
-  const [programs] = useState(() => new Notes<ProcessNote>(`${id}-program`, "@process/"));
-  const [work] = useState(() => new Notes<WorkNote>(`${id}-task-times`, "@work/"));
+  // `Notes` follows one topic, and keeps the latest record of each key that has the given prefix.
+  const [processNotes] = useState(() => new Notes<ProcessNote>(`${id}-program`, "@process/"));
+  const [workNotes] = useState(() => new Notes<WorkNote>(`${id}-task-times`, "@work/"));
   const load = async (): Promise<PageData> => {
     const [[group], lags] = await Promise.all([
       callAdmin("describeGroups", [id]),
       callAdmin("groupLag", id),
-      programs.read(),
-      work.read().catch(() => {}), // earlier versions of @ottla/streams write no statistics
+      processNotes.read(),
+      workNotes.read().catch(() => {}), // earlier versions of @ottla/streams write no statistics
     ]);
-    return { facts: mergeProcessNotes(group?.members ?? [], programs.latest, work.latest), lags };
+    return { facts: mergeProcessNotes(group?.members ?? [], processNotes.latest, workNotes.latest), lags };
   };
   const { value, error } = usePolled(load, 2000, `program ${id}`);
   const facts = value?.facts ?? null;
@@ -71,7 +72,8 @@ function State({ members, otherVersionCount }: ProgramFacts): JSX.Element {
   );
 }
 
-/** The table of stages. A process whose client id differs from the program's id serves queries: its client id contains its address, and is shown as is. */
+/** The table of stages. A stage is a group of steps with no topic between them, like a sub-topology of Kafka Streams.
+ * A process whose client id differs from the program's id serves queries: its client id contains its address, and is shown as is. */
 function Stages({ id, stages }: { id: string; stages: readonly StageFacts[] }): JSX.Element {
   const columns = [
     { title: "Reads" },
@@ -124,6 +126,7 @@ function Steps({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
   return (
     <Table label="Steps" columns={columns}>
       {steps.map((step, at) => {
+        // `looksIn` is the topic of a global table in which the step looks up values.
         const topic = step.reads ?? step.writes ?? step.looksIn;
         return (
           <tr key={at}>

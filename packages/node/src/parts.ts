@@ -30,11 +30,14 @@ const NODE_LISTENER_GRACE_MS = 500;
 export class Parts {
   /** The listeners for gRPC clients. */
   readonly clients: GrpcListeners;
+  /** The listeners for Kafka clients. */
   readonly kafka: KafkaListeners;
   readonly #environment: NodeEnvironment;
+  /** The listeners for other nodes. */
   readonly #nodes: NodeListeners;
   readonly #certificates: Certificates;
   readonly #security: ListenerSecurity;
+  /** Authenticates and authorizes requests for /metrics. */
   readonly #admission: HttpAdmission;
   readonly #api: HttpApi;
   #http: HttpListener | null = null;
@@ -49,6 +52,7 @@ export class Parts {
     const { network } = environment.host;
     this.#environment = environment;
     this.kafka = new KafkaListeners(config, environment.host, environment.logger);
+    // A rate-limited logger for warnings that clients can trigger. The first argument of `warn` is the kind of warning, by which the rate is limited.
     const { clientWarnings } = this.kafka.acceptor;
     this.#certificates = certificates;
     this.#security = new ListenerSecurity(config, certificates, (kind, fields, text) => clientWarnings.warn(kind, fields, text));
@@ -68,7 +72,7 @@ export class Parts {
     this.clients = new GrpcListeners(
       config,
       environment.host,
-      () => this.#nodes.name,
+      () => this.#nodes.name, // the address to tell a node that dials the gRPC listener by mistake
       { onForeignProtocol, onFailed: this.#requestErrorLogger("grpc") },
       () => this.health().ready,
     );
@@ -107,6 +111,7 @@ export class Parts {
     return healthOf(this.#starting, this.#controller, this.#broker);
   }
 
+  /** The current values of the node's metrics. */
   samples(): Metric[] {
     return [...(this.#broker?.samples() ?? []), ...(this.#controller?.samples() ?? []), ...this.#certificates.samples()];
   }
@@ -140,7 +145,8 @@ export class Parts {
     this.#broker?.fail(cause);
     void this.#api.close().catch(() => {});
     const listeners = Promise.allSettled([this.clients.close(0), this.kafka.close(0), this.#nodes.close(0), this.#http?.close()]);
-    const parts = await Promise.allSettled([this.#broker?.shutdown(), this.#controller?.close(false)]);
+    const handOverLeadership = false;
+    const parts = await Promise.allSettled([this.#broker?.shutdown(), this.#controller?.close(handOverLeadership)]);
     const failed = [...(await listeners), ...parts].find((end) => end.status === "rejected");
     if (failed) throw failed.reason;
   }
@@ -192,6 +198,7 @@ export class Parts {
       this.#controller = controller;
       this.#cleanups.push(() => controller.close());
       inspector.controller?.(controller);
+      // `founded` resolves with the cluster id once the cluster's first metadata entry is committed. `join` stores that id in the data directory.
       joined = controller.founded.then((clusterId) => directory.join(clusterId));
       joined.catch(() => {});
     }
@@ -204,9 +211,10 @@ export class Parts {
       this.clients.serve(this.#api.services);
       this.#cleanups.push(() => broker.shutdown());
       inspector.broker?.(broker);
-      joined = Promise.all([joined, broker.ready]).then(() => this.#join(broker));
+      joined = Promise.all([joined, broker.ready]).then(() => this.#storeClusterId(broker));
     }
     this.#starting = false;
+    // `fatal.during` waits for `joined`, but rejects as soon as any part of the node reports a fatal error.
     await this.#logWhileWaiting(fatal.during(joined));
     this.#cleanups = [];
   }
@@ -226,7 +234,7 @@ export class Parts {
     return [{ listener: "node", host: this.#nodes.address.host }, ...forClients].filter(({ listener }) => secured.get(listener));
   }
 
-  async #join({ clusterId }: Broker): Promise<void> {
+  async #storeClusterId({ clusterId }: Broker): Promise<void> {
     const { loaded, directory } = this.#environment;
     if (clusterId === null) throw new Error(`Node ${loaded.config.nodeId} registered, but the metadata has no cluster id`);
     await directory.join(clusterId);
@@ -271,12 +279,12 @@ function hostNames(config: NodeConfig, machine: string): string[] {
 
 async function openHttp(
   at: Parameters<typeof HttpListener.open>[0] | undefined,
-  node: Parameters<typeof HttpListener.open>[1],
+  options: Parameters<typeof HttpListener.open>[1],
   tls: Parameters<typeof HttpListener.open>[2],
 ): Promise<HttpListener | null> {
   if (!at) return null;
   try {
-    return await HttpListener.open(at, node, tls);
+    return await HttpListener.open(at, options, tls);
   } catch (error) {
     throw cannotListen(error, "http.listeners");
   }

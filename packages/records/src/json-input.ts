@@ -7,6 +7,7 @@ import { type Line, MAX_LINE_BYTES, lineLocation, splitLines } from "./lines.ts"
 
 /** The fields by which an object is recognized as a record. */
 const identifyingFields = new Set(["value", "key", "headers", "partition", "timestamp", "topic", "offset", "leaderEpoch"]);
+/** `deliverAt` is the time at which share groups deliver the record. */
 const recordFields = new Set([...identifyingFields, "deliverAt"]);
 
 /** Reads one JSON object per line, or a single JSON array of objects. Accepts everything that `ottla consume --format json` prints.
@@ -62,6 +63,7 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
   }
   const text = utf8Of(Buffer.concat(lines), lineLocation(first));
   parse(text, first);
+  // `partsOf` yields the items of a JSON array, or the members of an object, each with its original text and its line.
   return Array.from(partsOf(text), (part) => ({
     source: first.source,
     number: first.number + part.line,
@@ -92,16 +94,16 @@ function parseRecord(line: Line): ParsedRecord {
         `${place} has an unknown field "${name}"; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`,
       );
   // `JSON.parse` rounds long numbers, so values that are not strings are taken from the text.
-  let sources: Map<string | null, string> | undefined;
-  const sourceOf = (name: string) => (): string => {
-    sources ??= new Map(Array.from(partsOf(text), (part) => [part.name, part.text]));
-    return sources.get(name) ?? "";
+  let fieldTexts: Map<string | null, string> | undefined;
+  const jsonTextOf = (name: string) => (): string => {
+    fieldTexts ??= new Map(Array.from(partsOf(text), (part) => [part.name, part.text]));
+    return fieldTexts.get(name) ?? "";
   };
-  const content = (name: string): Content => asContent(fields.get(name), sourceOf(name), `${place}: "${name}"`);
+  const content = (name: string): Content => asContent(fields.get(name), jsonTextOf(name), `${place}: "${name}"`);
   return {
     value: content("value"),
     ...(fields.has("key") ? { key: content("key") } : {}),
-    ...(fields.has("headers") ? { headers: asHeaders(fields.get("headers"), sourceOf("headers"), place) } : {}),
+    ...(fields.has("headers") ? { headers: asHeaders(fields.get("headers"), jsonTextOf("headers"), place) } : {}),
     ...(fields.has("partition") ? { partition: asWholeNumber("partition", fields.get("partition"), 0, place) } : {}),
     // In Kafka, -1 stands for a record without a timestamp.
     ...(fields.has("timestamp") ? { timestamp: asWholeNumber("timestamp", fields.get("timestamp"), -1, place) } : {}),
@@ -141,7 +143,7 @@ function faultyLineOf(text: string): number {
 type Content = string | Uint8Array | null;
 
 /** Strings become their text and `{ "base64": … }` becomes bytes; any other value is stored as the JSON that was written. */
-function asContent(value: unknown, source: () => string, what: string): Content {
+function asContent(value: unknown, jsonText: () => string, what: string): Content {
   if (value === null) return null;
   if (typeof value === "string") {
     if (/\p{Surrogate}/u.test(value))
@@ -154,7 +156,7 @@ function asContent(value: unknown, source: () => string, what: string): Content 
       throw new InputError(`${what} is not base64: ${JSON.stringify(value.base64)}; to store this JSON itself, write it as a string`);
     return Buffer.from(value.base64, "base64");
   }
-  return source();
+  return jsonText();
 }
 
 function asWholeNumber(name: string, value: unknown, min: number, place: string): number {
@@ -162,10 +164,10 @@ function asWholeNumber(name: string, value: unknown, min: number, place: string)
   throw new InputError(`${place}: "${name}" is ${JSON.stringify(value)}; expected a whole number from ${min} upwards`);
 }
 
-function asHeaders(value: unknown, source: () => string, place: string): (readonly [string, Content])[] {
+function asHeaders(value: unknown, jsonText: () => string, place: string): (readonly [string, Content])[] {
   // Header names may repeat and their order matters, so they are read from the JSON text and not from the parsed object.
   if (typeof value === "object" && value !== null && !Array.isArray(value))
-    return Array.from(partsOf(source()), ({ name, text }) => {
+    return Array.from(partsOf(jsonText()), ({ name, text }) => {
       const content: unknown = JSON.parse(text);
       return [name ?? "", asContent(content, () => text, `${place}: header "${name}"`)] as const;
     });
@@ -174,7 +176,7 @@ function asHeaders(value: unknown, source: () => string, place: string): (readon
   return value.map((pair: unknown, at) => {
     if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string")
       throw new InputError(`${place}: header ${JSON.stringify(pair)} is not a [name, value] pair`);
-    const written = (): string => textAt(textAt(source(), at), 1);
+    const written = (): string => textAt(textAt(jsonText(), at), 1);
     return [pair[0], asContent(pair[1], written, `${place}: header "${pair[0]}"`)] as const;
   });
 }

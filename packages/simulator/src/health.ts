@@ -24,6 +24,7 @@ export class Health {
 
   /** Whether all nodes that are not permanently lost serve, and the in-sync replicas are exactly those on these nodes. */
   get recovered(): boolean {
+    // `decisions` is the metadata that the controllers have committed; `record` is a partition's metadata. A machine that is `gone` is permanently lost.
     const { partitions } = this.#invariants.decisions;
     return (
       this.#cluster.remaining.every(({ serving }) => serving) &&
@@ -57,19 +58,20 @@ export class Health {
 
   /** Whether the cluster can tolerate the permanent loss of the node, because all other nodes are in sync and vote. */
   canTolerateLossOf(nodeId: number): boolean {
+    // `inspect` returns a controller's state, or null while the controller is closed or rebuilding its state.
     const allControllersRun = this.#cluster.machines.every(({ controller }) => (controller?.inspect() ?? null) !== null);
     // No node has the id -1, so `#othersAreVoters` checks all nodes.
     return allControllersRun && this.healthy && this.#othersAreVoters(-1) && this.mayLoseData(nodeId);
   }
 
   /** Waits until `reached` returns true.
-   * @param target the id of the invariant that sets the limit, such as L11
+   * @param invariant the id of the invariant that sets the limit, such as L11 (docs/invariants.md)
    * @param after the event that the wait follows, for the error message
    * @param missing what has not happened, for the error message
    * @returns how long the wait took
    * @throws Violation after `limitMs` */
   async until(
-    target: string,
+    invariant: string,
     limitMs: number,
     after: string,
     reached: () => boolean,
@@ -78,7 +80,7 @@ export class Health {
     const beganMs = this.#clock.monotonicMs();
     while (!reached()) {
       if (this.#clock.monotonicMs() - beganMs > limitMs)
-        throw new Violation(target, `${limitMs} ms after ${after} ${missing}: ${this.#describeState()}`);
+        throw new Violation(invariant, `${limitMs} ms after ${after} ${missing}: ${this.#describeState()}`);
       await delay(this.#clock, 20);
     }
     return this.#clock.monotonicMs() - beganMs;

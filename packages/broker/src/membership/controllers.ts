@@ -8,6 +8,9 @@ export interface Candidate {
   readonly name: string;
   /** Null when only the address is known. */
   readonly nodeId: number | null;
+  /** Opens a session (a gRPC stream) with the controller.
+   * @param service the name of the streaming gRPC method
+   * @param attributes key-value pairs that are sent before the first frame, such as who is dialling */
   dial(service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
 }
 

@@ -6,7 +6,8 @@ import type { OpenTransaction } from "../partition/producers/producers.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
 const ASK_AGAIN_MS = 1_000;
-/** The value does not matter, because no caller waits for these markers. If one is not committed, the next leader finds it missing. */
+/** The timeout for replicating a marker. Its value does not matter, because no caller waits for these markers. If one is not committed, the next
+ * leader finds it missing. */
 const COMMIT_WITHIN_MS = 10_000;
 
 export interface LostMarkersOptions {
@@ -27,8 +28,8 @@ export class LostMarkers {
     this.#options = options;
   }
 
-  /** Writes the missing end markers of a new leader's log. Until the controllers have answered, producers whose transactions are open in the log must wait:
-   * see {@link InheritedTransactions}. */
+  /** Writes the missing end markers of a new leader's log. Until the controllers have answered, producers whose transactions are open in the log must wait.
+   * `inheritedTransactions.asked()` begins that wait, and `answered()` ends it: see {@link InheritedTransactions}. */
   async writeMissing(leader: Leader): Promise<void> {
     if (this.#openTransactions(leader).length === 0) return;
     leader.inheritedTransactions.asked();

@@ -87,8 +87,8 @@ export class KafkaVariables {
     const variable = this.variableOf(name);
     this.#env[variable] = value;
     this.#variables.set(name, variable);
-    const own = `OTTLA_${name.toUpperCase().replaceAll(".", "_")}`;
-    if (!this.isSet(own)) delete this.#env[own];
+    const ottlaVariable = `OTTLA_${name.toUpperCase().replaceAll(".", "_")}`;
+    if (!this.isSet(ottlaVariable)) delete this.#env[ottlaVariable];
   }
 
   /** Sets an `OTTLA_…` variable, unless the user has set it. */

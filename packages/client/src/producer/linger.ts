@@ -15,6 +15,7 @@ export class Linger {
   readonly #onDue: (queue: PartitionQueue) => void;
   #waiting: Lingering[] = [];
   #timer: Timer | null = null;
+  /** How many flushes are running. */
   #flushes = 0;
 
   /** @param onDue called when the open batch of a queue has waited long enough */
@@ -34,7 +35,7 @@ export class Linger {
     this.#timer ??= this.#clock.after(this.#lingerMs, () => this.#run());
   }
 
-  /** While any flush is running, batches do not linger. */
+  /** Called with true when a flush begins, and with false when it ends. While any flush is running, batches do not linger. */
   setFlushing(on: boolean): void {
     this.#flushes += on ? 1 : -1;
     if (!on) return;
@@ -51,7 +52,7 @@ export class Linger {
   #run(): void {
     this.#timer = null;
     const nowMs = this.#clock.monotonicMs();
-    // The first batch that must wait longer. A batch that was sealed meanwhile needs no timer, even if it is not due yet.
+    // The first batch that must wait longer. A batch that is no longer open for records needs no timer, even if it is not due yet.
     const later = this.#waiting.findIndex(({ dueMs, queue, batch }) => dueMs > nowMs && queue.open === batch);
     this.#release(this.#waiting.splice(0, later < 0 ? this.#waiting.length : later));
     const next = this.#waiting[0];

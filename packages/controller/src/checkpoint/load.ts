@@ -5,19 +5,20 @@ import { State } from "../state/state.ts";
 import { decodeHeader, HEADER_KEY, type Header } from "./header.ts";
 import { openValue } from "./value.ts";
 
-const text = new TextDecoder();
+const utf8 = new TextDecoder();
 
 export interface Loaded extends Header {
   readonly state: State;
 }
 
 /** Reads only the header of a checkpoint.
- * @throws Error that says what is missing or damaged
- * @throws OtherFormatError */
+ * @throws Error that says what is missing or damaged; "it" in the message is the checkpoint, which the caller names
+ * @throws OtherFormatError if another version of Ottla wrote the checkpoint in another format */
 export async function readHeader(store: Store): Promise<Header> {
-  const sealed = await store.get(HEADER_KEY);
-  if (!sealed) throw new Error("it has no header");
-  return decodeHeader(openValue(HEADER_KEY, sealed));
+  const checksummed = await store.get(HEADER_KEY);
+  if (!checksummed) throw new Error("it has no header");
+  // Each value is stored with its key and a checksum. `unwrapValue` verifies both, and returns the content.
+  return decodeHeader(openValue(HEADER_KEY, checksummed));
 }
 
 /** Reads the controller's state from a checkpoint, fact by fact (a fact is one key-value entry). Verifies each value and the digest of the whole state.
@@ -26,12 +27,12 @@ export async function readHeader(store: Store): Promise<Header> {
 export async function load(store: Store): Promise<Loaded> {
   const header = await readHeader(store);
   const state = new State();
-  const headerKey = text.decode(HEADER_KEY);
+  const headerKey = utf8.decode(HEADER_KEY);
   // The scan follows the byte order of keys, in which each fact comes after those it refers to.
-  for await (const [keyBytes, sealed] of store.scan()) {
-    const key = text.decode(keyBytes);
+  for await (const [keyBytes, checksummed] of store.scan()) {
+    const key = utf8.decode(keyBytes);
     if (key === headerKey) continue;
-    const encoded = openValue(keyBytes, sealed);
+    const encoded = openValue(keyBytes, checksummed);
     const fact = decodeFact(encoded);
     if (factKey(fact) !== key) throw new Error(`key "${key}" holds the value of "${factKey(fact)}"`);
     state.restore(fact, encoded);

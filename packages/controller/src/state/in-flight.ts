@@ -6,8 +6,10 @@ import type { State } from "./state.ts";
 export interface Appended {
   readonly index: number;
   readonly bytes: number;
+  /** The digest (hash) of the whole state before this entry was applied. */
   readonly digestBefore: Uint8Array;
   readonly records: readonly pb.MetadataRecord[];
+  /** The keys that the records have changed, each with its previous value. */
   readonly changes: readonly Change[];
 }
 
@@ -86,6 +88,7 @@ export class InFlight {
       if (fact) facts.set(key, fact);
       else facts.delete(key);
     }
+    // The order of the keys is always valid: a fact's key sorts after the keys of the facts that it refers to.
     return [...facts].sort(([a], [b]) => (a < b ? -1 : 1));
   }
 }

@@ -7,7 +7,8 @@ import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 /** How many partitions one command may create, as in Kafka. */
 export const MAX_PARTITIONS_PER_COMMAND = 10_000;
 export const MAX_PARTITIONS_PER_CLUSTER = 200_000;
-/** A voter counts as running if the leader has heard from it within this time, which is longer than the heartbeat interval. */
+/** A voter (a member of the controller quorum) counts as running if the leader has heard from it within this time, which is longer than the
+ * heartbeat interval. */
 const MAX_VOTER_SILENCE_MS = 1000;
 
 /** Creates topics. Brokers that are down are assigned replicas too, and catch up when they return.
@@ -53,6 +54,7 @@ function planOrRefuse(context: Context, topic: pb.NewTopic, budget: { partitions
 }
 
 function planOf(context: Context, topic: pb.NewTopic): Plan {
+  // `draft` is the metadata log entry being built. Its `state` already includes the records that were written to it.
   const { state } = context.draft;
   checkTopicName(topic.name);
   if (state.topics.byName(topic.name))
@@ -86,12 +88,14 @@ function replicationFactor(context: Context, { name, replicationFactor }: pb.New
       `Cannot create topic "${name}" with replication factor ${requested}: specify at least 1, or -1 for the default`,
     );
   const factor = requested === -1 ? Math.min(3, Math.max(brokers.size, context.voterCount)) : requested;
+  // A draining broker is having its replicas moved away, and gets no new ones.
   const eligible = brokers.notDraining();
   const live = eligible.filter(isActive).length;
   if (live >= factor) return factor;
   const unregistered = countUnregisteredVoters(context);
   const moreBrokersExpected =
     unregistered > 0 || eligible.some((broker) => broker.fenced && !broker.shuttingDown && context.isConnected(broker.nodeId));
+  // The command is retried when another broker becomes live. `mayWait` turns false once the command has waited long enough.
   if (context.mayWait && moreBrokersExpected && factor <= eligible.length + unregistered) throw new RetryLaterError(LIVE_BROKERS);
   // Brokers that are down may get replicas too, as long as one broker is live to lead.
   if (live > 0 && factor <= eligible.length) return factor;
@@ -103,7 +107,8 @@ function replicationFactor(context: Context, { name, replicationFactor }: pb.New
   );
 }
 
-/** Counts the running voters that have never registered as brokers. They may be about to, or may be controllers only. */
+/** Counts the running voters that have never registered as brokers. They may be about to, or may be controllers only.
+ * `silentMs` is the time since the leader last heard from a voter, and -1 if it never has. */
 function countUnregisteredVoters({ draft, quorum }: Context): number {
   return quorum
     .members()

@@ -9,7 +9,9 @@ import { recover } from "./recover.ts";
 
 /** Loads the content of a log. After a clean shutdown the saved state is enough and no file is read. Otherwise, or if files may be missing, the log is
  * recovered.
- * @param clean whether the last shutdown was clean */
+ * @param shared the resources that all logs of the directory share; `shared.states` is the journal of their saved states
+ * @param clean whether the last shutdown was clean
+ * @returns the content, and whether the log has a directory on disk yet */
 export async function openContent(
   shared: Shared,
   name: string,
@@ -23,6 +25,7 @@ export async function openContent(
     state !== null &&
     !isDamaged(state) &&
     endsAtRecoveryPoint(state) &&
+    // No compacted segment was in the middle of replacing older ones.
     state.compaction.swap === null &&
     // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point (`state.point`), the log has batches that
     // the saved state does not cover.
@@ -51,6 +54,7 @@ function contentFromSavedState(state: LogState, settings: LogSettings): LogConte
     durable: { ...state.point, headerCrc: null },
     epochs: new EpochCache(state.epochs),
     damage: [...state.damage],
+    // Whether unsynced batches may have been acknowledged.
     relaxedDurability: state.relaxedDurability,
     compaction: state.compaction,
     recovery: { tornBytes: 0, damaged: false, scannedBatches: 0 },

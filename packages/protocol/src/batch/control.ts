@@ -17,14 +17,14 @@ export interface EndMarker {
 /** Encodes the control batch that ends a transaction in a partition, with base offset 0 and no leader epoch. */
 export function encodeEndMarker(
   { committed, number }: EndMarker,
-  o: { readonly producerId: number; readonly producerEpoch: number; readonly timestamp: number },
+  fields: { readonly producerId: number; readonly producerEpoch: number; readonly timestamp: number },
 ): Uint8Array {
   // Key and value both begin with an int16 version, which is 0. The key goes on with the type (int16), the value with the number (int32).
   const key = new Uint8Array(4);
   dataView(key).setInt16(2, committed ? COMMIT : ABORT);
   const value = new Uint8Array(6);
   dataView(value).setInt32(2, number);
-  return encodeBatchSync([{ timestamp: o.timestamp, key, value, headers: [] }], { ...o, isTransactional: true, isControl: true });
+  return encodeBatchSync([{ timestamp: fields.timestamp, key, value, headers: [] }], { ...fields, isTransactional: true, isControl: true });
 }
 
 /** Reads from a control batch how a transaction ended.

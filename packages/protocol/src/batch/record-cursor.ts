@@ -3,8 +3,8 @@ import { MIN_RECORD_BYTES } from "./layout.ts";
 import { RecordReader } from "./record-reader.ts";
 import type { Header } from "./record.ts";
 
-/** A cursor over the records of a batch: `next` moves it, and its fields say where the key and value of the current record are in `bytes`, so that nothing is copied. (Compaction
- * uses {@link RecordScanner}, which knows where each record begins and ends, and skips headers.) */
+/** A cursor over the records of a batch: `next` moves it, and its fields say where the key and value of the current record are in `bytes`, so that
+ * nothing is copied. Compaction uses {@link RecordScanner} instead, which does not decode headers. */
 export class RecordCursor {
   /** The batch, or its decompressed records. */
   readonly bytes: Uint8Array;

@@ -47,7 +47,7 @@ export class Entries {
   get firstIndex(): number {
     return this.#firstIndex;
   }
-  /** The lowest entry that can be sent, because the term of the entry before it is known. */
+  /** The lowest entry that can be sent to a follower, because the term of the entry before it is known. */
   get firstSendableIndex(): number {
     return this.#firstIndex === 1 || this.#base !== null ? this.#firstIndex : this.#firstIndex + 1;
   }
@@ -111,6 +111,7 @@ export class Entries {
     for (let start = this.#terms.at(-1); start !== undefined && start.index >= index; start = this.#terms.at(-1)) this.#terms.pop();
   }
 
+  /** Called when the entries up to `index` are on disk. */
   persisted(index: number): void {
     assert(index <= this.#lastIndex, () => `entry ${index} persisted beyond the end ${this.#lastIndex}`);
     this.#durableIndex = Math.max(this.#durableIndex, index);

@@ -29,6 +29,7 @@ export interface LogObserver {
 export class ReplicaLogs implements DiskObserver {
   readonly logs = new Map<string, ReplicaLog>();
   readonly #observer: LogObserver;
+  /** The `.cleaned` files that compaction writes, until each is renamed to replace the segments that it was made from. */
   readonly #compacted = new CompactedFiles();
   /** For each file, the batches that each running sync will make durable. */
   readonly #syncing = new Map<string, WrittenBatch[][]>();
@@ -116,10 +117,10 @@ export class ReplicaLogs implements DiskObserver {
       for (const file of files) {
         if (!file.endsWith(".log")) continue;
         const path = `${directory}/${name}/${file}`;
-        const isNext = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
+        const continuesLog = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
         // The power may have failed after former segments were removed, and before the compacted one was renamed.
-        if (!isNext()) for (const batches of this.#compacted.in(`${directory}/${name}`)) log.replace(batches);
-        if (!isNext()) break;
+        if (!continuesLog()) for (const batches of this.#compacted.in(`${directory}/${name}`)) log.replace(batches);
+        if (!continuesLog()) break;
         // A failed write may have left bytes at the end of a segment. They do not end the log if the next segment continues it.
         log.read(path, await contentOf(disk, path), former.get(name));
       }
@@ -148,7 +149,7 @@ export class ReplicaLogs implements DiskObserver {
     else this.#truncate(path, 0);
   }
 
-  /** Whether a compacted segment that begins before this one contains its records. */
+  /** Whether the records of the segment at `path` are in a compacted segment that begins before it. */
   #isCompacted(path: string): boolean {
     const base = baseOf(path);
     return this.#compacted

@@ -32,7 +32,7 @@ export function loseNode({ kind, node }: NodeLoss, cluster: Cluster, random: See
     case "killed":
       return machine.kill();
     case "without power":
-      return machine.losePower(drawKeepUnsynced(random));
+      return machine.losePower(drawKeepUnsynced(random)); // the disk keeps a random amount of its unsynced data
     case "frozen":
       machine.freezePermanently();
       return cluster.links.processFrozen(machine.hostName);

@@ -31,6 +31,7 @@ export interface DeliveryOptions {
   readonly consumer: Consumer<unknown>;
   /** See {@link Delivery.transactionalId}. */
   readonly transactionalId: string;
+  /** The commit interval. */
   readonly commitMs: number;
 }
 
@@ -44,7 +45,7 @@ export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: Deli
     commit: (work) =>
       producer.transaction(async (tx) => {
         const offsets = await work(
-          (topic, records) => tx.sendAll(topic, records, { ignoresMetadata: true }),
+          (topic, records) => tx.sendAll(topic, records, { ignoresMetadata: true }), // faster, because the offsets of the output are not needed
           (topic, records) => tx.sendAll(topic, records),
         );
         if (offsets.length > 0) await tx.commitOffsets(consumer, offsets);

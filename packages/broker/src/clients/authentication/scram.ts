@@ -30,6 +30,7 @@ export class ScramExchange implements Exchange {
     this.#serverNonce = serverNonce;
   }
 
+  /** The user whose password the client's next message claims to prove; null before the first message. */
   userOf(): string | null {
     return this.#challenge?.user ?? null;
   }
@@ -49,6 +50,7 @@ export class ScramExchange implements Exchange {
     if (user === null) throw this.#malformed("has a user name that is not escaped as RFC 5802 says");
     if (authorizationId !== undefined && authorizationId !== "" && decodeName(authorizationId) !== user)
       throw this.#malformed("asks to act as another user (authorization id), which is not supported");
+    // An unknown user gets a fake credential (`isReal` is false) and fails only in the second round, so that clients cannot find out which users exist.
     const found = this.#credentials.find(user, this.#mechanism);
     const nonce = clientNonce + this.#serverNonce;
     const { salt, iterations } = found.credential;

@@ -24,6 +24,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
       // Reading starts at a random partition of the request.
       begin: "any",
       rack,
+      // A fetch that only waits for records no longer counts against the limit on concurrent requests.
       onWait: () => request.releaseSlot(),
       partitions: partitions.map(({ topicId, lastEpoch = -1, ...rest }) => ({
         ...rest,
@@ -33,6 +34,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
     },
   );
   for (const { error } of answer.partitions) if (error !== null) metrics.failed("Fetch", error.code);
+  // Releases the memory that is reserved for the records, once the response is sent or dropped.
   request.whenSent(answer.release, answer.bytes);
   return fetchFrame(correlationId, partitions, answer.partitions);
 }
@@ -48,6 +50,7 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
       result !== undefined && topicId !== undefined && partition !== undefined,
       `${fetched.length} answers for ${requested.length} partitions`,
     );
+    // All fields of the partition except its records.
     const head = pb.FetchedPartition.encode({
       topicId,
       partition,

@@ -5,6 +5,9 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
+// `parts` are the broker's components; `parts.access.isOn` says whether it has an authorizer. `needs.x` is the set of permissions that the operation x
+// requires, and a refusal is the authorization error for a missing one. `relay` sends a command to the controllers and returns their reply.
+
 /** Returns the progress of a share group in the named partitions. If none are named, it covers all topics that the client may describe.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND */
 export async function describeShareOffsets(
@@ -41,10 +44,11 @@ export async function alterShareOffsets(
 ): Promise<pb.AlterShareOffsetsAnswer> {
   requireShareGroups(parts);
   requireRight(parts, context, needs.alterShareOffsets, "group", group);
-  const refusals = topicRefusals(parts, context, needs.alterShareOffsets);
+  const refusalForTopic = topicRefusals(parts, context, needs.alterShareOffsets); // null without an authorizer
+  // The first callback checks a partition, the second builds the outcome of a refused one, and the third alters those that are allowed.
   const outcomes = await runForAuthorized(
     partitions,
-    refusals && (({ topicId }) => refusals(uuidFromBytes(topicId))),
+    refusalForTopic && (({ topicId }) => refusalForTopic(uuidFromBytes(topicId))),
     ({ topicId, partition }, { code, message }): pb.OffsetOutcome => ({ topicId, partition, errorCode: code, errorMessage: message }),
     async (allowed) => (await relay(parts, context, "alterShareOffsets", { group, partitions: [...allowed] })).partitions,
   );

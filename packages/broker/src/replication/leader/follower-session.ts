@@ -14,6 +14,7 @@ import type { ThrottledRates } from "./throttled-rates.ts";
 
 export interface FollowerSessionOptions {
   readonly session: Session;
+  /** The follower's node id. */
   readonly nodeId: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -32,6 +33,7 @@ export class FollowerSession {
   readonly #attachments = new Map<string, Attachment>();
   /** The attach requests that wait until this broker's metadata are as new as the follower's. */
   readonly #early = new EarlyAttaches();
+  /** Asks the follower for records that this leader's damaged log has lost, and puts them back. */
   readonly #repair = new LogRepair((request) => this.#send(encodeFrame("repairRequest", request)));
   /** The latest unanswered attach request for each partition. */
   readonly #unanswered = new Map<string, pb.AttachPartition>();
@@ -58,7 +60,7 @@ export class FollowerSession {
         const frame = decodeFrame(bytes);
         if (frame.kind === "attach") for (const request of frame.header.partitions) await this.#attach(request);
         else if (frame.kind === "detach") for (const each of frame.header.partitions) this.#detachedByFollower(keyOf(each));
-        else if (frame.kind === "progress") this.#progressed(frame.header);
+        else if (frame.kind === "progress") this.#onProgress(frame.header);
         else if (frame.kind === "repairRecords") await this.#repairLog(frame.header, frame.body);
         else throw new ProtocolError("INVALID_REQUEST", `A follower does not send frames of kind ${frame.kind}`);
       }
@@ -98,6 +100,7 @@ export class FollowerSession {
       // The follower knows newer metadata than this broker, which will soon get them too.
       return this.#retryLater(key, request);
     }
+    // `leader.record` is the partition's metadata.
     if (leader.epoch > request.leaderEpoch || registeredEpoch !== request.brokerEpoch || !leader.record.replicas.includes(nodeId)) {
       const epochs = `leader epoch ${request.leaderEpoch} and broker epoch ${request.brokerEpoch}; the leader has ${leader.epoch} and ${registeredEpoch}`;
       return this.#refuse(
@@ -132,6 +135,7 @@ export class FollowerSession {
     if (answer.kind === "diverged")
       return this.#send(encodeFrame("diverged", { partitions: [{ ...id, epoch: answer.epoch, endOffset: answer.endOffset }] }));
     const { offset } = answer;
+    // After a reset the follower deletes its log, begins an empty one at `offset`, and attaches again.
     const startAnew = answer.kind === "reset";
     if (startAnew && offset > 0) {
       // The producers' state is not valid while the log recovers.
@@ -140,6 +144,7 @@ export class FollowerSession {
     }
     const { nodeId } = this.#options;
     // No proposal of an in-sync set may come between this decision and #startSending, so there must be no await between them.
+    // `maximal` is the committed ISR together with a proposed one (KIP-497); `elr` are the eligible leader replicas (KIP-966).
     const isElectable = leader.inSync.maximal.includes(nodeId) || leader.record.elr.includes(nodeId);
     // `outOfSync` allows the follower to truncate a damaged log. It is false while the follower could be elected, or may have records that this leader has
     // lost. `askForNext` also requests such records.
@@ -161,8 +166,9 @@ export class FollowerSession {
   }
 
   #startSending(key: string, topicId: Uint8Array, request: pb.AttachPartition, leader: Leader, offset: number): void {
+    // These describe the follower's log. `relaxed`: the follower has durably noted that a crash may cost it records that it has not synced.
     const { startOffset, relaxed, damaged, refusesWrites } = request;
-    const remote = leader.inSync.attach(this.#options.nodeId, request.brokerEpoch, {
+    const remoteReplica = leader.inSync.attach(this.#options.nodeId, request.brokerEpoch, {
       endOffset: Math.min(request.endOffset, offset),
       durableOffset: Math.min(request.durableOffset, offset),
       startOffset,
@@ -170,17 +176,19 @@ export class FollowerSession {
       damaged,
       refusesWrites,
     });
-    remote.servesConsumers = request.servesConsumers;
-    const attachment = new Attachment(key, topicId, leader, remote, offset, this.#sender);
+    remoteReplica.servesConsumers = request.servesConsumers;
+    const attachment = new Attachment(key, topicId, leader, remoteReplica, offset, this.#sender);
     attachment.markWatermarksSent();
     this.#attachments.set(key, attachment);
     leader.addStream(attachment);
+    // The follower's offsets may complete a pending deletion of old records, or raise the high watermark.
     leader.deletions.review();
     leader.advance();
     if (attachment.hasMore) this.#sender.ready(attachment);
   }
 
-  #progressed({ partitions, framesTaken }: pb.ReplicationProgress): void {
+  /** Handles the follower's report of how far its logs have got, and of how many data frames it has processed (`framesTaken`). */
+  #onProgress({ partitions, framesTaken }: pb.ReplicationProgress): void {
     const { framesSent } = this.#sender;
     if (framesTaken > framesSent)
       throw new ProtocolError("INVALID_REQUEST", `A follower has acknowledged ${framesTaken} frames, but only ${framesSent} were sent`);

@@ -34,7 +34,7 @@ export class GroupPartitions implements PartitionSource {
   /** null with `until: "end"`, where a missing topic is an error. */
   readonly #missingTopicsWatch: MissingTopicsWatch | null;
   readonly #noPartitionsWatch: NoPartitionsWatch;
-  /** Settles when the consumer has left the group because no loop or `run` read from it. */
+  /** Settles when the consumer has left the group because it had no reader: neither a `for await` loop nor a call of `consumer.run`. */
   #leavingWhileIdle: Promise<void> = Promise.resolve();
   #started: Promise<void> | null = null;
   #joining: { readonly joined: () => void; readonly refused: (error: Error) => void } | null = null;
@@ -78,6 +78,8 @@ export class GroupPartitions implements PartitionSource {
     return this.#started;
   }
 
+  /** Joins the group if necessary, and waits for the next records of one partition.
+   * @returns null after an abort, or with `until: "end"` when the whole group has reached the end */
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     const signals = signal === undefined ? [this.#options.signal] : [this.#options.signal, signal];
     if (signals.some(({ aborted }) => aborted)) return null;
@@ -100,7 +102,7 @@ export class GroupPartitions implements PartitionSource {
     }
   }
 
-  /** Called when a loop or `run` begins and ends. */
+  /** Called when a `for await` loop or `consumer.run` begins and ends. */
   setReaderActive(isActive: boolean): void {
     this.#progressWatch.isReaderActive = isActive;
   }
@@ -110,17 +112,17 @@ export class GroupPartitions implements PartitionSource {
     return this.#member.id;
   }
 
-  /** See {@link Member.takeOver}. */
+  /** Called once a former process with the same instance id is fenced, so that this member need not wait for that process's session to expire. */
   takeOver(transactionalId: string): void {
     this.#member.takeOver(transactionalId);
   }
 
-  /** See {@link Member.confirmMembership}. */
+  /** Resolves when the cluster has recently confirmed that this consumer is still a member. See {@link Member.confirmMembership}. */
   confirmMembership(): Promise<void> {
     return this.#member.confirmMembership();
   }
 
-  /** See {@link Member.tasks}. */
+  /** For `@ottla/streams`: makes the group assign partitions by stream task. See {@link Member.tasks}. */
   set tasks(tasks: pb.Tasks) {
     this.#member.tasks = tasks;
   }

@@ -56,6 +56,7 @@ export class TransactionalId {
     if (this.#identity !== null && (isIdle || this.#unconfirmedEnd !== "nothing")) await this.#abort(timeoutMs, signal);
     if (this.#identity !== null) return;
     const value = { transactionalId: name, transactionTimeoutMs };
+    // `suspectAfterMs`: a broker that sends nothing for this long is suspected to be down.
     const limits = { timeoutMs, signal, attemptMs: ATTEMPT_MS, suspectAfterMs: ATTEMPT_MS };
     try {
       const answer = await cluster.call("initProducerId", { case: "initProducerId", value }, limits);
@@ -77,6 +78,7 @@ export class TransactionalId {
     /** Whether an earlier attempt may have reached the cluster. */
     let mayBeCommitted = false;
     const onRetry = (error: ProtocolError): void => {
+      // `notAppended` means that the failed attempt has certainly had no effect.
       mayBeCommitted ||= !error.notAppended;
     };
     this.#unconfirmedEnd = "commit";
@@ -161,6 +163,7 @@ export class TransactionalId {
     return new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text, cause);
   }
 
+  /** Asks the cluster to commit or abort the transaction, and adopts the producer id and epoch that it returns for the next one. */
   async #end(
     commit: boolean,
     limits: { timeoutMs: number; signal?: AbortSignal | undefined; onRetry?: (error: ProtocolError) => void },

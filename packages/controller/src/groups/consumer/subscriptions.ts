@@ -27,10 +27,12 @@ export function subscribedTopics({ topics, acls }: State, { subscription, reader
 export function topicsReadBy(state: State, { record, members }: Group): Set<Uuid> | null {
   const topics = new Set<Uuid>();
   for (const { consumer, protocols } of members.values()) {
+    // `consumer` is set for a member with the consumer group protocol (KIP-848). A classic member has its subscription in its protocol metadata.
     if (consumer) {
       for (const id of subscribedTopics(state, consumer)) topics.add(id);
       continue;
     }
+    // `record` is the group's own metadata, with the protocol that was chosen for the group.
     const metadata = protocols.find(({ name }) => name === record.protocol)?.metadata ?? protocols[0]?.metadata;
     const subscription = metadata && kafka.decodeSubscription(metadata);
     if (!subscription) return null;

@@ -22,7 +22,8 @@ export function wipe(world: World, voter: SimulatedVoter): void {
   if (world.canLose(voter)) world.wipe(voter);
 }
 
-/** Tells a node that its connection to a random peer broke, was lost or is open again. The network itself does not change. */
+/** Tells a node that its connection to a random peer broke ("broken"), broke and could not be reopened ("lost"), or works ("reached").
+ * The network itself does not change. */
 export function breakConnection(world: World, voter: SimulatedVoter): void {
   const kind = world.random.pick(["broken", "lost", "reached"] as const);
   world.step(voter, { kind, peer: world.randomOtherNode(voter).self.nodeId });
