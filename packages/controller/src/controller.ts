@@ -21,8 +21,9 @@ export class Controller implements AsyncDisposable {
   #rejectFounded: (error: Error) => void = () => {};
   readonly #options: ControllerOptions;
   #clusterId: string | null;
+  /** The running components: chiefly `replica` (the Raft node with its state) and `server` (for brokers' sessions). Null while closed or rebuilding. */
   #parts: Parts | null = null;
-  /** The entry at which the state did not match the log and was rebuilt. This is tried only once. */
+  /** The index of the entry at which the state's hash differed from the one in the log, so that the state was rebuilt. That is tried only once. */
   #rebuiltAt: number | null = null;
   #rebuilding: Promise<void> = Promise.resolve();
   #closed = false;
@@ -152,7 +153,7 @@ export class Controller implements AsyncDisposable {
     );
   }
 
-  /** @param badCheckpoint the directory of a checkpoint that led to a wrong state and is not used, null to use both checkpoints */
+  /** @param badCheckpoint a controller keeps two checkpoints; this is the directory of one that led to a wrong state and is not used, or null */
   async #open(badCheckpoint: string | null): Promise<void> {
     const clusterId = this.#clusterId;
     const parts = await openParts(
@@ -201,10 +202,10 @@ export class Controller implements AsyncDisposable {
   }
 
   /** Restarts with an empty directory, because the leader has found that this controller lacks entries which it had acknowledged. */
-  #restartEmpty({ acknowledged, holds }: Suspension): void {
+  #restartEmpty({ acknowledged, holds: lastIndex }: Suspension): void {
     const { directory } = this.#options;
     const error = new DamagedControllerError(
-      `The controller's directory ${directory} is an old copy: this controller had acknowledged entry ${acknowledged}, but its log ends at ${holds}`,
+      `The controller's directory ${directory} is an old copy: this controller had acknowledged entry ${acknowledged}, but its log ends at ${lastIndex}`,
     );
     this.#rebuilding = this.#rebuild(null, () => this.#moveAside(error));
   }

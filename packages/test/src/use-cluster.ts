@@ -17,8 +17,10 @@ export function useCluster(options: ClusterOptions = {}): Cluster {
   runner.beforeEach(async (limitMs) => {
     const startMs = nowMs();
     await cluster.reset();
+    // This does not wait: it makes the time that the test has left (`limitMs` is its timeout) the default timeout of the cluster's calls.
     cluster.waitUntil(() => Math.max(0, startMs + limitMs() * (1 - TIMEOUT_MARGIN) - nowMs()));
   });
+  // `release` closes the cluster once all clients have disconnected.
   runner.afterAll(() => cluster.release());
   return cluster;
 }

@@ -34,17 +34,18 @@ export class Roles {
     return this.#role instanceof Follower ? this.#role.whyNotFollowing : null;
   }
 
-  /** Resolves when the follower has truncated or reset the log; null unless it is doing so. */
+  /** While the follower is truncating or resetting the log, a promise that resolves when it is done; otherwise null. */
   get busy(): Promise<void> | null {
     return this.#role instanceof Follower ? this.#role.busy : null;
   }
 
-  /** Makes this replica the leader. If it already leads in this leader epoch, only the partition record is updated. */
+  /** Makes this replica the leader. If it already leads in this leader epoch, only its copy of the partition's metadata (`record`) is updated. */
   lead(record: pb.PartitionRecord): void {
     if (this.#role instanceof Leader && this.#role.epoch === record.leaderEpoch && this.#next === null) return this.#role.update(record);
     this.#switchRole(() => {
       const leader = new Leader(this.#replica, record);
       this.#role = leader;
+      // The replication between brokers must hear of a new leadership. The list of changed brokers is empty.
       this.#replica.environment.peers.changed([]);
       this.#replica.wakeReaders();
       this.#replica.environment.onLeading(leader);

@@ -27,13 +27,14 @@ async function completeLine(line: string, position: number, program: Command, co
   // PowerShell drops blanks at the end of the line, but counts them.
   const typed = line.slice(0, position).padEnd(position).split(/\s+/).slice(1);
   const prefix = typed.pop() ?? "";
-  const { words, names } = offeredAfter(program, typed);
+  // `words` are the fixed completions. `nameKind` says whether names of topics or of groups are offered too.
+  const { words, names: nameKind } = offeredAfter(program, typed);
   const matching = (all: readonly string[]): string[] => all.filter((word) => word.startsWith(prefix));
   await print(matching(words), context);
-  if (names === null || prefix.startsWith("-")) return;
+  if (nameKind === null || prefix.startsWith("-")) return;
   const flags = withClusterOptions(new Command()).allowUnknownOption();
   flags.parseOptions(typed);
-  await print(matching(await namesOf(names, flags.opts<ClusterFlags>(), context)), context);
+  await print(matching(await namesOf(nameKind, flags.opts<ClusterFlags>(), context)), context);
 }
 
 function namesOf(subject: Subject, options: ClusterFlags, context: CommandContext): Promise<string[]> {

@@ -111,7 +111,7 @@ function targetOf(options: Options, { terminal }: CommandContext): ResetTarget {
   if (options.shiftBy !== undefined) return { shift: shiftOf(options.shiftBy) };
   if (options.toDatetime !== undefined) {
     const { timestamp, read } = parseTime("--to-datetime", options.toDatetime);
-    // `read` is the time as it was understood, so that the user can check it.
+    // Shows how the time was understood, so that the user can check it.
     terminal.error(`From ${read}\n`);
     return { timestamp };
   }
@@ -165,7 +165,8 @@ function rowOf({ offset, committed: now, ...rest }: PlannedOffset): Row {
 }
 
 async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandContext): Promise<void> {
-  await show(terminal, false, plan.map(rowOf), {
+  const asJson = false;
+  await show(terminal, asJson, plan.map(rowOf), {
     empty: "There is nothing to reset",
     columns: [
       { title: "TOPIC" },

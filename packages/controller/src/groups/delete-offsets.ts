@@ -14,6 +14,7 @@ import { topicsReadBy } from "./consumer/subscriptions.ts";
  * @throws ProtocolError INVALID_GROUP_ID, GROUP_ID_NOT_FOUND; NON_EMPTY_GROUP if the members are not consumers, because their subscriptions are unknown */
 export function deleteOffsets({ draft }: Context, { group, partitions }: pb.DeleteOffsetsCall): pb.DeleteOffsetsAnswer {
   checkGroupId(group);
+  // `draft` is the log entry that the controller is building. Pending offsets are those of transactions that have not ended yet.
   const { offsets } = draft.state;
   const existing = draft.state.groups.get(group);
   if (!existing && !offsets.ofGroup(group) && !hasPendingOffsets(draft.state, group)) throw unknownGroup(group);
@@ -26,6 +27,7 @@ export function deleteOffsets({ draft }: Context, { group, partitions }: pb.Dele
     topicId,
     partition,
     ...outcomeOf(() => {
+      // Throws for an unknown topic or partition. `outcomeOf` turns a ProtocolError into the error code of this partition alone.
       findPartition(draft.state, topicId, partition);
       checkNotSubscribed(draft.state, group, uuidFromBytes(topicId));
       const deleted = { group, topicId, partition };
@@ -33,6 +35,7 @@ export function deleteOffsets({ draft }: Context, { group, partitions }: pb.Dele
       dropOlderPendingOffsets(draft, deleted, draft.index);
     }),
   }));
+  // As in Kafka, a group does not vanish at once when its last offset is deleted.
   ensureGroupExists(draft, group);
   return { offsets: outcomes };
 }

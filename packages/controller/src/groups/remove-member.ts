@@ -6,6 +6,7 @@ import { writeGroupEvent } from "./history.ts";
 import { rebalanceAfterRemoval } from "./rebalance.ts";
 
 /** Removes a member from its group, and rebalances its partitions among the remaining members.
+ * @param draft the log entry that the controller is building
  * @param kind the kind of the event in the group's history
  * @param idleMs how long the member's partitions have gone unread, if that does not follow from `kind`
  * @returns false when the group has no such member */

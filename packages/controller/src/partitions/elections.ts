@@ -9,18 +9,19 @@ import { electLongestLog } from "./unclean-election.ts";
 /** Removes a broker from the in-sync replicas of its partitions, and elects new leaders for those that it led. If no replica can lead, the partition stays
  * leaderless until one of the replicas that were in sync or eligible returns. Eligible replicas (`elr`, KIP-966) are out of sync but have
  * all committed records.
- * @param unclean returns the log end of a replica that may lack acknowledged records, null for a complete replica; an unclean replica stops being
- * eligible (P9 in docs/invariants.md) */
+ * @param draft the log entry that the controller is building
+ * @param uncleanReportOf returns a report (last epoch and log end) if the broker's replica is unclean, that is, may lack acknowledged records; otherwise
+ * null. An unclean replica stops being eligible (P9 in docs/invariants.md), and its report is kept in the partition's `reports`. */
 export function removeFromIsr(
   draft: Draft,
   environment: Environment,
   nodeId: number,
-  unclean: (partition: pb.PartitionRecord) => pb.ReplicaReport | null = () => null,
+  uncleanReportOf: (partition: pb.PartitionRecord) => pb.ReplicaReport | null = () => null,
   partitions: readonly pb.PartitionRecord[] = [...draft.state.partitions.on(nodeId)],
 ): PartitionChange[] {
   const changes: PartitionChange[] = [];
   for (const partition of partitions) {
-    const report = unclean(partition);
+    const report = uncleanReportOf(partition);
     const isInSync = partition.isr.includes(nodeId) || partition.leader === nodeId;
     const reportChangesPartition =
       report !== null && (partition.elr.includes(nodeId) || !partition.reports.some((known) => sameReport(known, report)));
@@ -38,8 +39,10 @@ export function electWhereLeaderless(draft: Draft, environment: Environment, bro
   const changes: PartitionChange[] = [];
   for (const partition of [...leaderless]) {
     if (!partition.replicas.includes(broker.nodeId)) continue;
-    // An empty request elects a live eligible replica. If that changes nothing, the replica with the longest reported log may be elected.
-    const change = changePartition(draft, environment, partition, {}) ?? electLongestLog(draft, environment, partition, false);
+    // Asked for no particular change, `changePartition` elects a live eligible replica. If that changes nothing, the replica with the longest reported
+    // log may be elected, but not while reports are missing or its broker is not live.
+    const isWaitOver = false;
+    const change = changePartition(draft, environment, partition, {}) ?? electLongestLog(draft, environment, partition, isWaitOver);
     if (change) changes.push(change);
   }
   return changes;
@@ -55,6 +58,7 @@ export function electPreferredLeaders(draft: Draft, environment: Environment, is
   for (const partition of [...partitions.imbalanced]) {
     const [preferred] = partition.replicas;
     const broker = preferred === undefined ? undefined : brokers.get(preferred);
+    // `lastResortLeaders` are the brokers whose metadata lags or whose disk is nearly full.
     if (!broker || broker.draining || environment.lastResortLeaders.has(broker.nodeId) || !isSettled(broker.nodeId)) continue;
     if (!partition.isr.includes(broker.nodeId) || partition.removing.includes(broker.nodeId)) continue;
     const change = changePartition(draft, environment, partition, { leader: broker.nodeId });
@@ -85,7 +89,7 @@ export function hasSuccessors({ partitions }: State, environment: Environment, n
   return false;
 }
 
-/** Updates the eligible replicas after min.insync.replicas has changed: only a partition with too few in-sync replicas has any (P11). */
+/** Updates the eligible replicas after min.insync.replicas has changed: only a partition with too few in-sync replicas has any (P11 in docs/invariants.md). */
 export function updateEligibleReplicas(draft: Draft, environment: Environment, partitions: Iterable<pb.PartitionRecord>): void {
   for (const partition of [...partitions]) if (partition.elr.length > 0) changePartition(draft, environment, partition, {});
 }

@@ -40,6 +40,7 @@ export class Transactions {
     }
   }
 
+  /** Updates the tables when the record of a transactional id is added (`before` is null), replaced, or removed (`after` is null). */
   change({ value: { transactionalId }, before, after }: FactChange<pb.TransactionRecord>): void {
     this.#changes++;
     put(this.#byId, transactionalId, after);
@@ -52,7 +53,7 @@ export class Transactions {
 
 const transactionKey = (transactionalId: string): FactKey => `e/transaction/${transactionalId}`;
 
-/** How transaction records change the controller's state: the key that each one sets or removes. */
+/** How transaction records change the controller's state, which is a set of keyed records ("facts"): the key that each record sets or removes. */
 export const transactionFacts: FactRows<State, "transaction" | "removeTransaction"> = {
   transaction: {
     key: ({ transactionalId }) => transactionKey(transactionalId),

@@ -36,6 +36,7 @@ export async function recoverSwapsWithoutState(shared: Shared, path: string): Pr
 /** The offset after the last batch of a file; -1 if there is no file. */
 async function endOf({ disk }: Shared, path: string, base: number): Promise<number> {
   try {
+    // The file is read to its end, without known leader epochs and without any damaged ranges that were accepted as lost.
     const source = await SegmentSource.open(disk, path, { base, sizeBytes: Infinity }, new EpochCache([]), []);
     try {
       await source.skipTo(Infinity);

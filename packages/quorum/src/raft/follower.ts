@@ -7,8 +7,10 @@ import type { AppendReply, AppendRequest, Entry, Voter } from "./types.ts";
 export function onAppendRequest(core: Core, from: Voter, request: AppendRequest): void {
   assert(core.role !== "leader", () => `nodes ${core.self.nodeId} and ${from.nodeId} both lead term ${core.term}`);
   becomeFollower(core, core.term, from.nodeId);
+  // The cluster has a leader, so this node drops the first entry with which it would have created the cluster itself.
   core.founding = null;
   const { entries } = core;
+  // `round` numbers the heartbeats with which the leader confirms its leadership (ReadIndex). The reply echoes it.
   const { previous, round } = request;
   // Up to the commit index both logs are equal, even where this one has been trimmed.
   if (previous.index > core.commitIndex && entries.termAt(previous.index) !== previous.term) {

@@ -77,10 +77,14 @@ export class Recorder {
     this.events.push({ kind: "read", ...read });
   }
 
+  /** Records the end offset of a partition that its leader has just reported, in answer to a request sent at `invokedMs`. */
   latest(partition: number, invokedMs: number, { offset, leaderEpoch }: { offset: number; leaderEpoch: number }): void {
     this.events.push({ kind: "latest", partition, offset, leaderEpoch, invokedMs, completedMs: this.now() });
   }
 
+  /** Records a change of the cluster's metadata that was just acknowledged.
+   * @param key names what was changed
+   * @param index the entry of the controllers' log that made the change */
   metadataChanged(key: string, index: number, invokedMs: number): void {
     this.events.push({ kind: "metadata change", key, index, invokedMs, completedMs: this.now() });
   }

@@ -32,10 +32,10 @@ export class GroupOwnership {
     if (record.case === undefined || !("group" in record.value) || record.value.group !== WORKERS) return;
     if (record.case === "removeGroup") this.#members.clear();
     if (record.case === "removeGroupMember") this.#members.delete(record.value.memberId);
-    if (record.case === "groupMember") this.#changed(record.value);
+    if (record.case === "groupMember") this.#updateMember(record.value);
     if (record.case === "groupOffsets")
       for (const [at, partition] of record.value.partitions.entries())
-        this.#committed({ topicId: record.value.topicId, partition, offset: record.value.offsets[at] ?? 0 });
+        this.#checkCommit({ topicId: record.value.topicId, partition, offset: record.value.offsets[at] ?? 0 });
   }
 
   /** Called when a member gets records.
@@ -54,7 +54,7 @@ export class GroupOwnership {
     this.#next.set(log, Math.max(next, untilOffset));
   }
 
-  #changed({ memberId, clientId, consumer }: pb.GroupMemberRecord): void {
+  #updateMember({ memberId, clientId, consumer }: pb.GroupMemberRecord): void {
     const held = new Set<string>();
     for (const { topicId, partitions } of [...(consumer?.assigned ?? []), ...(consumer?.revoking ?? [])])
       for (const partition of partitions) held.add(`${uuidFromBytes(topicId)}-${partition}`);
@@ -65,7 +65,7 @@ export class GroupOwnership {
     this.#members.set(memberId, { clientId, held });
   }
 
-  #committed({ topicId, partition, offset }: Pick<pb.OffsetRecord, "topicId" | "partition" | "offset">): void {
+  #checkCommit({ topicId, partition, offset }: Pick<pb.OffsetRecord, "topicId" | "partition" | "offset">): void {
     const log = `${uuidFromBytes(topicId)}-${partition}`;
     if (offset > this.next(log))
       throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got offset ${this.next(log)}`);

@@ -7,7 +7,7 @@ export class RefusedError extends Error {
   override readonly name = "RefusedError";
 }
 
-/** The HTTP path for queries between the processes of a program. The number is the version of this protocol. */
+/** The HTTP path for queries between the processes of a streams program. The number is the version of this protocol. */
 export const PROCESS_PATH = "/processes/1";
 
 /** A table query as one process sends it to another. The key is encoded, and written as Latin-1 text. */
@@ -17,7 +17,9 @@ export interface ProcessQuery {
   /** Describes what the table contains, so that the receiver can detect another version of the program. */
   readonly meaning: string;
   readonly partitions: readonly number[];
+  /** Null asks for all keys. */
   readonly key: string | null;
+  /** For a windowed table, selects the windows that begin between `fromMs` and `toMs`. */
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -50,6 +52,7 @@ export function decodeKey({ key }: ProcessQuery): Uint8Array | null {
 /** One line of a response: an entry, or the error that ended the response. */
 type Line = readonly [key: string, value: string] | { readonly error: string };
 
+/** Encodes an entry as one line of a response. `keys` and `values` are the table's codecs. */
 export function encodeEntry({ parts: { keys, values } }: AnyTable, [key, value]: Entry): string {
   const line: Line = [textOf(keys.encode(key)), textOf(values.encode(value))];
   return `${JSON.stringify(line)}\n`;

@@ -30,18 +30,19 @@ export interface StageProgress {
   readonly untilMs: number;
 }
 
-/** Computes the progress of a stage: that of its slowest task, or, if all are done, the time that its input has reached. */
+/** Computes the progress of a stage: that of its slowest task, or, if all are done, the time that its input has reached.
+ * @param writers knows the stage that writes each of the {@link NoteContext.heldTopics}, and the names of each stage's tasks */
 export function progressOfStage(stage: Stage, writers: Pick<Writers, "writerOf" | "tasksOf">, known: KnownTasks): StageProgress {
   const { notes, stopped, ends } = known;
-  const sources = [...stage.reads.keys()].flatMap((topic) => {
+  const upstreamStages = [...stage.reads.keys()].flatMap((topic) => {
     const writer = writers.writerOf(topic);
     return writer === undefined ? [] : [progressOfStage(writer, writers, known)];
   });
   // When the upstream stage is done, this task may still have to emit the results of windows that close as a consequence.
-  const isDone = ({ ends: read, timeMs }: TaskNote): boolean =>
-    read !== null &&
-    Object.entries(read).every(([partition, end]) => ends.get(partition) === end) &&
-    sources.every((source) => source.isDone && timeMs >= source.untilMs);
+  const isDone = ({ ends: readEnds, timeMs }: TaskNote): boolean =>
+    readEnds !== null &&
+    Object.entries(readEnds).every(([partition, end]) => ends.get(partition) === end) &&
+    upstreamStages.every((upstream) => upstream.isDone && timeMs >= upstream.untilMs);
   const working = writers.tasksOf(stage).filter((task) => !stopped.has(task));
   const untilMs = working.flatMap((task) => {
     const note = notes.get(task);
@@ -53,7 +54,7 @@ export function progressOfStage(stage: Stage, writers: Pick<Writers, "writerOf" 
 }
 
 export interface NoteContext {
-  /** The internal topics whose readers wait for the tasks that write them. The names are without the program's id. */
+  /** The internal topics whose readers wait for the tasks that write them. The names lack the id of the streams program, which is part of the full names. */
   readonly heldTopics: ReadonlySet<string>;
   /** Whether the program has the option `idleAfter`, with which stream time advances without records. */
   readonly isIdleTimeOn: boolean;
@@ -63,19 +64,20 @@ export interface NoteContext {
 
 /** Creates the note of a task for the other processes, between two transactions. */
 export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTimeOn, previousNoteMs }: NoteContext): TaskNote {
-  const isDone = ({ input }: TaskInput): boolean => input.isEmpty && input.position >= input.end;
+  // `reachedMs` pairs each input of the task with the latest timestamp among its processed records and its next record.
+  const isReadToEnd = ({ input }: TaskInput): boolean => input.isEmpty && input.position >= input.end;
   // If stream time has advanced since the last transaction, windows may have closed whose results are not written yet, so the previous time is repeated.
   if (task.hasTimeAdvanced) return { timeMs: previousNoteMs, ends: null };
   // A task that has read all its input may still write results, if its own stream time is held back for upstream tasks.
-  const isCaughtUp = reachedMs.every(([from]) => isDone(from)) && !task.waitsForOthers;
+  const isCaughtUp = reachedMs.every(([source]) => isReadToEnd(source)) && !task.waitsForOthers;
   // The earliest time of a result that the task has yet to emit, such as that of an open window; Infinity if there is none.
   const { pendingMs } = task;
   // With `idleAfter`, pending results will be written without further records.
   const hasMore = isIdleTimeOn && pendingMs > 0 && pendingMs < Infinity;
-  // The time up to which each input is complete. Internal topics that are not held, and other inputs that are read to their end, set no limit.
-  const limits = reachedMs.map(([from, ms]) => {
-    if (heldTopics.has(from.name)) return task.completeMs(from.name);
-    return from.isInternal || isDone(from) ? Infinity : ms;
+  // The time up to which each input is complete. Internal topics outside `heldTopics`, and other inputs that are read to their end, set no limit.
+  const limits = reachedMs.map(([source, ms]) => {
+    if (heldTopics.has(source.name)) return task.completeMs(source.name);
+    return source.isInternal || isReadToEnd(source) ? Infinity : ms;
   });
   let timeMs = Math.min(...limits);
   // If no input sets a limit, the task has reached the time of its latest record.

@@ -24,7 +24,7 @@ export function describeConfigs(parts: BrokerParts, context: RequestContext, cal
   };
 }
 
-/** Maps Kafka's config sources to those of client.proto, which does not distinguish the cluster's settings from a node's. */
+/** Maps Kafka's config sources to those of client.proto, which has one source for both the cluster-wide dynamic settings and a node's static ones. */
 const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
   [configSource.topic, pb.ConfigSource.SOURCE_TOPIC],
   [configSource.broker, pb.ConfigSource.SOURCE_BROKER],
@@ -38,6 +38,7 @@ const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
 function deadLetterTopicRefusal(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
   for (const { name, value = "" } of changes) {
     if (name !== "errors.deadletterqueue.topic.name" || value === "") continue;
+    // `needs` lists the permissions that each operation requires.
     const refusal = refusalOf(parts, context, needs.produce, "topic", value);
     if (refusal !== null) return refusal;
   }
@@ -45,7 +46,7 @@ function deadLetterTopicRefusal(parts: BrokerParts, context: RequestContext, cha
 }
 
 /** Forwards to the controllers the changes of those resources that the client may alter. Each other resource gets an authorization error.
- * @throws ProtocolError as {@link requireCodec} */
+ * @throws ProtocolError INVALID_CONFIG if a change sets a compression.type whose codec is not installed on this node */
 export async function alterConfigs(
   parts: BrokerParts,
   context: RequestContext,

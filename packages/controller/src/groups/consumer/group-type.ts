@@ -8,6 +8,7 @@ import { commonProtocols, prepareRebalance } from "../rebalance.ts";
 
 // Converts groups between the classic protocol and the consumer protocol (KIP-848). When a consumer-protocol member joins, the classic members stay, and the
 // controllers assign their partitions too. When the last consumer-protocol member has left, the group leader assigns the partitions again.
+// `draft` is the log entry that the controller is building; a record written to it changes `draft.state` at once. `group.record` is the group's metadata.
 
 const { EMPTY, STABLE } = pb.GroupRecord_Phase;
 const { CLASSIC, CONSUMER } = pb.GroupType;

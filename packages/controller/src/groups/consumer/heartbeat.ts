@@ -19,14 +19,17 @@ export function consumerHeartbeat(context: Context, call: pb.ConsumerHeartbeatCa
   checkHeartbeat(context, call);
   // A consumer leaves with a negative epoch, and joins with epoch 0.
   if (call.memberEpoch < 0) return leave(context, call);
+  // `draft` is the log entry that the controller is building. A record written to it changes `draft.state` at once.
   const { draft } = context;
   const recordCountBefore = draft.records.length;
   const existing = call.memberEpoch === 0 ? join(context, call) : requireKnownMember(context, call);
   updateSubscription(context, call, existing);
+  // `held` lists the partitions that the consumer owns; it is absent if they have not changed.
   const after = reconcileMember(context, call.group, call.memberId, call.held ? PartitionSet.of(call.held.topics) : null);
   context.memberWatch.restartSessionTimeout(after);
   // A full heartbeat, with all fields set, gets the assignment even if it has not changed (KIP-848).
   const isFullHeartbeat = call.subscription !== undefined && call.held !== undefined && call.rebalanceTimeoutMs > 0;
+  // A member's `generation` is its member epoch.
   const hasChanged = call.memberEpoch !== after.generation || draft.records.length > recordCountBefore;
   if (!hasChanged && call.waitMs > 0 && context.mayWait) throw new RetryLaterError(assignmentKey(after));
   return {
@@ -42,7 +45,8 @@ export function assignmentKey({ group, memberId }: Pick<pb.GroupMemberRecord, "g
   return `assignment ${group.length} ${group} ${memberId}`;
 }
 
-/** Moves the member one step towards its target assignment. Records the end of the rebalance in the group's history once all members have reached theirs. */
+/** Moves the member one step towards its target assignment. Records the end of the rebalance in the group's history once all members have reached theirs.
+ * @param held the partitions that the member reports to own; null if it does not report them */
 export function reconcileMember({ draft }: Context, groupId: string, memberId: string, held: PartitionSet | null): pb.GroupMemberRecord {
   const group = draft.state.groups.get(groupId);
   const before = group?.members.get(memberId);
@@ -84,6 +88,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
   // A static member of the classic protocol does not leave the group when it stops, so a consumer-protocol member may always take over its instance id.
   // Only classic members have `protocols`. `away` is set when a static member has left temporarily.
+  // With `takesOver` a consumer asks to replace a process whose session has not ended yet.
   const isInstanceIdInUse = former?.protocols.length === 0 && former.consumer?.away !== true && !call.takesOver;
   if (former && former.memberId !== call.memberId && isInstanceIdInUse)
     throw new ProtocolError(
@@ -129,6 +134,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
 
 /** The user whose ACLs limit which topics the subscription's pattern matches. Topics that are subscribed by name were already authorized by the broker. */
 function readerOf({ draft, requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
+  // LEVEL_OF_ACCESS is the metadata version that introduced ACLs.
   const isLimited = metadataVersionOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
   return isLimited ? requester?.reader : undefined;
 }
@@ -137,11 +143,12 @@ function sameReader(one: pb.Reader | undefined, other: pb.Reader | undefined): b
   return one?.principal === other?.principal && one?.host === other?.host && one?.seesWithoutRule === other?.seesWithoutRule;
 }
 
-/** Reduces the tasks of a stream program's member to their topics, dropping the information about its copies of state. */
+/** Reduces the tasks that a member of a streams program reports to their topics, dropping what it says about its standby copies of state stores. */
 function withoutCopies(tasks: pb.Tasks | undefined): pb.Tasks {
   return { stages: (tasks?.stages ?? []).map(({ topics }) => ({ topics, prepared: [] })), keepsCopies: false };
 }
 
+/** The tasks that a member of a streams program reports in its heartbeat. They are ignored before the metadata version that introduced them. */
 function tasksOf({ state }: Context["draft"], { tasks }: pb.ConsumerHeartbeatCall): pb.Tasks | undefined {
   return metadataVersionOf(state) < LEVEL_OF_TASKS ? undefined : tasks;
 }

@@ -22,6 +22,7 @@ export class SimulatedDisk {
   readonly #synced: Content = { firstIndex: 1, entries: [] };
   /** The content including writes that are not synced yet. Reads return this. */
   readonly #written: Content = { firstIndex: 1, entries: [] };
+  /** The writes that are not synced yet, oldest first. Each may save a vote, truncate the log, and append entries. */
   #writes: Persist[] = [];
 
   get firstIndex(): number {
@@ -44,10 +45,10 @@ export class SimulatedDisk {
     return this.#written.entries[index - this.#written.firstIndex];
   }
 
-  read(from: number, until: number, count: number): Entry[] {
+  read(from: number, until: number, maxCount: number): Entry[] {
     const { firstIndex, entries } = this.#written;
     if (from < firstIndex) return [];
-    return entries.slice(from - firstIndex, Math.min(until - firstIndex, from - firstIndex + count));
+    return entries.slice(from - firstIndex, Math.min(until - firstIndex, from - firstIndex + maxCount));
   }
 
   write(persist: Persist): void {
@@ -94,6 +95,7 @@ export class SimulatedDisk {
     return copy;
   }
 
+  /** Removes the entries before `index`. */
   trim(index: number): void {
     for (const content of [this.#synced, this.#written]) {
       if (index <= content.firstIndex) continue;
@@ -112,13 +114,15 @@ export class SimulatedDisk {
   restored(): Restored {
     const { term, votedFor, lastIndex, checkpoint } = this;
     const { firstIndex, entries } = this.#synced;
+    // Where each term begins.
     const terms = entries
       .filter((entry, i) => entry.term !== entries[i - 1]?.term)
       .map((entry) => ({ index: entry.index, term: entry.term }));
+    // The position just before the first entry; null if its term is unknown.
     const base = checkpoint.last.index === firstIndex - 1 ? checkpoint.last : null;
     const voterSets = checkpoint.voters === null ? [] : [checkpoint.voters];
-    const known = checkpoint.voters?.index ?? 0;
-    for (const { index, voters } of entries) if (voters !== null && index > known) voterSets.push({ index, voters });
+    const checkpointVotersIndex = checkpoint.voters?.index ?? 0;
+    for (const { index, voters } of entries) if (voters !== null && index > checkpointVotersIndex) voterSets.push({ index, voters });
     return { term, votedFor, base, firstIndex, lastIndex, voterSets, terms, commitIndex: checkpoint.last.index };
   }
 

@@ -20,14 +20,16 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.AlterPartitionReassignmentsRequest>,
 ): Promise<kafka.AlterPartitionReassignmentsResponse> {
   const { operations, parts } = broker;
-  const count = checkItemCount("AlterPartitionReassignments", body.topics, (topic) => topic.partitions);
+  const partitionCount = checkItemCount("AlterPartitionReassignments", body.topics, (topic) => topic.partitions);
   const responseErrors = new ResponseErrors(broker, kafka.apis.alterPartitionReassignments, version);
+  // The authorization error, if the client lacks the permission on the cluster that `needs` lists for this operation.
   const refusal = clusterRefusalOf(parts, context, needs.reassignPartitions);
   if (refusal !== null) return { ...responseErrors.fromError(refusal), responses: [] };
   const results = new PartitionResults(broker, responseErrors);
-  const partitions = withCheapErrors(count, () => validReassignments(body, results));
+  const partitions = withCheapErrors(partitionCount, () => validReassignments(body, results));
   try {
     const timedContext = withTimeout(parts, context, body.timeoutMs);
+    // A `rate` of 0 means that copying to the new replicas is not throttled by this call.
     if (partitions.length > 0) results.add((await operations.call("reassignPartitions", timedContext, { partitions, rate: 0 })).partitions);
   } catch (error) {
     return { ...responseErrors.fromCaught(error), responses: [] };
