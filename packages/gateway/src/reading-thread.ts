@@ -10,7 +10,8 @@ const MAX_FRAME_BYTES = 68 << 20;
 
 const file = new ThreadFile(import.meta.url, "reading-worker");
 
-/** A read request, with the network and the output of the user who sent it. */
+/** A read request, with the network and the output of the user who sent it. From ReadingTask come `reading` (the partitions, offsets and filter) and
+ * `isEvents` (whether the response consists of server-sent events). */
 interface Task extends ReadingTask {
   /** Connects to the brokers with the identity of the requesting user. */
   readonly network: Network;
@@ -46,7 +47,8 @@ export class ReadingThread {
     let removeAbortListener = (): void => {};
     try {
       await new Promise<void>((resolve, reject) => {
-        // The worker opens one session for the response's text and one for its CPU time. Every other session is meant for a broker, and is relayed.
+        // The worker opens one session for the response's text (OUTPUT) and one to report its CPU time (WORK). Every other session is relayed to a broker.
+        // The callback returns the attributes (headers) with which the session is accepted.
         acceptAtPort(port1, (session) => {
           if (session.service === OUTPUT) void copy(session, output).then(resolve, reject);
           else if (session.service === WORK) void chargeWork(session, output).catch(reject);

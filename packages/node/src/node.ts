@@ -42,7 +42,9 @@ export class Node implements AsyncDisposable {
   /** Resolves when the node has failed. It then stops by itself, which a broken disk may delay. Never rejects, and stays pending if the node does not fail. */
   readonly failed: Promise<Error>;
   readonly clusterId: string;
+  /** The node's components: listeners, controller and broker. */
   readonly #parts: Parts;
+  /** Releases the data directory, and closes the network unless the caller has supplied the host. */
   readonly #release: () => Promise<void>;
   readonly #logger: Logger;
   readonly #shutdownTimeoutMs: number;
@@ -89,10 +91,12 @@ export class Node implements AsyncDisposable {
     const processId = uuidFromBytes(host.random.uuid());
     let parts: Parts;
     try {
-      checkPrincipalRules(loaded, directory.clusterId === null, logger);
+      const isNewNode = directory.clusterId === null;
+      checkPrincipalRules(loaded, isNewNode, logger);
       parts = await Parts.start({ host, loaded, logger, fatal, directory, processId }, options.inspector ?? {});
     } catch (error) {
       await release();
+      // `explain` adds a remedy to the error if the disk is full or not writable.
       throw directory.explain(error);
     } finally {
       options.signal?.removeEventListener("abort", onAbort);

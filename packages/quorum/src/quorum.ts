@@ -23,12 +23,18 @@ const MAX_LOG_BYTES = 64 << 20;
 export class Quorum {
   readonly #options: QuorumOptions;
   readonly #storage: Storage;
+  /** Feeds inputs to Raft, one per step, and carries out the effects: writes, messages and calls of the listener. */
   readonly #engine: Engine;
+  /** The connections to and from the other controllers. */
   readonly #streams: Streams;
   readonly #snapshots: Snapshots;
+  /** Writes log lines about elections for the operator. */
   readonly #electionLog: ElectionLog;
+  /** Hands over the leadership. */
   readonly #transfers: Transfers;
+  /** Decides which controllers to connect to, and bootstraps a new cluster. */
   readonly #discovery: Discovery;
+  /** How often a voter was suspended: it no longer counts, because it lacks entries that it had acknowledged. */
   #suspensions = 0;
   #leader: number | null = null;
   #closed = false;
@@ -56,6 +62,7 @@ export class Quorum {
     this.#streams = new Streams(options, raft, addressesInLog, {
       receive: (from, message) => this.#receive(from, message),
       changed: () => this.#discovery.update(),
+      // `broken`: the connection to a peer broke. `lost`: the first attempt to reconnect has failed too.
       broken: (peer) => {
         this.#snapshots.broken(peer);
         this.#engine.step({ kind: "broken", peer });
@@ -211,6 +218,7 @@ export class Quorum {
     return this.#streams.accept(session);
   }
 
+  /** The current values of the Raft metrics. */
   samples(): Metric[] {
     const { log, proposals, writer } = this.#engine;
     return raftMetrics({
@@ -238,6 +246,7 @@ export class Quorum {
     await this.#storage.votes.close();
   }
 
+  /** Called after each step of Raft. `effects.lost` is set when this node has lost the leadership. */
   #stepped(input: Input, effects: Effects): void {
     const { raft } = this.#engine;
     this.#electionLog.update(raft);
@@ -265,9 +274,10 @@ export class Quorum {
     const voter = { nodeId: from.nodeId, directoryId: from.directoryId };
     const { raft } = this.#engine;
     const { case: kind } = message.message;
-    if (kind === "snapshotChunk" || kind === "snapshotReply")
-      this.#snapshots.receive(voter, message.message, message.term === raft.term && raft.leader === from.nodeId);
-    else this.#engine.step({ kind: "message", from: voter, message: decodeMessage(message) });
+    if (kind === "snapshotChunk" || kind === "snapshotReply") {
+      const isFromCurrentLeader = message.term === raft.term && raft.leader === from.nodeId;
+      this.#snapshots.receive(voter, message.message, isFromCurrentLeader);
+    } else this.#engine.step({ kind: "message", from: voter, message: decodeMessage(message) });
   }
 
   #voterStatus(): VoterStatus {

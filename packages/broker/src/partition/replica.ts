@@ -10,11 +10,13 @@ export class Replica {
   readonly index: number;
   readonly log: Log;
   readonly producers: ProducerStateManager;
+  /** The services and settings that all partitions of the broker share. */
   readonly environment: PartitionEnvironment;
   /** The fetches that wait for records. */
   readonly readers = new Set<Reader>();
   topicName: string;
   settings: TopicSettings;
+  /** The topic's counters of records and bytes, for metrics. */
   traffic: TopicTraffic;
   #highWatermark: number;
 
@@ -56,7 +58,8 @@ export class Replica {
     this.#highWatermark = Math.max(startOffset, Math.min(this.#highWatermark, endOffset));
   }
 
-  /** The offset up to which this replica has stored its log as durably as the flush policy requires. */
+  /** The offset up to which this replica has stored its log as durably as the flush policy requires: synced (`durableOffset`), or only written to the
+   * file (`writtenOffset`). Written suffices only if the policy does not sync before each commit, and the log is marked for `relaxedDurability`. */
   get heldOffset(): number {
     const { durableOffset, writtenOffset, relaxedDurability: relaxed } = this.log;
     return this.settings.flushPolicy.kind === "commit" || !relaxed ? durableOffset : writtenOffset;

@@ -1,7 +1,7 @@
 import type { AccessQuestion, Admin } from "@ottla/client";
 import type { CommandContext } from "../invocation.ts";
 
-/** The resources that the user wants to see. An empty `resource` stands for any of its type. */
+/** The resources that the user wants to see. An empty `resource` asks for at least one resource of the type, and `*` for all of them. */
 type WantedResource = Pick<AccessQuestion, "resourceType" | "resource"> & Partial<Pick<AccessQuestion, "operation">>;
 
 /** Checks whether the user lacks the right (ACL permission) to see some resources. Responses silently leave such resources out.

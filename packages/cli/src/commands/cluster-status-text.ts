@@ -74,6 +74,7 @@ function certificateNotices({ endingCertificates }: Summary): string[] {
   });
 }
 
+/** `directories` has the disk usage of each broker. `silent` lists the brokers that are registered as live but did not answer. */
 function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "cluster" | "topics" | "directories" | "silent">): string {
   const partitions = topics.flatMap((topic) => topic.partitions);
   return table(
@@ -110,18 +111,18 @@ function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "
 
 function troubledPartitionTable({ topics, directories }: ClusterView): string {
   const rows = topics
-    .flatMap(({ name, partitions }) => partitions.map((one) => ({ name, one, trouble: troubleOf(one) })))
-    .filter(({ one, trouble }) => trouble !== null || one.adding.length + one.removing.length > 0)
+    .flatMap(({ name, partitions }) => partitions.map((state) => ({ name, state, trouble: troubleOf(state) })))
+    .filter(({ state, trouble }) => trouble !== null || state.adding.length + state.removing.length > 0)
     .toSorted((a, b) => rank(a.trouble) - rank(b.trouble));
   if (rows.length === 0) return "";
   const cells = rows
     .slice(0, LISTED_MAX)
-    .map(({ name, one, trouble }) => [
-      `${name}-${one.partition}`,
-      one.leader < 0 ? "none" : one.leader,
-      one.replicas.join(","),
-      one.inSyncReplicas.join(","),
-      [trouble ?? "", describeReassignment(one), ...replicationObstacles(directories, name, one.partition)]
+    .map(({ name, state, trouble }) => [
+      `${name}-${state.partition}`,
+      state.leader < 0 ? "none" : state.leader,
+      state.replicas.join(","),
+      state.inSyncReplicas.join(","),
+      [trouble ?? "", describeReassignment(state), ...replicationObstacles(directories, name, state.partition)]
         .filter((text) => text !== "")
         .join("; "),
     ]);
@@ -134,7 +135,7 @@ function rank(trouble: string | null): number {
   return trouble === null ? troubleOrder.length : troubleOrder.indexOf(trouble);
 }
 
-/** Says which brokers cannot bring their replica of a partition up to date, and why. */
+/** Says which brokers cannot bring their replica of a partition up to date, and why. `hindered` is the reason as text, or empty. */
 function replicationObstacles(directories: ClusterView["directories"], topic: string, partition: number): string[] {
   return directories.flatMap(({ nodeId, partitions }) =>
     partitions

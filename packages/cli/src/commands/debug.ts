@@ -27,7 +27,7 @@ function wireCommand({ terminal, signal, runsUntilStopped }: CommandContext): Co
       "\n  ottla debug wire --to localhost:9092 --follow\n  kcat -b localhost:19092 -L\n\nOne line per message: time, connection, direction, API, version, correlation id, client id, size; for a response also its latency. Nothing is changed on\nthe way, except addresses with --follow. Without it clients connect to the addresses that brokers advertise and bypass the proxy. Ctrl-C ends it.",
     )
     .action(async ({ listen, to, full, follow }: Options) => {
-      runsUntilStopped();
+      runsUntilStopped(); // makes Ctrl-C exit with code 0
       const targets = to.split(",").map((text) => addressOf("--to", text.trim(), 1));
       const listenAt = addressOf("--listen", listen, 0);
       const { WireProxy } = await import("../wire/proxy.ts");

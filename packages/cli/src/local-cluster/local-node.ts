@@ -6,6 +6,7 @@ import type { NodePlan } from "./plan.ts";
 
 export type NodeState =
   | { readonly kind: "starting"; readonly pid: number }
+  // `startMs` is how long the node took to start.
   | { readonly kind: "ready"; readonly pid: number; readonly startMs: number }
   | { readonly kind: "stopping"; readonly pid: number }
   // `how` is a text such as "by SIGKILL" or "with exit code 0". `unasked` is true if the node exited although no command had stopped or killed it.
@@ -17,6 +18,7 @@ const keptLogLines = 5;
 
 /** One node process of `ottla cluster start`. It is never restarted automatically, so that the user can find out why it died. */
 export class LocalNode {
+  /** The node's id, command-line settings and log file. */
   readonly plan: NodePlan;
   readonly #log: LogFile;
   readonly #onChange: (node: LocalNode) => void;

@@ -30,8 +30,8 @@ export async function locate(
   }
   // If no record is at or after the timestamp, the partition continues at its end. The end is listed first, so that no record is missed that is written
   // meanwhile.
-  const timed = lookups.filter(({ timestamp }) => timestamp >= 0).map(({ partition }) => ({ partition, timestamp: LATEST }));
-  for (const [partition, end] of await offsetsAt(cluster, timed, isolation, signal)) offsets.set(partition, end);
+  const endLookups = lookups.filter(({ timestamp }) => timestamp >= 0).map(({ partition }) => ({ partition, timestamp: LATEST }));
+  for (const [partition, end] of await offsetsAt(cluster, endLookups, isolation, signal)) offsets.set(partition, end);
   for (const [partition, offset] of await offsetsAt(cluster, lookups, isolation, signal)) if (offset >= 0) offsets.set(partition, offset);
   return offsets;
 }

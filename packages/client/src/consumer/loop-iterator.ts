@@ -1,6 +1,7 @@
 import type { DeliveryTracker } from "./delivery-tracker.ts";
 
 export interface LoopIteratorOptions {
+  /** Hands out the fetched records, and tracks which of them the program has processed. */
   readonly delivery: DeliveryTracker;
   /** Takes the next record or batch from `delivery`; undefined if none is available yet. */
   readonly take: () => unknown;
@@ -44,7 +45,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
   /** A field rather than a method, so that `next` does not allocate a closure per call. */
   readonly #next = (): IteratorResult<T> | Promise<IteratorResult<T>> => {
     const { delivery, take, closing, finishClose } = this.#options;
-    delivery.finish();
+    delivery.finish(); // marks the previous record or batch as processed
     if (!this.#isOpen) return this.#end();
     if (closing.aborted) return finishClose().then(() => this.#end());
     try {

@@ -19,11 +19,13 @@ export class PreferredReadReplica {
     return nowMs < this.#fromLeaderUntilMs;
   }
 
+  /** Called when the leader names a replica. The consumer fetches from it for MAX_AGE_MS at most. */
   use(node: number, nowMs: number): void {
     this.#node = node;
     this.#untilMs = nowMs + MAX_AGE_MS;
   }
 
+  /** Returns to the leader if the replica has been used for MAX_AGE_MS. */
   expire(nowMs: number): void {
     if (nowMs >= this.#untilMs) this.#node = null;
   }

@@ -8,7 +8,7 @@ import { sealValue } from "./value.ts";
 
 /** The number of keys after which encoding pauses, so that other work can run. */
 const KEYS_PER_TURN = 1000;
-/** Size of one batch while a new checkpoint is written. The checkpoint becomes valid with the last batch. */
+/** The number of keys in one batch while a new checkpoint is written. The checkpoint becomes valid with the last batch. */
 const KEYS_PER_BATCH = 5000;
 
 const encoder = new TextEncoder();
@@ -120,6 +120,7 @@ export class CheckpointDirectory {
     return this.#store;
   }
 
+  /** Encodes facts as writes to the store. `wrapValue` adds the key and a checksum to each value, so that loading detects damage. */
   async #operations(facts: Committed["facts"]): Promise<StoreOperation[]> {
     const operations: StoreOperation[] = [];
     for (const [key, fact] of facts) {

@@ -8,11 +8,12 @@ const { NO_TRANSACTION, ONGOING, COMMITTING, COMMITTED, ABORTED } = pb.Transacti
 export function findOutcomes({ draft }: Context, { topicId, partition, transactions }: pb.FindOutcomesCommand): pb.FindOutcomesReply {
   const includesPartition = (partitions: readonly pb.TopicPartitions[]): boolean =>
     PartitionSet.of(partitions).has(uuidFromBytes(topicId), partition);
+  // `draft.state` is the controller's current state. `markers` has, by producer id, the partitions that have yet to confirm a commit or abort marker.
   const { transactions: known, markers } = draft.state;
   const outcomeOf = (open: pb.OpenTransaction): pb.TransactionState => {
     const record = known.ofProducer(open.producerId);
     const isOngoing = record?.state === ONGOING && record.producerEpoch === open.producerEpoch;
-    // The partitions in which the producer's latest transaction is expected to be open: it is ongoing, or their markers are still pending.
+    // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing transaction.
     const openIn = markers.get(open.producerId)?.partitions ?? (isOngoing ? record.partitions : []);
     if (includesPartition(openIn) && !(record && isEarlier(record, open))) return ONGOING;
     return record && isCommitted(record, open) ? COMMITTED : ABORTED;

@@ -9,6 +9,7 @@ import { identityOf, isFormerIdentity, newProducerId, nextIdentity } from "./ide
  * is aborted first.
  * @throws RetryLaterError to have the command retried later; ProtocolError INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, POLICY_VIOLATION */
 export function initProducer(context: Context, { transactionalId, timeoutMs, former }: pb.InitProducerCommand): pb.InitProducerReply {
+  // `draft` is the metadata log entry being built. Records written to it are applied to `draft.state` at once.
   const { draft, config, requester } = context;
   const { transactions } = draft.state;
   checkTransactionalId(draft.state, transactionalId);
@@ -33,6 +34,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
   // `ending: true` tells the broker to send the command again, which then waits until the abort is complete.
   if (existing?.state === pb.TransactionState.ONGOING)
     return { ending: true, ...identityOf(endTransactionOf(draft, existing, { commit: false, raiseEpoch: true })) };
+  // A transaction is ending while it is decided, but not all partitions have confirmed its marker.
   if (existing && isEnding(existing)) awaitEnd(context, existing);
   const next = existing ? nextIdentity(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
   const record: pb.TransactionRecord = {
@@ -40,7 +42,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
     ...next,
     timeoutMs,
     state: pb.TransactionState.NO_TRANSACTION,
-    number: 0,
+    number: 0, // counts the producer's transactions in this epoch
     startedMs: 0,
     changedMs: draft.decidedAtMs,
     partitions: [],
@@ -50,7 +52,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
     // Remembered so that a producer that retries this request after a lost response is not fenced by its own first attempt.
     formerProducerId: former?.producerId ?? 0,
     formerProducerEpoch: former?.producerEpoch ?? -1,
-    formerState: pb.TransactionState.NO_TRANSACTION,
+    formerState: pb.TransactionState.NO_TRANSACTION, // the outcome of the transaction before the latest one
   };
   draft.write({ case: "transaction", value: record });
   return { ending: false, ...next };

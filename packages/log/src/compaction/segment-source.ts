@@ -21,9 +21,10 @@ export interface SourceBatch {
  * up one of the handles that readers share. */
 export class SegmentSource {
   readonly #file: DiskFile;
-  /** The read buffer. */
+  /** The read buffer. `peek` returns bytes only if they are buffered; `at` reads them from the file if necessary. */
   readonly #window: Window;
   readonly #sizeBytes: number;
+  /** The log's leader epochs, each with its first offset. */
   readonly #epochs: EpochCache;
   /** The damaged ranges whose loss an operator has accepted. */
   readonly #acceptedLosses: readonly DamageRange[];
@@ -59,6 +60,7 @@ export class SegmentSource {
     return this.#offset;
   }
 
+  /** The byte position of the next batch in the file. */
   get position(): number {
     return this.#position;
   }
@@ -114,6 +116,7 @@ export class SegmentSource {
   }
 
   #verified(bytes: Uint8Array): SourceBatch {
+    // The epoch cache covers the whole segment, so the batch must have exactly the cached epoch, and is not compared with the previous batch (-1).
     const header = verifyBatch(bytes, { offset: this.#offset, epochs: this.#epochs, epochsKnownUntil: Infinity, lastEpoch: -1 });
     if (typeof header === "string") throw this.#unreadable(header);
     this.#offset = header.lastOffset + 1;

@@ -6,7 +6,8 @@ import * as pb from "./generated/client.ts";
 /** The calls of `ottla.v1.Client/Call` by their names, such as createTopics. */
 export type CallName = NonNullable<pb.CallRequest["call"]["case"]>;
 
-/** The message type of each call, by the call's name. In `clientFields` a type ends in `[]` for a list, and in `?` for a field that may be absent. */
+/** The message type of each call, by the call's name. `clientFields` is generated from client.proto, and gives the type of each field of each message.
+ * There a type ends in `[]` for a list, and in `?` for a field that may be absent. */
 const calls = Object.fromEntries(
   Object.entries(clientFields["CallRequest"] ?? {}).flatMap(([name, type]) => (type.endsWith("Call?") ? [[name, type.slice(0, -1)]] : [])),
 );

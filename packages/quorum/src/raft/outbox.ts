@@ -1,7 +1,8 @@
 import { assert } from "./assert.ts";
 import type { Effects, Entry, Envelope, Load, Message, ReadAnswer, Suspension, Voter } from "./types.ts";
 
-/** Collects the effects of one step, and remembers which writes of earlier steps are not on disk yet. */
+/** Collects the effects of one step of Raft: what the caller must write, send and report after one input. It also remembers which writes of earlier steps
+ * are not on disk yet. */
 export class Outbox {
   #nextPersistId = 1;
   /** The writes of earlier steps that are not on disk yet, sorted by id. `lastIndex` is the last entry of the write, 0 without one. */
@@ -24,7 +25,7 @@ export class Outbox {
     return this.#vote !== null || this.#writing.some((write) => write.vote);
   }
 
-  // The methods from here to `lost` each record one effect of the current step; `Effects` describes them.
+  // The methods from here to `lost` each record one effect of the current step.
 
   vote(term: number, votedFor: Voter | null): void {
     this.#vote = { term, votedFor };
@@ -49,26 +50,32 @@ export class Outbox {
     this.#messagesAfterPersist.push({ to, message });
   }
 
+  /** Asks the caller to read entries from disk that a follower needs and that are no longer in memory. */
   load(load: Load): void {
     this.#loads.push(load);
   }
 
+  /** Asks the caller to send a snapshot to a follower. */
   snapshot(peer: Voter): void {
     this.#snapshots.push(peer);
   }
 
+  /** Reports that a leadership transfer has failed, so that this node accepts proposals again. */
   transferUndone(): void {
     this.#transferUndone = true;
   }
 
+  /** Reports a voter that no longer counts, because it lacks entries that it had acknowledged. */
   suspended(suspension: Suspension): void {
     this.#suspended = suspension;
   }
 
+  /** Answers a request for a read index. */
   answer(read: ReadAnswer): void {
     this.#reads.push(read);
   }
 
+  /** Reports that this node has lost the leadership that it had in `term`. */
   lost(term: number): void {
     this.#lost = term;
   }
@@ -84,7 +91,9 @@ export class Outbox {
     return lastIndex;
   }
 
-  /** Returns the effects and starts the next step with none. */
+  /** Returns the effects and starts the next step with none.
+   * @param committed the range of newly committed entries, or null
+   * @param leading the term in which this node has just become ready to lead, or null */
   take(committed: Effects["committed"], leading: Effects["leading"]): Effects {
     // If all writes are on disk already, the messages that would wait for them are sent at once.
     const hasPendingWrites = this.#unsaved || this.#writing.length > 0;

@@ -8,6 +8,7 @@ type TableClass = typeof Table;
 /** The values of a table, grouped by another key. When a value changes, the former one is subtracted from its group and the new one is added, so that each key counts once. A group
  * without values has no result. Made by `groupBy` of a table. */
 export class GroupedTable<V, K> {
+  /** The input: its name, its codecs, and a way to repartition it by the new key. */
   readonly #parts: GroupParts<V, K>;
   readonly #Table: TableClass;
 
@@ -45,7 +46,8 @@ export class GroupedTable<V, K> {
     return this.#result("aggregate", options, { add: (all, value) => add(all ?? begin(), value), subtract });
   }
 
-  #result<A>(kind: string, options: ResultOptions<A>, membership: AddAndSubtract<A, V>): Table<A, K> {
-    return new this.#Table(groupTable(resultOf(kind, this.#parts, options, membership)));
+  /** Adds an aggregation step to the program, and returns the table of its results. `resultOf` builds the step's definition from the options. */
+  #result<A>(kind: string, options: ResultOptions<A>, aggregation: AddAndSubtract<A, V>): Table<A, K> {
+    return new this.#Table(groupTable(resultOf(kind, this.#parts, options, aggregation)));
   }
 }

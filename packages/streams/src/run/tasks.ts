@@ -14,6 +14,7 @@ export interface OpenableTask extends TaskId {
 }
 
 export interface TasksOptions {
+  /** The program's topics. `layout.inputs` has, for each topic that it reads, the partition count and the stage that reads it. */
   readonly layout: Layout;
   /** Restores the state of a task, and creates the task. */
   open(stage: Task["stage"], partition: number): Promise<Task>;
@@ -22,9 +23,10 @@ export interface TasksOptions {
 /** The tasks of this process, one for each stage (sub-topology) and partition that the group has assigned to it. */
 export class Tasks {
   readonly #options: TasksOptions;
+  /** The buffer of fetched records of each assigned partition, by the partition's name. */
   readonly #inputs = new Map<string, Input>();
   #running: readonly RunningTask[] = [];
-  /** A topic whose partition count has grown since its layout was looked up; null if there is none. */
+  /** A topic that has more partitions than the layout says; null if there is none. Set by {@link assign}; the caller then fails with ChangedTopicError. */
   grownTopic: string | null = null;
   #wake: () => void = () => {};
 
@@ -112,6 +114,7 @@ export class Tasks {
     const needed = [...layout.inputs].filter(([, input]) => input.stage === stage && partition < input.partitions);
     const inputs = needed.flatMap(([topic, { name, isInternal }]) => {
       const input = this.#inputs.get(partitionName({ topic, partition }));
+      // A topic is processed before the task's other inputs, whatever the timestamps, only if every step that reads it asks for that.
       const isReadFirst = stage.reads.get(name)?.every(({ isReadFirst }) => isReadFirst) === true;
       return input === undefined ? [] : [{ input, name, isReadFirst, isInternal }];
     });

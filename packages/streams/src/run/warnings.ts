@@ -40,6 +40,7 @@ export async function warnOfRemovedRecords({ ottla, layout, logger, id }: Remove
   const admin = ottla.admin();
   const limits = { timeoutMs: LOOKUP_TIMEOUT_MS };
   const committedOffsets = await admin.fetchGroupOffsets(id, [], limits);
+  // Internal topics, which the program creates to repartition records, are left out.
   const inputs = committedOffsets.filter(({ topic }) => layout.inputs.get(topic)?.isInternal === false);
   if (inputs.length === 0) return;
   const earliest = await admin.listOffsets(

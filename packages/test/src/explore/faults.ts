@@ -5,20 +5,21 @@ import type { SimulatedProcess } from "./simulated-process.ts";
 /** The targets of the faults, and the clock and random numbers that schedule them. */
 export interface FaultTargets {
   readonly cluster: Cluster;
+  /** The processes of the application under test. */
   readonly processes: readonly SimulatedProcess[];
   readonly clock: Clock;
   readonly random: SeededRandom;
 }
 
 /** Injects one fault, and ends it after `forMs`. `note` adds an event to the report of the run. */
-type Fault = (subjects: FaultTargets, forMs: number, note: (text: string) => void) => Promise<void>;
+type Fault = (targets: FaultTargets, forMs: number, note: (text: string) => void) => Promise<void>;
 
 /** The longest time between the starts of two faults. */
 const MAX_GAP_MS = 1500;
 
 /** Injects random faults, which may overlap, until `untilMs` in virtual time. Then it repairs everything. */
-export async function injectFaults(subjects: FaultTargets, untilMs: number, note: (text: string) => void): Promise<void> {
-  const { cluster, processes, clock, random } = subjects;
+export async function injectFaults(targets: FaultTargets, untilMs: number, note: (text: string) => void): Promise<void> {
+  const { cluster, processes, clock, random } = targets;
   const activeFaults: Promise<void>[] = [];
   for (;;) {
     const waitMs = 1 + random.below(MAX_GAP_MS);
@@ -28,7 +29,7 @@ export async function injectFaults(subjects: FaultTargets, untilMs: number, note
     const forMs = random.below(4) === 0 ? 3000 + random.below(9000) : 50 + random.below(2000);
     const kinds = random.below(3) === 0 ? brokerFaults : processFaults;
     const fault = kinds[random.below(kinds.length)];
-    if (fault !== undefined) activeFaults.push(fault(subjects, forMs, note));
+    if (fault !== undefined) activeFaults.push(fault(targets, forMs, note));
   }
   await Promise.all(activeFaults);
   cluster.heal();
@@ -48,6 +49,7 @@ const brokerFaults: readonly Fault[] = [
     const machine = pick(cluster.machines, random);
     note(`broker ${machine.nodeId} hangs for ${forMs} ms`);
     machine.freeze();
+    // `links` is the simulated network. It closes the connections of a frozen process after a while; `apply` tells it that the process runs again.
     cluster.links.processFrozen(machine.hostName);
     await delay(clock, forMs);
     machine.thaw();

@@ -24,6 +24,7 @@ export function describeProducers(
   context: RequestContext,
   { topicId, partition: index }: { readonly topicId: Uuid; readonly partition: number },
 ): DescribedProducer[] | ProtocolError {
+  // Checks the client's ACLs on the topic. `needs` lists the permissions that each operation requires.
   const refusal = refusalById(parts, context, needs.describeProducers, topicId);
   if (refusal !== null) return refusal;
   try {

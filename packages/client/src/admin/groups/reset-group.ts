@@ -38,6 +38,7 @@ export function planGroupReset(
 ): Promise<PlannedOffset[]> {
   checkResetTarget(to);
   const wanted = partitions.map((each) => (typeof each === "string" ? { topic: each, partition: null } : each));
+  // For error messages, which continue with the name of a topic or partition.
   const action = `reset group "${group}" on`;
   return withTopics(cluster, action, wanted, limits, async (topics) => {
     const chosen = new Map<string, SelectedPartition>();
@@ -59,6 +60,7 @@ export function planGroupReset(
       }
       const clamped = Math.min(Math.max(offset, start), end);
       const topicPartition = { topic: one.topic.name, partition: one.partition };
+      // `outside` is the requested offset if it lies outside the log.
       return { ...topicPartition, offset: clamped, committed, outside: clamped === offset ? null : offset };
     });
     throwFailures(action, failures);

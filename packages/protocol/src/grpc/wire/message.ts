@@ -7,7 +7,7 @@ export interface MessageCodec<T> {
   empty(): T;
   /** Reads all fields of a message into `into`. */
   read(reader: Reader, into: T): void;
-  /** Writes the fields from the last to the first. */
+  /** Writes the fields from the last to the first, because the writer fills its buffer backwards. */
   write(writer: Writer, message: T): void;
 }
 

@@ -6,14 +6,16 @@ import { readText } from "../../text.ts";
 
 const TWO_28 = 2 ** 28;
 
-/** Reads the fields of a protobuf message and of nested ones from untrusted bytes. The parameter `field` names the message and the field for error messages. */
+/** Reads the fields of a protobuf message and of nested ones from untrusted bytes. The parameter `field` names the message and the field for error messages.
+ * The string parameter `message` names the message alone. */
 export class Reader {
   readonly #bytes: Uint8Array;
   #at = 0;
   #end: number;
   #depth = 0;
+  /** The number of items read into all lists so far. */
   #items = 0;
-  // The parts of the last number that was read: bits 0-27, 28-55 and 56-63.
+  // The parts of the last varint that was read: bits 0-27, 28-55 and 56-63.
   #low = 0;
   #middle = 0;
   #high = 0;
@@ -158,6 +160,7 @@ export class Reader {
     return from;
   }
 
+  /** Reads a varint into `#low`, `#middle` and `#high`. */
   #varint(field: string): void {
     const bytes = this.#bytes;
     const from = this.#at;

@@ -11,6 +11,7 @@ export interface SimulationOptions {
   /** How many voters the cluster begins with. There is one more node, which can become a voter. */
   readonly voters: number;
   readonly steps: number;
+  /** A deliberate bug, such as forgetting the vote on a restart, which the checks must notice; null for none. */
   readonly sabotage: Sabotage | null;
 }
 
@@ -27,29 +28,29 @@ type Event = (world: World, voter: SimulatedVoter) => void;
 const NORMAL_EVENTS: readonly (readonly [number, Event])[] = [
   [250, (world, voter) => world.step(voter, { kind: "tick" })],
   [420, deliver],
-  [160, (world, voter) => world.sync(voter)],
+  [160, (world, voter) => world.sync(voter)], // finishes a disk write
   [40, (world) => atLeader(world, (leader) => world.propose(leader))],
   [15, (world) => atLeader(world, (leader) => world.read(leader))],
-  [20, (world, voter) => world.load(voter)],
+  [20, (world, voter) => world.load(voter)], // finishes a disk read of entries for a follower
   [6, (world) => world.network.heal()],
-  [6, startFounding],
-  [5, (world, voter) => reportLearners(world, voter, false)],
+  [6, startFounding], // bootstraps the cluster, if all initial voters are empty
+  [5, (world, voter) => reportLearners(world, voter, false)], // tells a node of the learners; `false` leaves some out at random
   [6, (world, voter) => world.sendSnapshot(voter)],
   [6, deliverSnapshot],
-  [3, restartSuspended],
+  [3, restartSuspended], // restarts, with an empty disk, the nodes that lack entries which they had acknowledged
 ];
 /** Faults and their relative frequency. Each seed leaves out some of them and has more of others, so that rare combinations occur too. */
 const FAULTS: readonly (readonly [number, Event])[] = [
   [10, breakConnection],
   [6, (world, voter) => world.restart(voter)],
-  [2, wipe],
-  [6, replyAsReplacedVoter],
-  [3, partition],
+  [2, wipe], // restarts a node with an empty disk
+  [6, replyAsReplacedVoter], // sends replies with a voter's node id but another directory id, which must not count
+  [3, partition], // splits the network
   [8, checkpoint],
   [4, (world) => atLeader(world, (leader) => changeVoters(world, leader))],
   [6, (world) => atLeader(world, (leader) => transfer(world, leader))],
-  [6, saveCopy],
-  [25, restoreCopy],
+  [6, saveCopy], // backs up a node's disk
+  [25, restoreCopy], // replaces a node's disk by its old backup
 ];
 /** Each seed multiplies the frequency of each fault by one of these, drawn at random. */
 const FACTORS = [0, 1, 1, 3];

@@ -27,6 +27,7 @@ export const consumerGroupDescribe = defineApi({
     });
     if (groupIds.length === 0) return { groups: [] };
     try {
+      // The controllers coordinate all groups, so the broker asks them. `groupContext` adds the deadline for that.
       const found = await operations.call("findGroups", groupContext(parts, context), groupIds);
       return {
         groups: groupIds.map((groupId) => {

@@ -42,6 +42,7 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
   carriesRecords: true,
   /** The order of the appends is fixed when this returns; the promise waits for the acknowledgements. */
   handle(broker, request) {
+    // `pending` accounts for the memory and other resources that the request holds until it is answered.
     request.pending.itemCount = checkItemCount("Produce", request.body.topicData, ({ partitionData }) => partitionData);
     const { version, context, body } = request;
     const results = append(broker, request);
@@ -87,6 +88,7 @@ async function buildResponse(
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
         metrics.failed("Produce", error.code);
+        // The client named the topic, so UNKNOWN_TOPIC_ID is translated. A client without the permission (`needs.produce`) must not learn if the topic exists.
         const clientError = errorByTopicName(parts, context, needs.produce, error, name);
         const currentLeader = leaders.currentLeader(error, topicIdOf(parts, name), index);
         partitionResponses.push({
