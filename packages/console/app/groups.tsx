@@ -13,6 +13,7 @@ const LAG_EVERY_MS = 10_000;
 
 /** The page that lists all groups. */
 export function GroupsView(): JSX.Element {
+  // Reloads the list every 3 seconds. The last argument is a key that identifies the loaded data.
   const { value, error } = usePolled(() => callAdmin("listGroups"), 3000, "groups");
   const [filter, setFilter] = useState("");
   const found = (value ?? []).filter(({ group }) => group.toLowerCase().includes(filter.toLowerCase()));
@@ -71,7 +72,7 @@ export function GroupsView(): JSX.Element {
 function Lag({ group, isShared }: { group: string; isShared: boolean }): JSX.Element {
   const load = async (): Promise<number> => {
     const lags = isShared
-      ? (await callAdmin("shareProgress", group)).map(({ left }) => left)
+      ? (await callAdmin("shareProgress", group)).map(({ left: recordsLeft }) => recordsLeft)
       : (await callAdmin("groupLag", group)).map(({ lag }) => lag);
     return lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0);
   };

@@ -10,7 +10,8 @@ import { withConnectionFlags } from "./snippets.ts";
 
 const titles = { tree: "Tree", text: "Text", hex: "Hex" } as const;
 
-/** One record in full: its value as a tree, as text and as bytes. */
+/** One record in full: its value as a tree, as text and as bytes.
+ * `sendBack` is called when the user wants to return a dead letter to its original topic; a `Draft` is a record that the user is about to produce. */
 export function RecordDetail({ record, sendBack }: { record: DisplayRecord; sendBack(draft: Draft): void }): JSX.Element {
   const deadLetter = parseDeadLetter(record);
   const { topic, partition, offset, timestamp, key, value, valueKind, headers = [] } = record;
@@ -33,6 +34,7 @@ export function RecordDetail({ record, sendBack }: { record: DisplayRecord; send
         <dd>{timestamp < 0 ? "none" : new Date(timestamp).toISOString()}</dd>
         <dt>Key</dt>
         <dd>{displayText(key)}</dd>
+        {/* For a dead letter, shows the headers of the original record. */}
         {(deadLetter?.draft?.headers ?? headers).map(([name, content], at) => (
           <>
             <dt key={`${name} ${at}`}>{name}</dt>
@@ -66,7 +68,8 @@ export function RecordDetail({ record, sendBack }: { record: DisplayRecord; send
   );
 }
 
-/** Shows why a record became a dead letter, and offers to send it back to its topic. */
+/** Shows why a record became a dead letter, and offers to send it back to its topic. `draft` is the original record, or null if the dead letter
+ * has no copy of it. */
 function DeadLetterReason({
   deadLetter: { draft, origin },
   deadLetterTopic,

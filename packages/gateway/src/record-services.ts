@@ -15,19 +15,22 @@ type Handler = (client: ConnectedClient, request: Uint8Array, session: Session, 
 const handlers: Readonly<Record<string, Handler>> = { [services.write]: write, [services.read]: read };
 
 /** Answers one call of the gRPC service `ottla.v1.Records` (write or read records), and closes its session.
+ * @param client the client of the cluster through which the gateway acts for the caller
  * @param closing aborts when the node stops
  * @throws unexpected errors, for the node's log; expected errors are only sent to the client */
 export async function answerRecordCall(session: Session, client: ConnectedClient, closing: AbortSignal): Promise<void> {
-  using _ = client;
+  using _ = client; // releases the client when the call ends
   const disconnected = new AbortController();
   void session.closed.then((reason) => disconnected.abort(new NetworkError(reason)));
   try {
+    // A call has a single request: its first frame.
     for await (const request of session.frames) {
       await handlers[session.service]?.(client, request, session, AbortSignal.any([disconnected.signal, closing]));
       break;
     }
     session.close();
   } catch (error) {
+    // `failure` is null for an unexpected error.
     const failure = failureOf(error);
     const { error: code, message } = failure ?? unexpectedFailure;
     session.close({ code, message });

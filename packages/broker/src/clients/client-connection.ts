@@ -16,6 +16,7 @@ const ANSWER_MEMORY_DIVISOR = 8;
 
 /** The connection of one client, whatever its protocol. Requests start in the order of arrival, as the limits of the client and of the broker allow. */
 export class ClientConnection {
+  /** What all client connections of this broker have in common, such as the memory budgets and the scheduler that lets them take turns. */
   readonly shared: SharedByClients;
   readonly protocol: ClientProtocol;
   readonly authSession: AuthSession | null;
@@ -23,6 +24,7 @@ export class ClientConnection {
   /** Resolves when the connection is closed and all of its requests have ended. */
   readonly ended: Promise<void>;
   readonly #transport: Transport;
+  /** Notices a client that does not read its answers, or that stops in the middle of a request. */
   readonly #watch: ClientWatch;
   readonly #disconnected = abortController();
   /** Aborted to make fetches that wait for records return at once. */
@@ -101,8 +103,9 @@ export class ClientConnection {
     if (othersNeedMemory && this.#context.quota.pauseMs > 0) this.#onChange();
     if (othersNeedMemory && this.#waitingSinceMs !== null && nowMs - this.#waitingSinceMs >= OTHERS_WAIT_MAX_MS)
       this.#releaseWaitingFetches();
+    // A stalled client gets less time while others wait for it to read its answers (`toRead`), or to finish sending its request (`toSend`).
     const stallReason = this.#watch.check(nowMs, this.#transport, {
-      // A shutdown waits until the answers are read.
+      // A budget is `contended` while somebody waits for it. A shutdown waits, too, until the answers are read.
       toRead: answerBytes.contended || this.#draining.signal.aborted,
       toSend: othersNeedMemory,
     });
@@ -127,9 +130,11 @@ export class ClientConnection {
         if (this.#context.quota.pauseMs > 0) await this.#pause();
         if (this.#isFull(frame.length) || !request.tryAdmit()) await this.#waitForAdmission(request);
         if (frame.length > LARGE_FRAME_BYTES) {
-          // Gives back what the transport took from this budget while it received the frame. An admitted request counts against `requestBytes` instead.
+          // Gives back what the transport took from this budget while it received the frame. An admitted request counts against the broker's budget for
+          // requests (`shared.requestBytes`) instead.
           arrivingBytes?.give(Math.min(frame.length, arrivingBytes.limit));
-          // There must be no await between this loop and #start. Of several connections that wait, only the first then starts a large request in this turn.
+          // All connections together start one large request per turn of the event loop.
+          // There must be no await between this loop and #start, or several waiting connections could start theirs in the same turn.
           for (let turn = scheduler.turnForLarge(); turn !== null; turn = scheduler.turnForLarge()) await turn;
         }
         if (this.#closing) {
@@ -139,6 +144,7 @@ export class ClientConnection {
         this.#start(frame, request);
         // A throttled client is paused before its next message is read, because that message would hold memory that other clients need.
         if (this.#context.quota.pauseMs > 0) await this.#pause();
+        // The scheduler counts the request, and may make this connection wait so that others get their turn.
         const nextTurn = scheduler.started(this, frame.length, request.itemCount);
         if (nextTurn !== null) await nextTurn;
       }
@@ -220,6 +226,7 @@ export class ClientConnection {
     try {
       return this.protocol.answer(frame, request);
     } finally {
+      // PERCENT_MS is one percent of a second, the unit of this quota.
       this.#context.quota.use("request_percentage", (clock.monotonicMs() - beganMs) / PERCENT_MS);
     }
   }

@@ -41,7 +41,8 @@ function listCommand(context: CommandContext): Command {
     .argument("[words...]")
     .action(async (words: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
-      const filters = filtersOf(parse(words, options), true);
+      const includeCoveringRules = true;
+      const filters = filtersOf(parse(words, options), includeCoveringRules);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         const found = await Promise.all(filters.map((filter) => admin.describeAcls(filter, { signal: context.signal })));
@@ -97,7 +98,8 @@ function removeCommand(context: CommandContext): Command {
       // undefined: the first word is neither allow nor deny, so it is parsed with the others, and rules of both kinds match.
       const deny = verb === "deny" ? true : verb === "allow" ? false : undefined;
       const host = options.from;
-      const filters = filtersOf(parse(deny === undefined ? words : rest, options), false).map((filter) => ({
+      const includeCoveringRules = false;
+      const filters = filtersOf(parse(deny === undefined ? words : rest, options), includeCoveringRules).map((filter) => ({
         ...filter,
         ...(deny === undefined ? {} : { deny }),
         ...(host === undefined ? {} : { host }),
@@ -155,6 +157,7 @@ function explainCommand(context: CommandContext): Command {
     });
 }
 
+/** Sorts the arguments of a command, with `--topic` and `--group`, into the principal, the operations (rights) and the resources of a rule. */
 function parse(words: readonly string[], { topic, group }: Options): RuleWords {
   return parseRuleWords([...words, ...topic.map((name) => `topic:${name}`), ...group.map((name) => `group:${name}`)]);
 }
@@ -175,12 +178,12 @@ function requireComplete(rule: RuleWords): RuleWords & { readonly principal: str
 }
 
 /** Builds a filter for each combination of a resource and a right. A part that the arguments leave out matches every rule.
- * @param concerning whether to also match prefix and wildcard rules that cover the resource */
-function filtersOf({ principal, operations, resources }: RuleWords, concerning: boolean) {
+ * @param includeCoveringRules whether to also match prefix and wildcard rules that cover the resource; the client's filter calls this `concerning` */
+function filtersOf({ principal, operations, resources }: RuleWords, includeCoveringRules: boolean) {
   const who = principal === undefined ? {} : { principal };
   const resourceFilter = (resource: Resource): Partial<Resource> & { concerning?: boolean } => {
-    if (!concerning || resource.prefixed) return resource;
-    return resource.resource === "*" ? { resourceType: resource.resourceType } : { ...resource, concerning };
+    if (!includeCoveringRules || resource.prefixed) return resource;
+    return resource.resource === "*" ? { resourceType: resource.resourceType } : { ...resource, concerning: true };
   };
   const byResource = resources.length === 0 ? [{}] : resources.map(resourceFilter);
   const byOperation = operations.length === 0 ? [{}] : operations.map((operation) => ({ operation }));

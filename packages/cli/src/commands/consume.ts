@@ -39,6 +39,7 @@ interface Options extends ClusterFlags {
   rack?: string;
 }
 
+/** What to read and how to print it: the parsed arguments and options. */
 interface Request {
   readonly topics: readonly string[];
   readonly partitions: readonly number[];
@@ -138,6 +139,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   let records = 0;
   const isDone = (): boolean => ends?.finished === true || records === request.count;
   if (!isDone()) {
+    // `monitorBatches` passes the batches on. While none arrive it checks for lost leaders and deleted records, for which the consumer would wait silently.
     for await (const batch of monitorBatches(consumer.batches(), {
       ottla,
       assigned: partitions,
@@ -161,10 +163,10 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       const last = batch.records.at(-1);
       if (last) ends?.reached(batch, last.offset + 1);
       if (isDone()) {
-        const next = wanted.at(-1);
+        const lastPrinted = wanted.at(-1);
         // Records that were fetched but not printed are left to the next run.
-        if (request.group !== undefined && next)
-          await consumer.commit([{ topic: batch.topic, partition: batch.partition, offset: next.offset + 1 }]);
+        if (request.group !== undefined && lastPrinted)
+          await consumer.commit([{ topic: batch.topic, partition: batch.partition, offset: lastPrinted.offset + 1 }]);
         break;
       }
       const notPrinted = batch.records[wanted.length];

@@ -111,7 +111,7 @@ function parseTls(tls: unknown): DialTls {
   };
   const crl = pem("tls.crl", options.crl, "X509 CRL");
   try {
-    inspectKeys(keys);
+    inspectKeys(keys); // called only to validate them
   } catch (error) {
     const which = cert === undefined ? "tls.ca" : "tls.cert and tls.key";
     const why = messageOf(error);
@@ -128,6 +128,7 @@ function withRevocationLists(keys: TlsKeys, crl: string): TlsKeys {
     readRevocationLists(checked);
     return checked;
   } catch (error) {
+    // The message of the error is a sentence without its subject.
     throw new OptionError("tls", `Cannot use tls.crl: it ${messageOf(error)}`);
   }
 }
@@ -136,7 +137,7 @@ function toDialTls(keys: TlsKeys, serverName: string | undefined): DialTls {
   return { keys: () => keys, ...(serverName === undefined ? {} : { serverName }) };
 }
 
-/** Returns the option as PEM text; undefined if it is left out.
+/** Returns the option as PEM text, with any missing line breaks restored; undefined if it is left out.
  * @param label the end of the PEM label that the text must have, such as `PRIVATE KEY`
  * @throws OptionError */
 function pem(option: string, value: unknown, label: string): string | undefined {

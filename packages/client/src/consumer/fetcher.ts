@@ -66,13 +66,14 @@ export class Fetcher {
     const { metadata } = this.#options.cluster;
     const nowMs = this.#options.cluster.host.clock.monotonicMs();
     for (const partition of this.#partitions) {
+      // `node` is the broker to which a fetch of this partition is in flight; null if none is.
       const { node, readReplica, leadershipAtFailure } = partition.fetchState;
       const leader = metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
       // A fetch from a preferred read replica is obsolete when that replica is down; a fetch from the leader, when another broker leads.
       const isObsolete = node === readReplica.node ? this.#isUnavailable(node) : leader >= 0 && leader !== node;
       if (node !== null && isObsolete) {
-        partition.fetchState.drop();
-        readReplica.abandon(nowMs);
+        partition.fetchState.drop(); // the response will be ignored
+        readReplica.abandon(nowMs); // the next fetch goes to the leader
       }
       const leadership = metadata.leadership(partition.topic.id, partition.partition);
       // The backoff ends at once if the leader or its epoch has changed since the last failure.
@@ -156,6 +157,7 @@ export class Fetcher {
     // These partitions come last next time, so that all get their turn.
     const fetching = new Set(partitions);
     this.#partitions = [...this.#partitions.filter((each) => !fetching.has(each)), ...partitions];
+    // `begin` marks a fetch as in flight. By its token the response handler recognizes the response to a fetch that was dropped meanwhile.
     const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
     const encode = (correlationId: number): Frame => [
       pb.FetchRequest.encode(fetchRequest(cluster, settings, correlationId, Math.max(1, maxBytes), partitions)),
@@ -169,6 +171,7 @@ export class Fetcher {
     connection.fetch
       .request(encode, {
         timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS + connection.backoffMs,
+        // After this long without a response the broker is suspected to be down.
         suspectAfterMs: settings.maxWaitMs + SUSPECT_AFTER_MS,
         signal: this.#closing.signal,
         what: "Fetch",

@@ -12,6 +12,7 @@ export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutco
 
 /** An acknowledgement that the broker has not confirmed yet. */
 interface PendingAck {
+  /** The acquired record: its partition (`at`), its offset, and the broker that keeps its lock (`node`). */
   readonly held: HeldRecordId;
   readonly outcome: Outcome;
   /** The deadline for retries while the broker is unreachable, on the monotonic clock. */
@@ -26,7 +27,9 @@ export class Acknowledger {
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #memberId: string;
+  /** The acknowledgements that are not sent yet, by broker id. */
   readonly #waiting = new Map<number, PendingAck[]>();
+  /** The running send loops, by broker id. */
   readonly #sending = new Map<number, Promise<void>>();
   /** No request is retried after this time, because the consumer is closing. */
   #endMs = Infinity;
@@ -123,7 +126,10 @@ export class Acknowledger {
     return metadata.partition(held.at.topicId, held.at.partition)?.leader === held.node;
   }
 
+  /** Sends one ShareAcknowledge request, without retries (`once`).
+   * @param leaves whether the request also says that this member is leaving */
   #call(node: number, partitions: pb.SharePartitionOutcomes[], leaves: boolean): Promise<pb.ShareAcknowledgeAnswer> {
+    // `keepsAll` would renew all locks that the member has at this broker.
     const value = { group: this.#group, memberId: this.#memberId, partitions, leaves, keepsAll: false };
     return this.#cluster.call(
       "shareAcknowledge",
@@ -155,8 +161,8 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
       partitions.set(keyOf(topicId, partition), ofPartition);
     }
     const last = ofPartition.outcomes.at(-1);
-    const isSame = last?.kind === kind && last.pauseMs === pauseMs && last.untouched === untouched;
-    if (last && isSame && last.lastOffset + 1 === offset) last.lastOffset = offset;
+    const hasSameOutcome = last?.kind === kind && last.pauseMs === pauseMs && last.untouched === untouched;
+    if (last && hasSameOutcome && last.lastOffset + 1 === offset) last.lastOffset = offset;
     else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched });
   }
   return [...partitions.values()];

@@ -4,6 +4,7 @@ import type { Draft } from "../state/draft.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
 /** Writes cluster events (shown by `ottla cluster events`) about the partitions that got a new leader or lost theirs.
+ * @param draft the log entry that the controller is building, to which the events are added
  * @param why the reason at the end of each event's text, as in "Broker 2 leads t-0 …: broker 1 is fenced" */
 export function writeLeaderEvents(draft: Draft, changes: readonly PartitionChange[], why: string): void {
   const moved = changes.filter(({ before, after }) => before.leaderEpoch !== after.leaderEpoch);
@@ -15,6 +16,7 @@ export function writeLeaderEvents(draft: Draft, changes: readonly PartitionChang
     text: () =>
       `Broker ${after.leader} leads ${nameOf(draft, after)}${formerLeaderText(before, after)} in leader epoch ${after.leaderEpoch}: ${why}`,
   }));
+  // Writes one event for each partition. If there are too many, the callback writes a summary instead.
   writePartitionEvents(draft, "elected", events, () => {
     for (const [nodeId, partitions] of byLeader(withLeader))
       writeEvent(draft, "elected", { nodeId }, `Broker ${nodeId} now also leads ${describePartitions(draft, partitions)}: ${why}`);

@@ -13,6 +13,7 @@ const JOIN_BYTES = 2048;
 interface Slot {
   /** The byte position in the file. */
   readonly at: number;
+  /** The name of the log. */
   readonly name: string;
   /** Incremented with each write of a copy, so that the newer of the two copies can be recognized. */
   sequence: number;
@@ -22,6 +23,7 @@ interface Slot {
  * which are written alternately, so that an interrupted write leaves the previous one. Slot 0 contains the file header. */
 export class MarkFile {
   readonly #file: DiskFile;
+  /** Runs jobs after the current turn of the event loop, so that the marks set in one turn are written together. */
   readonly #turn: TurnScheduler;
   /** The content of the file, in memory. */
   #image: Uint8Array;
@@ -33,7 +35,7 @@ export class MarkFile {
   #waiting: { resolve: () => void; reject: (error: unknown) => void }[] = [];
   /** Set when a sync failed. Nothing is written afterwards, because it is unknown what the file contains. */
   #failure: Error | null = null;
-  readonly #run = (): void => void this.#write();
+  readonly #writeJob = (): void => void this.#writeDirtySlots();
 
   private constructor(file: DiskFile, image: Uint8Array, turn: TurnScheduler) {
     this.#file = file;
@@ -74,7 +76,7 @@ export class MarkFile {
     this.#marks.set(name, mark);
     this.#put(slot, mark);
     this.#dirty.push(slot);
-    if (this.#dirty.length === 1) this.#turn.add(this.#run);
+    if (this.#dirty.length === 1) this.#turn.add(this.#writeJob);
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
@@ -166,7 +168,7 @@ export class MarkFile {
     }
   }
 
-  async #write(): Promise<void> {
+  async #writeDirtySlots(): Promise<void> {
     const dirty = this.#dirty.sort((a, b) => a.at - b.at);
     const waiting = this.#waiting;
     this.#dirty = [];
@@ -175,10 +177,10 @@ export class MarkFile {
       if (this.#failure !== null) throw this.#failure;
       const writes: Promise<void>[] = [];
       // Each iteration writes one run of changed slots that are close together.
-      for (let at = 0; at < dirty.length;) {
-        const from = dirty[at]?.at ?? 0;
+      for (let i = 0; i < dirty.length;) {
+        const from = dirty[i]?.at ?? 0;
         let until = from + SLOT_BYTES;
-        for (at++; at < dirty.length && (dirty[at]?.at ?? 0) - until <= JOIN_BYTES; at++) until = (dirty[at]?.at ?? 0) + SLOT_BYTES;
+        for (i++; i < dirty.length && (dirty[i]?.at ?? 0) - until <= JOIN_BYTES; i++) until = (dirty[i]?.at ?? 0) + SLOT_BYTES;
         // The part is copied, because the image may change during the write.
         writes.push(this.#file.write([this.#image.slice(from, until)], from));
       }

@@ -8,6 +8,7 @@ export class RecordLocks implements LockObserver {
   readonly #name: string;
   readonly #nowMs: () => number;
   readonly #report: (violation: Violation) => void;
+  /** The locks, by offset. */
   readonly #locks = new Map<number, { readonly member: string; readonly untilMs: number }>();
 
   /** @param name the partition's name, for messages */
@@ -17,6 +18,7 @@ export class RecordLocks implements LockObserver {
     this.#report = report;
   }
 
+  /** Called by the partition's leader when a member acquires the offset ranges in `taken`, which are then locked until `untilMs`. */
   given(member: string, taken: readonly pb.TakenRecords[], untilMs: number): void {
     for (const { firstOffset, lastOffset } of taken)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
@@ -34,6 +36,7 @@ export class RecordLocks implements LockObserver {
       }
   }
 
+  /** @param untilMs the new expiry time of the locks that are renewed */
   acknowledged(member: string, outcomes: readonly pb.ShareOutcome[], untilMs: number): void {
     for (const { firstOffset, lastOffset, kind } of outcomes)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {

@@ -17,9 +17,11 @@ export interface WorkerOptions extends RestartingProgramOptions {
 /** A simulated consumer group member that only reads. At times it is slow, leaves and joins again, or loses its connection. */
 export class Worker extends RestartingProgram<WorkerOptions> {
   constructor(options: WorkerOptions) {
-    super(options, "work");
+    const errorPrefix = "work";
+    super(options, errorPrefix);
   }
 
+  /** Consumes until `leavesAtMs` or an error. The base class then calls this again with a new client, so the member leaves its group and rejoins it. */
   protected async work(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void> {
     try {
       await this.#consume(ottla, clientId, leavesAtMs);
@@ -38,10 +40,12 @@ export class Worker extends RestartingProgram<WorkerOptions> {
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
       autoCommitIntervalMs: 1_000,
     });
+    // When the function fails at records that are damaged in every replica, `skippingDamage` seeks past them and calls it again.
     await skippingDamage(consumer, topic, async () => {
       for await (const { partition, records } of consumer.batches()) {
         const [first, last] = [records[0], records.at(-1)];
         if (first && last) onGiven(clientId, partition, first.offset, last.offset + 1);
+        // The rest of the loop injects faults, until the simulation ends them.
         if (this.faultsEnded) continue;
         if (random.below(30) === 0) await delay(host.clock, random.below(2 * REBALANCE_TIMEOUT_MS));
         if (random.below(100) === 0) await this.loseConnection(15_000);

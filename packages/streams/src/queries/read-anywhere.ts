@@ -14,8 +14,11 @@ const MAX_RETRY_MS = 500;
 const MAX_BUFFERED_ENTRIES = 1_000;
 
 export interface ReadOptions extends QueryProcessOptions {
+  /** The id of the program. */
   readonly program: string;
+  /** The tasks that run in this process. They are found by stage (sub-topology). */
   readonly local: LocalTasks;
+  /** Finds the process that owns a partition. `forget` drops its cached answers. */
   readonly owners: Pick<Owners, "find" | "forget">;
   /** How long to retry a partition that no process owns, because it may be moving from one process to another. */
   readonly timeoutMs: number;

@@ -14,7 +14,8 @@ const nameErrors: ReadonlySet<ErrorName> = new Set(["PRODUCER_FENCED", "FENCED_I
 /** A topic was deleted, and perhaps created again. */
 const topicErrors: ReadonlySet<ErrorName> = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER"]);
 
-/** Whether the program can continue with a new session after this error. Errors thrown by its own steps are never recoverable.
+/** Whether the program can continue after this error, with a new session: it joins its group again and resumes at the last commit.
+ * Errors thrown by its own steps are never recoverable.
  * @param instanceId the value of the option `instanceId`; null if it is not set */
 export function isRecoverable(error: unknown, instanceId: string | null): boolean {
   if (error instanceof ChangedTopicError || error instanceof DamagedStateError) return true;

@@ -32,6 +32,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   warnOfUnknown("run", options, runOptionNames, logger);
   let [listener, ottla, state]: [Listener | null, Ottla | null, LevelState | null] = [null, null, null];
   try {
+    // The listener answers the queries of the program's other processes. They learn its address from the client id, by describing the consumer group.
     listener = listen && (await Listener.open(listen, host.network.hostName));
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
     ottla = new Ottla({ bootstrap, tls, user, password, token, host, logger, clientId, requestTimeoutMs });
@@ -39,7 +40,9 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     const layout = await prepareTopics(ottla.admin(), plan, id);
     warnOfLoops(plan, settings, logger);
     state = await openState(host, options, (text) => warnUser(logger, id, {}, text));
+    // Throws if a different program runs under this id. `name` is this process's name in the consumer group.
     await checkSameId({ ottla, clock: host.clock, logger, plan, id, name: settings.instanceId ?? state.name, signal: options.signal });
+    // Throws if the program does not fit the state that its earlier runs have left.
     await checkCompatibility(ottla, plan, layout, id, logger);
     await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     const globals = await GlobalTables.open(ottla, plan.globalTables);
@@ -56,6 +59,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   }
 }
 
+/** Opens the local state stores. The state directory also keeps the name of this process; `newName` is used if it has none yet. */
 function openState(host: Host, { id, stateDirectory }: RunOptions, onDamaged: (text: string) => void): Promise<LevelState> {
   const newName = newProcessName(host);
   if (stateDirectory === undefined) return openDefaultState({ host, program: id, newName, onDamaged });

@@ -13,7 +13,10 @@ export function computedTable<V, W, K>(
   values: Codec<W>,
   transform: (value: V, key: K) => W | null,
 ): TableParts<W, K> {
+  // These are inherited from `table`. `keys` and `topicKeys` are the key codecs in stores and in topics. `changesTwice` marks a join in which one record may
+  // change both sides. `former` says where earlier values are stored, for lookups by time.
   const { name, keys, topicKeys = keys, changesTwice = false, former = [] } = table;
+  // `synchronous` throws if the user's function has returned a promise.
   const transformed = (value: V | null, key: K): W | null => (value === null ? null : synchronous(transform(value, key), kind));
   const step = new Step({
     kind,
@@ -60,8 +63,8 @@ export function inheritedWindows<R, K>(
   const groupKeys = tables[0]?.groupKeys;
   if (groupKeys === undefined) return {}; // only windowed tables have `groupKeys`
   return {
-    groupKeys,
-    windowed: tables.flatMap(({ windowed = [] }) => windowed),
+    groupKeys, // the codec of the keys without their windows
+    windowed: tables.flatMap(({ windowed = [] }) => windowed), // the time-windowed tables that the result is computed from
     windowsOf(stores, key, fromMs, toMs) {
       const found = tables.flatMap((table) => table.windowsOf?.(stores, key, fromMs, toMs) ?? []);
       const windows = new Map(found.map(({ start, end }) => [`${start}-${end}`, { start, end }]));

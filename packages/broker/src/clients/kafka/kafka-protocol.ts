@@ -11,7 +11,8 @@ const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
 /** The APIs with which a client re-authenticates. Only these are allowed once its SASL session has expired. */
 const reauthentication: ReadonlySet<number> = new Set([apiVersions, saslHandshake, saslAuthenticate].map(({ key }) => key));
 
-/** Kafka's wire protocol for client connections: decodes the request header and dispatches to the handler of the API. */
+/** Kafka's wire protocol for client connections: decodes the request header and dispatches to the handler of the API.
+ * @param arrivingBytes the memory budget, shared by all connections, for large requests that are still being received */
 export function kafkaProtocol(broker: KafkaParts, arrivingBytes: Budget): ClientProtocol {
   return {
     requestsMax: IN_FLIGHT_MAX,
@@ -31,9 +32,11 @@ export function kafkaProtocol(broker: KafkaParts, arrivingBytes: Budget): Client
       if (clientId !== request.context.clientId) request.connection.setClientId(clientId);
       return api.answer(broker, request, header, frame);
     },
+    // Called when `answer` throws; the connection is then closed. Returns no reason for the client, because this protocol cannot send one.
     failed({ name, context: { peer, clientId } }, error) {
       const fields = { peer, clientId, request: name };
       const text = `Closed the connection of Kafka client ${peer}`;
+      // `clientWarnings` is a rate-limited logger. Its first argument is the kind of warning, to which the limit applies.
       if (error instanceof kafka.MalformedFrame || error instanceof CloseConnection)
         broker.clientWarnings.warn(`${error.name} ${name}`, fields, `${text}: ${error.message}`);
       else broker.parts.logger.error({ ...fields, err: error }, `${text}: its ${name} request failed unexpectedly`);

@@ -8,7 +8,7 @@ const VERSION = 2;
 const HEADER_BYTES = 20;
 const PRODUCER_BYTES = 20;
 const BATCH_BYTES = 24;
-/** The number and the offset of a producer's last ended transaction. */
+/** A producer's last ended transaction: its number (a producer numbers its transactions within each epoch), and the offset of its end marker. */
 const ENDED_BYTES = 12;
 /** A transaction whose end marker is missing or not yet committed. */
 const UNDECIDED_BYTES = 24;

@@ -6,6 +6,7 @@ import { readRecords } from "./read-records.ts";
 import type { Isolation } from "./readable.ts";
 
 /** Finds the first record at or after an offset. For the committed offset of a group, that is the oldest record that the group has not read.
+ * @param clientEpoch the leader epoch that the client has sent
  * @param isolation with read_committed, aborted records are skipped. Records of open transactions are not skipped: if their transaction commits, the group
  * has yet to read them
  * @returns an offset of -1 when there is none yet

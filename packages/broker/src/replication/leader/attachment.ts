@@ -22,10 +22,13 @@ export interface AttachmentOwner {
   ended(attachment: Attachment): void;
 }
 
-/** The leader's state for sending one partition to one follower, in one leader epoch and one session. */
+/** The leader's state for sending one partition to one follower, in one leader epoch and one session. The leader pushes records: a follower attaches
+ * a partition to its replication session with the leader, and then receives its batches in data frames. */
 export class Attachment implements FollowerStream {
+  /** Identifies the partition within the session. */
   readonly key: string;
   readonly leader: Leader;
+  /** What the leader knows about the follower. */
   readonly remote: RemoteReplica;
   readonly #topicId: Uint8Array;
   readonly #owner: AttachmentOwner;
@@ -55,6 +58,7 @@ export class Attachment implements FollowerStream {
     this.#owner = owner;
   }
 
+  // The leader calls the next three methods (`FollowerStream`); each passes the event on to the sender.
   logGrown(): void {
     this.#owner.ready(this);
   }
@@ -70,6 +74,7 @@ export class Attachment implements FollowerStream {
   /** Call this when the follower reports its progress.
    * @returns an error when the follower says that it has more than it was sent */
   progressed(progress: pb.ReplicaProgress): ProtocolError | null {
+    // `relaxed`: the follower's log has relaxed durability, so its unsynced records count as replicated.
     // The fields are copied, because `progress` itself would keep the whole frame in memory.
     const { endOffset, durableOffset, startOffset, relaxed, damaged, refusesWrites } = progress;
     if (endOffset > this.nextOffset || durableOffset > endOffset) {
@@ -131,7 +136,7 @@ export class Attachment implements FollowerStream {
     this.reading = false;
   }
 
-  /** The high watermark and log start to send; null when the follower knows them already. */
+  /** Returns the high watermark and log start to send, and marks them as sent; null when the follower knows them already. */
   watermark(): pb.Watermark | null {
     const { replica, deletions } = this.leader;
     const { highWatermark } = replica;
@@ -180,6 +185,9 @@ export class Attachment implements FollowerStream {
     return { part, bodies: [body] };
   }
 
+  /** Builds the entry for the frame's header. It carries the high watermark and the log start, so these are marked as sent.
+   * @param chunkAt where the chunk begins within its batch
+   * @param chunkOf the size of that batch; both are 0 for whole batches */
   #part(sizeBytes: number, chunkAt: number, chunkOf: number): pb.DataPart {
     const { replica, epoch } = this.leader;
     this.markWatermarksSent();

@@ -6,13 +6,14 @@ import type { DiskContent } from "./disk-content.ts";
 export function checkRename(content: DiskContent, from: string, to: string) {
   const source = content.entryLocation("rename", from);
   const target = content.entryLocation("rename", to);
+  // `cached` holds the entries of a directory as running programs see them, synced or not. A node is a file or a directory.
   const node = source.parent.cached.get(source.name);
   if (node === undefined) throw new DiskError("rename", from, "ENOENT");
   const replaced = target.parent.cached.get(target.name);
   if (replaced?.kind === "directory" && node.kind === "file") throw new DiskError("rename", from, "EISDIR");
   if (replaced?.kind === "file" && node.kind === "directory") throw new DiskError("rename", from, "ENOTDIR");
   if (replaced?.kind === "directory" && replaced !== node && replaced.cached.size > 0) throw new DiskError("rename", from, "ENOTEMPTY");
-  // The `files` mode simulates Windows, which neither replaces an open file nor renames a directory that contains one.
+  // With `durableNames: "files"` the disk simulates Windows, which neither replaces an open file nor renames a directory that contains one.
   const involvesOpenFile =
     node.kind === "directory" ? content.isOpen(node) : replaced !== undefined && replaced !== node && content.isOpen(replaced);
   if (involvesOpenFile && content.durableNames === "files") throw new DiskError("rename", from, "EPERM");
@@ -20,8 +21,8 @@ export function checkRename(content: DiskContent, from: string, to: string) {
 }
 
 /** Locks a directory of the simulated disk.
- * @param dead whether the machine has crashed since: then the lock may belong to its next start, and `release` must do nothing */
-export function lockDirectory(content: DiskContent, path: string, dead: () => boolean): DirectoryLock {
+ * @param hasCrashed whether the machine has crashed since: then the lock may belong to its next start, and `release` must do nothing */
+export function lockDirectory(content: DiskContent, path: string, hasCrashed: () => boolean): DirectoryLock {
   const directory = content.directory("lock", path);
   const { locked } = content;
   if (locked.has(directory)) {
@@ -32,7 +33,7 @@ export function lockDirectory(content: DiskContent, path: string, dead: () => bo
   locked.add(directory);
   return {
     release: async () => {
-      if (!dead()) locked.delete(directory);
+      if (!hasCrashed()) locked.delete(directory);
     },
   };
 }

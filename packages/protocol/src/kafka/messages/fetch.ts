@@ -20,6 +20,8 @@ import {
 } from "../schema.ts";
 import { currentLeader, nodeEndpoints } from "./shared.ts";
 
+// Field notation: `since(firstVersion, type, default)`, `until(lastVersion, type, default)`, `tagged(tag, firstVersion, type, default)`.
+
 /** New in version 4: read committed. 5: log start offset. 7: sessions (KIP-227). 9: leader epochs (KIP-320). 10: zstd. 11: fetching from followers
  * (KIP-392). 12: flexible, diverging epochs. 13: topic ids. 15: replica state. 16: new leaders in the response. 17: directory ids. 18: high watermark. */
 const request = struct({
@@ -84,5 +86,7 @@ const response = struct({
 });
 
 export const fetch = defineApi({ key: 1, name: "Fetch", versions: [0, 18], flexibleFrom: 12, request, response });
+/** A decoded request. */
 export type FetchRequest = Infer<typeof request>;
+/** A response to encode; fields with a default may be left out. */
 export type FetchResponse = Input<typeof response>;
