@@ -74,6 +74,7 @@ export class Ottla implements AsyncDisposable {
     });
     const security = parseSecurity(options);
     const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
+    // `who` describes the client's identity; it is null if the client has no user, token or certificate.
     const sendsCredentialsUnencrypted = security.who !== null && security.tls === null;
     const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
     if (remote !== undefined)
@@ -91,6 +92,7 @@ export class Ottla implements AsyncDisposable {
       security,
       requestTimeoutMs,
       metadataMaxAgeMs,
+      // With these options a worker thread creates its own client, to renew the record locks of share consumers: see `keepLocks`.
       threadOptions: this.#ownsHost ? cloneForWorkerThread(options) : null,
     });
   }

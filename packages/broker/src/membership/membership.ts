@@ -33,8 +33,11 @@ export interface MembershipOptions {
   readonly image: ClusterImage;
   readonly directory: LogDirectory;
   readonly partitions: Partitions;
+  /** The addresses at which this broker can be reached, for its registration. */
   endpoints(): pb.Endpoint[];
+  /** The cluster to which the data directory belongs; null at the very first start. */
   readonly clusterId: string | null;
+  /** Opens a session with the controller in this process; null if the process has none. `attributes` are key-value pairs that identify the dialling node. */
   readonly ownController: ((service: string, attributes: Attributes) => Promise<Session>) | null;
   dialNode(address: Address, nodeId: number | null, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   onFatal(error: Error): void;
@@ -42,7 +45,9 @@ export interface MembershipOptions {
 
 /** The broker's membership in its cluster: it registers with the controllers, follows the cluster metadata, and applies it to the partitions. */
 export class Membership {
+  /** The connection to the active controller, for the registration, heartbeats and commands. */
   readonly link: ControllerLink;
+  /** Tracks brokers that have just died, so that metadata requests can wait for the new leaders. */
   readonly lostBrokers: LostBrokers;
   /** Writes the commit and abort markers of transactions to this broker's partitions. */
   readonly markers: MarkerWriter;
@@ -52,7 +57,7 @@ export class Membership {
   readonly ready: Promise<void>;
   readonly #options: MembershipOptions;
   readonly #identity: Identity;
-  readonly #follower: MetadataFollower;
+  readonly #metadataFollower: MetadataFollower;
   readonly #deletions: TopicDeletions;
   #isReady = false;
   #becomeReady: () => void = () => {};
@@ -93,10 +98,10 @@ export class Membership {
         return low ? { freeBytes, limitBytes } : undefined;
       },
       onRegistered: (epoch) => this.#onRegistered(epoch),
-      onCommitted: (index) => this.#follower.committed(index),
+      onCommitted: (index) => this.#metadataFollower.committed(index),
       onTransactionsEnded: (producerIds) => this.markers.ended(producerIds),
     });
-    this.#follower = new MetadataFollower({
+    this.#metadataFollower = new MetadataFollower({
       ...commonOptions,
       image,
       applyToPartitions: (change) => this.#applyChange(change),
@@ -106,6 +111,7 @@ export class Membership {
       },
     });
     const confirm = (topicIds: Uint8Array[]): Promise<unknown> => this.link.command("confirmDeletion", { topicIds }, CONFIRM_TIMEOUT_MS);
+    // `tellsNextLeader` promises that this broker repeats its confirmations if another controller is elected.
     this.markers = new MarkerWriter({
       clock,
       logger,
@@ -179,7 +185,7 @@ export class Membership {
     this.#identity.damaged = damaged;
     await this.#identity.begin();
     this.link.start();
-    this.#follower.start();
+    this.#metadataFollower.start();
   }
 
   /** Stops following the metadata. The link to the controllers stays open, to announce the shutdown. */
@@ -187,7 +193,7 @@ export class Membership {
     this.#stop.abort(new Error("the broker is shutting down"));
     this.markers.close();
     this.lostMarkers.close();
-    await Promise.all([this.#follower.close(), this.#deletions.close(), this.#reachabilityCheck]);
+    await Promise.all([this.#metadataFollower.close(), this.#deletions.close(), this.#reachabilityCheck]);
   }
 
   async #applyChange(change: ImageChange): Promise<void> {
@@ -207,9 +213,11 @@ export class Membership {
     this.#onApplied();
   }
 
+  /** Called when more of the controllers' log is applied, and after the registration. Reports the applied index to the controllers, and makes the broker ready
+   * once the metadata shows it as unfenced. */
   #onApplied(): void {
     this.link.reportApplied();
-    this.#follower.acknowledge();
+    this.#metadataFollower.acknowledge();
     const { nodeId, image, onFatal } = this.#options;
     const self = image.brokers.get(nodeId);
     const { brokerEpoch } = this.link;

@@ -6,16 +6,25 @@ const PREFIX_BYTES = 5;
 
 /** The kinds of frames in the replication protocol between a leader and a follower, each with the type of its header. */
 interface Headers {
+  /** The follower asks the leader to send partitions, and says where its logs end. */
   attach: pb.ReplicationAttach;
+  /** The follower no longer wants these partitions. */
   detach: pb.ReplicationDetach;
+  /** The follower reports how far its logs reach. */
   progress: pb.ReplicationProgress;
+  /** The leader accepts an `attach`, and names the offset from which it sends. */
   attached: pb.ReplicationAttached;
+  /** The leader tells the follower to truncate its log and attach again. */
   diverged: pb.ReplicationDiverged;
   data: pb.ReplicationData;
   watermarks: pb.ReplicationWatermarks;
+  /** The leader does not send a partition to this follower, which attaches again later. */
   refused: pb.ReplicationRefused;
+  /** The leader sends a producer snapshot to a follower that starts with an empty log above offset 0. */
   producers: pb.ReplicationProducers;
+  /** The leader names offsets of which no replica has a copy any more. The follower continues after them. */
   gap: pb.ReplicationGap;
+  /** The leader asks for records that are damaged in its own log. The follower answers with `repairRecords`. */
   repairRequest: pb.ReplicationRepairRequest;
   repairRecords: pb.ReplicationRepairRecords;
 }

@@ -99,7 +99,6 @@ export function produceCommand(context: CommandContext): Command {
       const format = inputFormat(options);
       const rateLimit = new RateLimit(options.rate === undefined ? undefined : wholeNumber("--rate", options.rate, 1), RATE_CATCH_UP_MS);
       const lingerMs = wholeNumber("--linger", options.linger, 0, 60_000);
-      // Throws if standard input is a directory.
       if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) throwIfStdinIsDirectory();
       await withClient(cluster, async (ottla) => {
         await using producer = ottla.producer({
@@ -170,22 +169,25 @@ const INTERRUPTED_FLUSH_MS = 2_000;
 async function produceAll({ ottla, producer, topic, format, rateLimit, files, printOffsets, cluster, context }: ProduceJob): Promise<void> {
   const { terminal, signal } = context;
   using progress = new Progress(terminal, `Producing to ${topic}`);
+  // Tells the user why, when no record has been acknowledged for some seconds.
   using stall = new StallNotice(terminal, topic, () => describeUnresponsiveBrokers(ottla.admin(), signal));
+  // Warns once if records are older than the topic's retention.
   const retention = new RetentionWarning(ottla, topic, terminal);
   // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.
   const autoPartitions = format.format === "json" ? new AutoPartitions(ottla, topic, signal) : null;
   const inFlight = new InFlight();
+  // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
   const failed = new AbortController();
-  const interrupted = (): void => {
+  const onInterrupt = (): void => {
     stall[Symbol.dispose]();
     void producer.close({ timeoutMs: INTERRUPTED_FLUSH_MS });
   };
-  signal.addEventListener("abort", interrupted, { once: true });
+  signal.addEventListener("abort", onInterrupt, { once: true });
   let acknowledged = 0;
   /** The number of records whose send failed with an unknown outcome: they may be stored. */
   let unknown = 0;
-  const delivered = async (record: OutgoingRecord, metadata: RecordMetadata): Promise<void> => {
+  const onDelivered = async (record: OutgoingRecord, metadata: RecordMetadata): Promise<void> => {
     acknowledged += 1;
     stall.end("acknowledged");
     progress.add(1, sizeOf(record));
@@ -206,7 +208,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
       unsent.sent(line);
       void producer
         .send(topic, record)
-        .then((metadata) => delivered(record, metadata))
+        .then((metadata) => onDelivered(record, metadata))
         .catch((error: Error | ProduceError) => {
           const outcome = "outcome" in error ? error.outcome : "not-appended";
           if (outcome === "unknown") unknown += 1;

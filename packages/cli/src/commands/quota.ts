@@ -13,7 +13,8 @@ import {
 import { show } from "../output/show.ts";
 
 const kinds: readonly QuotaKind[] = [...clientQuotaKinds, ...addressQuotaKinds];
-const targets = { user: "user", client: "clientId", ip: "ip" } as const;
+/** For each prefix of a target on the command line, such as `client:`, the field of `QuotaTarget` that it sets. */
+const targetFields = { user: "user", client: "clientId", ip: "ip" } as const;
 
 const notes = `Targets:
   user:alice               all clients of a user
@@ -79,8 +80,8 @@ async function alter(
     const admin = ottla.admin();
     await admin.alterQuotas([{ ...target, limits }], { signal });
     const all = await admin.listQuotas({ signal });
-    const same = (one: QuotaTarget): boolean => Object.values(targets).every((key) => one[key] === target[key]);
-    await showQuotas(cluster, all.filter(same), `${formatTarget(target)} has no quota now`);
+    const isOfTarget = (quota: QuotaTarget): boolean => Object.values(targetFields).every((key) => quota[key] === target[key]);
+    await showQuotas(cluster, all.filter(isOfTarget), `${formatTarget(target)} has no quota now`);
   });
 }
 
@@ -107,14 +108,14 @@ function parseTarget(words: readonly string[]): QuotaTarget {
         `"${word}" is not a quota target; write user:NAME, client:ID or ip:ADDRESS, with * for all without a quota of their own`,
       );
     // null selects the default quota, which applies to each user, client or address that has none of its own.
-    target[targets[type as keyof typeof targets]] = name === "*" ? null : name;
+    target[targetFields[type as keyof typeof targetFields]] = name === "*" ? null : name;
   }
   if (words.length === 0) throw new UsageError("No target is named; write user:NAME, client:ID or ip:ADDRESS");
   return target;
 }
 
 function formatTarget(target: QuotaTarget): string {
-  return Object.entries(targets)
+  return Object.entries(targetFields)
     .flatMap(([type, key]) => (target[key] === undefined ? [] : [`${type}:${target[key] ?? "*"}`]))
     .join(" ");
 }

@@ -10,6 +10,7 @@ export interface CallOptions {
 /** Validates the options of an admin call, and converts them for `Cluster.call`.
  * @throws OptionError when `timeoutMs` is out of range */
 export function callLimits({ timeoutMs, signal }: CallOptions): CallLimits {
+  // The third argument of `wholeNumber` is the default value, which is never used here.
   return {
     timeoutMs:
       timeoutMs === undefined ? undefined : wholeNumber("timeoutMs", timeoutMs, timeoutMs, { min: 1, max: 86_400_000, unit: "ms" }),

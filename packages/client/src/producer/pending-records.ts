@@ -28,6 +28,8 @@ export class PendingRecords {
     queue.markAcknowledged(batch);
     const { name: topic } = queue.topic;
     const { partition } = queue;
+    // The batch has three arrays with one element for each record: `deliveries` (the receiver of its outcome), `timestamps`, and `indexes` (its position
+    // among the records that were passed to the producer in one call).
     for (let index = 0; index < batch.deliveries.length; index++) {
       const ownTimestamp = batch.timestamps[index];
       const indexInCall = batch.indexes[index];
@@ -37,7 +39,7 @@ export class PendingRecords {
       batch.deliveries[index]?.delivered(indexInCall, topic, partition, offset, timestamp);
     }
     this.#settle(batch);
-    batch.release();
+    batch.release(); // lets its memory be reused
   }
 
   /** Reports each record of the batch as failed.
@@ -45,7 +47,8 @@ export class PendingRecords {
   fail(queue: PartitionQueue, batch: Batch, error: ErrorName, why: string, maybeAppended: boolean, cause: unknown): void {
     if (batch.settled) return;
     const isOutcomeUnknown = maybeAppended || batch.maybeAppended;
-    queue.drop(batch, !isOutcomeUnknown);
+    const isCertainlyNotAppended = !isOutcomeUnknown;
+    queue.drop(batch, isCertainlyNotAppended);
     // In a transaction the failure causes an abort, so consumers with read_committed never get the records.
     const mayBeRead = isOutcomeUnknown && queue.producerId?.isTransactional !== true;
     const failure = deliveryError(queue, batch, error, why, mayBeRead, cause);
@@ -56,6 +59,7 @@ export class PendingRecords {
   #settle(batch: Batch): void {
     batch.settled = true;
     this.#bytes -= batch.bytes;
+    // A watcher waits for several batches: see `allSettled`.
     for (const watcher of batch.watchers) if (--watcher.remaining === 0) watcher.done();
     this.#onSettled();
   }

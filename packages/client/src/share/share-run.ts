@@ -26,11 +26,11 @@ export class ShareRun {
   readonly #subscription: ShareSettings;
   readonly #concurrency: number;
   readonly #membership: Membership;
-  readonly #outcomes: Acknowledger;
+  readonly #acknowledger: Acknowledger;
   readonly #locks: Locks;
-  readonly #fetching: ShareFetcher;
-  readonly #processing: RecordProcessor;
-  /** Records that wait for a callback. */
+  readonly #fetcher: ShareFetcher;
+  readonly #processor: RecordProcessor;
+  /** Records that the broker has locked for this member, and that wait for a callback. */
   readonly #queue: HeldRecord[] = [];
   readonly #running = new Set<Promise<void>>();
   /** This member's registration with {@link lockThread}; null if the thread cannot renew locks for it. That thread renews locks while the
@@ -44,19 +44,20 @@ export class ShareRun {
   /** The moving average of a callback's duration. */
   #averageCallbackMs = FAST_CALLBACK_MS;
 
+  /** @param onDone called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement */
   constructor(cluster: Cluster, subscription: ShareSettings, work: WorkSettings, onDone: (record: RawRecord) => void) {
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;
     this.#membership = new Membership(cluster, subscription, work);
-    this.#outcomes = new Acknowledger(cluster, subscription.group, this.#membership.id);
-    this.#locks = new Locks(cluster, this.#outcomes);
-    this.#processing = new RecordProcessor({ cluster, subscription, work, locks: this.#locks, onDone });
-    this.#fetching = new ShareFetcher({
+    this.#acknowledger = new Acknowledger(cluster, subscription.group, this.#membership.id);
+    this.#locks = new Locks(cluster, this.#acknowledger);
+    this.#processor = new RecordProcessor({ cluster, subscription, work, locks: this.#locks, onDone });
+    this.#fetcher = new ShareFetcher({
       cluster,
       settings: subscription,
       memberId: this.#membership.id,
-      outcomes: this.#outcomes,
+      outcomes: this.#acknowledger,
       room: () => this.#room(),
       onRecords: (records, lockMs) => this.#received(records, lockMs),
     });
@@ -70,7 +71,7 @@ export class ShareRun {
     const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
     const stopListening = metadata.onChange(() => {
       this.#locks.dropLocksOfFormerLeaders();
-      this.#fetching.refresh();
+      this.#fetcher.refresh();
     });
     // A callback may stop the consumer: no record is started after that.
     const stopListeningForAbort = onAbort(stop.signal, () => (this.#isEnding = true));
@@ -79,9 +80,9 @@ export class ShareRun {
     try {
       await abortable(metadata.refresh(), stop.signal).catch(() => {}); // if no broker responds, the heartbeats report it
       if (stop.signal.aborted) return;
-      // Logs subscribed topics that do not exist.
+      // Logs subscribed topics that do not exist. A share group subscribes by names only, so there is no regular `expression`.
       new MissingTopicsWatch(this.#cluster, { ...this.#subscription, expression: null }, stop.signal).start();
-      await this.#membership.heartbeatUntilAborted((topics) => this.#fetching.assign(topics), stop.signal);
+      await this.#membership.heartbeatUntilAborted((topics) => this.#fetcher.assign(topics), stop.signal);
     } finally {
       stop.abort();
       stopListeningForAbort();
@@ -91,7 +92,7 @@ export class ShareRun {
       await renewing;
       stopListening();
       for (const stopWatching of unwatch) stopWatching();
-      await this.#processing.close();
+      await this.#processor.close();
     }
   }
 
@@ -101,10 +102,10 @@ export class ShareRun {
     this.#stallCheck?.cancel();
     for (const held of this.#queue.splice(0)) void this.#release(held);
     await Promise.all(this.#running);
-    await this.#outcomes.flush();
-    await this.#fetching.end();
+    await this.#acknowledger.flush();
+    await this.#fetcher.end();
     // The last fetches may have returned records, which were released at once: those acknowledgements are flushed too.
-    await this.#outcomes.flush();
+    await this.#acknowledger.flush();
     await this.#membership.leave();
   }
 
@@ -146,7 +147,7 @@ export class ShareRun {
   /** Tells the lock thread the lock duration and the brokers that may hold locks for this member, if either has changed. */
   #updateLockThread(lockMs: number): void {
     const thread = this.#thread;
-    const nodes = [...this.#fetching.nodes];
+    const nodes = [...this.#fetcher.nodes];
     const summary = `${lockMs} ${nodes.join()}`;
     if (thread === null || thread.lastSent === summary) return;
     thread.lastSent = summary;
@@ -163,21 +164,23 @@ export class ShareRun {
     while (this.#acceptsRecords && this.#running.size < this.#concurrency) {
       const held = this.#queue.shift();
       if (held === undefined) break;
+      // A record is lost when this member no longer has its lock.
       if (held.isLost) continue;
-      const work = this.#processing.mayBePoisonPill(held) ? this.#processSuspect(held) : this.#process(held);
+      const work = this.#processor.mayBePoisonPill(held) ? this.#processSuspect(held) : this.#process(held);
       const running = work.finally(() => {
         this.#running.delete(running);
         this.#startNext();
       });
       this.#running.add(running);
     }
-    this.#fetching.refresh();
+    // Fetches more records if there is room for them.
+    this.#fetcher.refresh();
   }
 
   async #process(held: HeldRecord): Promise<void> {
     const { clock } = this.#cluster.host;
     const startedMs = clock.monotonicMs();
-    await this.#processing.process(held);
+    await this.#processor.process(held);
     this.#averageCallbackMs = 0.9 * this.#averageCallbackMs + 0.1 * (clock.monotonicMs() - startedMs);
   }
 

@@ -67,6 +67,7 @@ export class LowSpace {
     this.#low.clear();
   }
 
+  /** `decide` queues the function, which later writes its records to `draft`, the next entry of the controllers' log. */
   #moveLeadersAway(nodeId: number): void {
     this.#proposer.decide((draft) => {
       const low = this.#low.get(nodeId);

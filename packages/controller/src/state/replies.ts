@@ -18,6 +18,7 @@ export class Replies {
     return this.#byNode.get(nodeId)?.size ?? 0;
   }
 
+  /** Adds, replaces or removes a reply when a record is applied. `after` is the new reply; null if it was removed. */
   change({ value: { nodeId, sequence }, after }: FactChange<pb.ReplyRecord>): void {
     let replies = this.#byNode.get(nodeId);
     if (!replies) this.#byNode.set(nodeId, (replies = new Map()));
@@ -29,7 +30,7 @@ export class Replies {
 /** The key of a reply in the controller's state. The first character sets the sort order of the record types: see `packages/metadata/src/facts/facts.ts`. */
 const replyKey = (nodeId: number, sequence: number): FactKey => `9/reply/${nodeId}/${sequence}`;
 
-/** How reply records change the state: the key that each one sets, or the keys that it removes. */
+/** How reply records change the state: the key that each one sets, or the keys that it removes. A fact is the record that is stored under a key. */
 export const replyFacts: FactRows<State, "reply" | "removeReply"> = {
   reply: { key: ({ nodeId, sequence }) => replyKey(nodeId, sequence), updateTables: (change, { replies }) => replies.change(change) },
   *removeReply({ nodeId, belowSequence }, { replies }) {

@@ -9,11 +9,13 @@ export class Appender {
   readonly writer: Writer;
   readonly #core: LogCore;
 
+  /** @param core the state of one log. Its `shared` holds what all logs of the directory share, such as the cache of recent batches. */
   constructor(core: LogCore) {
     this.#core = core;
-    this.writer = new Writer(core, (segment) => this.#onSealed(segment));
+    this.writer = new Writer(core, (segment) => this.#onSegmentFinished(segment));
   }
 
+  /** Appends a batch on the leader, and writes its base offset and leader epoch into it. The write to disk follows in the background. */
   append(batch: Uint8Array, leaderEpoch: number): { baseOffset: number; lastOffset: number } {
     const core = this.#core;
     this.#checkOpen();
@@ -71,7 +73,8 @@ export class Appender {
     if (segment.sizeBytes === 0) segment.createdMs = segment.modifiedMs;
     segment.add(batch.length, lastOffset + 1, header.maxTimestamp);
     this.writer.add(segment, batch, lastOffset + 1, header.maxTimestamp);
-    // Unless the flush policy is `commit`, the batch may be acknowledged before it is synced. The log records that, for recovery after a crash.
+    // Unless the flush policy is `commit`, the batch may be acknowledged before it is synced. The log saves a flag that says so (`relaxedDurability`),
+    // so that the node knows after a crash that acknowledged records may be missing.
     if (core.settings.flush.kind !== "commit") core.relaxedDurability.begin();
     return { baseOffset, lastOffset };
   }
@@ -80,7 +83,7 @@ export class Appender {
   roll(): Segment {
     const { active } = this.#core;
     const next = this.#core.beginSegment();
-    if (active.sizeBytes === active.writtenBytes) this.#onSealed(active);
+    if (active.sizeBytes === active.writtenBytes) this.#onSegmentFinished(active);
     return next;
   }
 
@@ -95,7 +98,7 @@ export class Appender {
   }
 
   /** Called when a full segment is completely written. It is synced under every flush policy, so that recovery need not scan it. */
-  #onSealed(segment: Segment): void {
+  #onSegmentFinished(segment: Segment): void {
     sealIndex(this.#core, segment);
     this.writer.syncer.requestSync(segment.endOffset);
   }

@@ -37,6 +37,7 @@ export class Reader {
   /** The positions where recent reads ended. A read that continues there needs no index lookup. */
   #recentPositions: { offset: number; position: number; segment: Segment; version: number }[] = [];
 
+  /** @param core the state of one log. Its `shared` holds what all logs of the directory share: the cache of batches, and the open files. */
   constructor(core: LogCore) {
     this.#core = core;
   }
@@ -93,6 +94,7 @@ export class Reader {
 
   async #readSegment(segment: Segment, from: number, until: number, maxBytes: number): Promise<ReadResult | "damaged"> {
     const core = this.#core;
+    // Readers and the writer share one open file, so it is opened with "write", which means for reading and writing.
     const open = await core.shared.files.acquire(core.filePath(segment), "write");
     try {
       const place = await this.#locate(segment, from);

@@ -12,7 +12,7 @@ export interface FoundBatch {
 
 const BYTES_PER_READ = 256 << 10;
 
-/** The first batch below `until` whose largest timestamp is at or after `timestamp`. */
+/** The first batch below the offset `until` whose largest timestamp is at or after `timestamp`. */
 export async function firstAtOrAfter(core: LogCore, reader: Reader, timestamp: number, until: number): Promise<FoundBatch | null> {
   for (const segment of [...core.segments]) {
     if (segment.base >= until) return null;
@@ -32,13 +32,15 @@ export async function withMaxTimestamp(core: LogCore, reader: Reader, until: num
   for (const segment of [...core.segments]) {
     if (segment.base >= until) break;
     if (segment.endOffset <= core.startOffset) continue;
-    const whole = segment.endOffset <= until && segment.base >= core.startOffset;
-    largest = Math.max(largest, whole ? segment.maxTimestamp : await maxWithin(core, reader, segment, until));
+    const isWhollyInRange = segment.endOffset <= until && segment.base >= core.startOffset;
+    largest = Math.max(largest, isWhollyInRange ? segment.maxTimestamp : await maxWithin(core, reader, segment, until));
   }
   return firstAtOrAfter(core, reader, largest, until);
 }
 
-/** The largest timestamp of a segment between the start of the log and `until`. The index helps only if the log does not start within the segment. */
+/** The largest timestamp of a segment between the start of the log and `until`.
+ * Each index entry holds the largest timestamp before it in the segment (`timestampBefore`), so only the batches from the last entry at or below `until`
+ * are read. If the log starts within the segment, that value may come from deleted records, so the index is not used. */
 async function maxWithin(core: LogCore, reader: Reader, segment: Segment, until: number): Promise<number> {
   const entry = segment.base >= core.startOffset ? (await indexOf(core, segment)).floor(until - segment.base) : null;
   let largest = entry?.timestampBefore ?? -1;

@@ -28,18 +28,20 @@ export class HttpUsers {
     this.#sessions = new Sessions(host.clock, host.random, configOfListener(loaded.config, "http").connectionsMaxReauthMs);
   }
 
-  /** Authenticates the sender, and returns the caller on whose behalf the gateway runs the request.
+  /** Authenticates the sender, and returns the caller on whose behalf the gateway runs the request. The caller's `network` connects to brokers with the
+   * user's rights and quotas, and its `countWork` charges CPU time to the user's quota.
    * @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE */
   async callerOf(sender: RequestSender): Promise<Caller> {
     const { authorization, peer, listener } = sender;
     const broker = this.#readyBroker();
     // Credentials in the request itself override the session.
     const session = authorization === undefined ? this.#sessionOf(sender, broker) : null;
-    // A session that began with a certificate proves nothing: the certificate is checked again on each request, since it may no longer be accepted.
-    const isProven = session !== null && session.identity.proof !== "certificate";
-    const identity = isProven ? session.identity : await this.#identify(broker.authentication, sender);
+    // `proof` is how the user has authenticated. A certificate is checked again on each request, even within a session, since it may no longer be accepted.
+    const trustsSession = session !== null && session.identity.proof !== "certificate";
+    const identity = trustsSession ? session.identity : await this.#identify(broker.authentication, sender);
     const client = { identity, clientId: listener.toLowerCase(), peer };
     return {
+      // The key is the same for all requests of one user from one address.
       key: JSON.stringify([identity, hostOf(peer)]),
       user: identity?.principal ?? null,
       proof: identity?.proof ?? null,
@@ -50,17 +52,17 @@ export class HttpUsers {
   }
 
   /** Begins a session.
-   * @param sent null to use the Authorization header or the certificate of the request
+   * @param sent a user and password, or a token; null to use the Authorization header or the certificate of the request
    * @throws ProtocolError as {@link callerOf} */
   async logIn(sent: SentCredentials | null, sender: RequestSender): Promise<LoggedIn> {
     const broker = this.#readyBroker();
     const { authentication } = broker;
-    const given = sent ?? sender.authorization;
-    const proof =
-      given === undefined
+    const credentials = sent ?? sender.authorization;
+    const login =
+      credentials === undefined
         ? { identity: await this.#identify(authentication, sender), hasEnded: () => false }
-        : await withClientErrors(() => authentication.logIn(given, { ...sender, host: hostOf(sender.peer) }));
-    const { identity, hasEnded } = proof;
+        : await withClientErrors(() => authentication.logIn(credentials, { ...sender, host: hostOf(sender.peer) }));
+    const { identity, hasEnded } = login;
     if (identity === null) throw notAuthenticated();
     // The new session replaces the one that the request's cookie names, if any.
     this.logOut(sender);
@@ -124,6 +126,7 @@ async function withClientErrors<T>(authenticate: () => Promise<T>): Promise<T> {
     return await authenticate();
   } catch (error) {
     if (!(error instanceof AuthenticationFailed)) throw error;
+    // `retryMessage` is set if the credentials could not be checked, so the client should try again.
     if (error.retryMessage !== null) throw new ProtocolError("BROKER_NOT_AVAILABLE", error.retryMessage);
     throw notAuthenticated();
   }

@@ -13,7 +13,7 @@ export interface DecodeLimits {
   readonly maxOutputBytes?: number;
 }
 
-/** Checks the CRC of the batch at `at`, and opens a cursor with which its records are read one at a time.
+/** Checks the CRC of the batch that begins at byte `at`, and opens a cursor with which its records are read one at a time.
  * @returns the cursor, or a promise of it for a compressed batch
  * @throws ProtocolError CORRUPT_MESSAGE when the batch is invalid; UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed */
 export function openBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits: DecodeLimits = {}): RecordCursor | Promise<RecordCursor> {
@@ -25,7 +25,7 @@ export function openBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits:
   );
 }
 
-/** Checks the CRC of the batch at `at` and decodes its records.
+/** Checks the CRC of the batch that begins at byte `at`, and decodes its records.
  * @throws ProtocolError as {@link openBatch} does */
 export async function decodeBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits: DecodeLimits = {}): Promise<DecodedRecord[]> {
   return readAllRecords(await openBatch(bytes, at, codecs, limits));

@@ -9,6 +9,8 @@ import { continueTransfer, transferTick } from "./transfer.ts";
 import type { AppendReply, Entry, NodeId, Voter } from "./types.ts";
 import { isSame } from "./voter-sets.ts";
 
+/** Runs on the leader at every tick: sends the heartbeats that are due, and probes a follower again if its appends have stalled for an election timeout.
+ * @param core the Raft state of this node */
 export function replicationTick(core: Core): void {
   const leadership = leadershipOf(core);
   leadership.ticksToHeartbeat--;
@@ -20,6 +22,7 @@ export function replicationTick(core: Core): void {
       startProbing(progress, progress.matchIndex + 1);
     if (heartbeatDue) heartbeat(core, progress);
   }
+  // A voter is suspended, and no longer counts towards a majority, when it has lost entries that it had acknowledged.
   if (heartbeatDue) notifySuspended(core);
   transferTick(core);
 }
@@ -59,10 +62,12 @@ export function onLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): vo
   replicate(core, progress);
 }
 
+/** Handles a follower's reply to an append or a heartbeat: updates its progress, commits what a majority now has, and sends it what comes next. */
 export function onAppendReply(core: Core, from: Voter, answer: AppendReply): void {
   const progress = leadershipOf(core).followers.get(from.nodeId);
   if (progress === undefined || !isSame(progress.peer, from)) return;
   progress.silentTicks = 0;
+  // Heartbeats are numbered in rounds. A read is confirmed once a majority has answered its round (ReadIndex).
   progress.round = Math.max(progress.round, answer.round);
   if (answer.success) {
     assert(

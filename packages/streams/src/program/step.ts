@@ -37,11 +37,12 @@ export interface StepTimeOptions {
 export interface StepContext extends Stores {
   /** The partition number that the task reads of each of its topics. */
   readonly partition: number;
+  /** The contents of the program's global tables. */
   readonly globals: GlobalValues;
   /** Real time, for example for timeouts. */
   readonly clock: Clock;
-  /** Whether the former value of a state is still needed after a user's function has computed the new one: later steps may compare the two, and a failed record is undone. The
-   * function then gets a copy, because it may modify its argument. */
+  /** Whether a store's former value is still needed after a user's function has computed the new one. It is needed if later steps may compare the two, or
+   * to undo a failed record. The function then gets a copy of the value, because it may modify its argument. */
   readonly keepsFormer: boolean;
   /** Passes a record to the next steps. */
   forward(record: StreamRecord): void;
@@ -102,7 +103,8 @@ export const unchanged = (record: StreamRecord): StreamRecord => record;
 
 let stepCount = 0;
 
-/** One step of a program, with links to the steps that it reads from and those that write its output to topics. */
+/** One step of a stream processing program, like a processor node of a Kafka Streams topology. It links to the steps that it reads from, and to those that
+ * write its output to topics. */
 export class Step {
   /** A serial number. A step has a higher one than its inputs. */
   readonly order = stepCount++;
@@ -142,7 +144,7 @@ export class Step {
   }
 }
 
-/** Writes the records of a step to a topic. Calling it again for the same topic has no effect.
+/** Writes the records of a step to a topic. Calling it again for the same topic has no effect, unless the topic is internal.
  * @param valueOf converts the record's value before it is written */
 export function writeTo(input: Step, writes: TopicUse, valueOf?: (value: unknown) => unknown): Step {
   const existing = input.outputs.find((output) => output.writes?.name === writes.name && !writes.isInternal);

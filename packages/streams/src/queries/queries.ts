@@ -22,10 +22,12 @@ const MAX_REQUESTS = 32;
 
 export interface QueriesOptions {
   readonly settings: RunSettings;
+  /** The program's topology. */
   readonly plan: Plan;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly ottla: Ottla;
+  /** The tasks that run in this process, with their stores. */
   readonly local: LocalTasks;
   /** null without the option `listen`. This process then reads only its own partitions. */
   readonly listener: Listener | null;
@@ -35,6 +37,7 @@ export interface QueriesOptions {
 export class Queries implements AsyncDisposable {
   readonly #options: QueriesOptions;
   readonly #tables: ReadonlyMap<string, NamedTable>;
+  /** Finds the process that has a partition. */
   readonly #owners: Owners;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: MAX_REQUESTS });
   readonly #closing = new AbortController();
@@ -52,6 +55,7 @@ export class Queries implements AsyncDisposable {
         `The option listen opens ${listener.address} to the network WITHOUT ENCRYPTION OR AUTHENTICATION: anyone who can connect can read the program's tables; keep it inside a network you trust, or give only a port, which listens on this machine alone`,
       );
     const handlerOptions = { program, tables: this.#tables, local };
+    // Other processes of the program send their queries to `PROCESS_PATH`. All other paths are for web pages and services.
     listener?.serve((request, url, signal) =>
       url.pathname === PROCESS_PATH
         ? handleProcessQuery(request, handlerOptions)
@@ -66,6 +70,7 @@ export class Queries implements AsyncDisposable {
   /** Creates the read-only view that `App.store` returns.
    * @throws TypeError for a table that the program does not have */
   view(table: AnyTable): TableView<unknown, unknown> | WindowView<unknown, unknown> {
+    // `parts` are the internals of a table. The `step` that computes a table identifies it, and only windowed tables have `windowsOf`.
     const named = [...this.#tables.values()].find((each) => each.table.parts.step === table.parts.step);
     if (named === undefined)
       throw new TypeError("Cannot read a table that is not part of the program: include it in the program passed to run()");

@@ -10,19 +10,23 @@ import { bytesOf, textOf } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { materialized } from "./stored-table.ts";
 
-/** Implements `Table.groupBy`: repartitions the changes of a table by another key, through an internal topic. */
+/** Implements `Table.groupBy`: repartitions the changes of a table by another key, through an internal topic.
+ * `TableParts` and `GroupParts` are the internals of a table and of a grouping.
+ * A `Step` is a processor: it gets records in `take`, and emits with `forward`. */
 export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key: K) => N | null, keys: Codec<N>): GroupParts<V, N> {
   const { name, values } = table;
   return {
     name,
     keys,
     values,
-    repartition(result) {
-      const topic = { name: `${result}-input`, key: keys, value: changeCodec(withNonFiniteNumbers(values)), isInternal: true };
-      // A table with `changesTwice` may emit intermediate values that it never really had. Storing its values gives each change the right previous value.
-      const { step } = table.changesTwice === true ? materialized(table, `${result}-values`) : table;
-      const after = writeTo(changesByGroup(step, key, keys), topic);
-      return new Step({ kind: "from", reads: topic, after, open: ({ forward }) => ({ take: forward }) });
+    // `resultName` is the name of the table into which the groups are aggregated.
+    repartition(resultName) {
+      const topic = { name: `${resultName}-input`, key: keys, value: changeCodec(withNonFiniteNumbers(values)), isInternal: true };
+      // `changesTwice` marks a join in which one record may change both sides, so that it emits an intermediate value that the table never really had.
+      // Storing its values gives each change the right previous value.
+      const { step } = table.changesTwice === true ? materialized(table, `${resultName}-values`) : table;
+      const sink = writeTo(changesByGroup(step, key, keys), topic);
+      return new Step({ kind: "from", reads: topic, after: sink, open: ({ forward }) => ({ take: forward }) });
     },
   };
 }
@@ -66,6 +70,7 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<
     meaning: `${kind} of a table's values`,
     key: keys,
     value: groupCodec(withNonFiniteNumbers(values)),
+    // This store needs every change of these upstream stores, so it cannot be added to a program that has already run with them.
     follows: upstreamStores(input),
   };
   const step = new Step({
@@ -74,6 +79,7 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<
     stores: [store],
     open(context) {
       const groups = context.store(store);
+      // `next` is `applyChange`, except that it gets a copy of the previous result if that is still needed: `add` and `subtract` may modify it.
       const next = withCopies(context, { values, next: applyChange });
       return {
         take(record: StreamRecord<Change<V>, K>) {
@@ -105,6 +111,7 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<
     step,
     keys,
     values,
+    // The store holds groups, not plain values, so the table is read through `lookup` and `scan`.
     store: null,
     lookup(stores: Stores) {
       const groups = stores.store(store);

@@ -1,7 +1,8 @@
 import type { Clock } from "@ottla/host";
 import type { Gate } from "./gate.ts";
 
-/** Decides when messages may pass between a test broker and its clients, or between it and the other brokers. Tests use it to interrupt or delay them. */
+/** Decides when messages may pass between a test broker and its clients, or between it and the other brokers. Tests use it to interrupt or delay them.
+ * A `Gate` lets messages pass while it is open, makes them wait while it is held, and drops them once it is closed. */
 export class Traffic {
   readonly #clock: Clock;
   readonly #process: Gate;

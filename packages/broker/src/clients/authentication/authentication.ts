@@ -50,7 +50,8 @@ export interface Proof {
 /** Authenticates clients, for every listener of a node. */
 export class Authentication {
   readonly #options: AuthenticationOptions;
-  readonly #attempts: Attempts;
+  /** Throttles the attempts of addresses from which passwords are guessed. */
+  readonly #guessThrottle: Attempts;
   readonly #credentials: KnownCredentials;
   readonly #passwords: Passwords;
   readonly #tokens: Tokens;
@@ -62,7 +63,7 @@ export class Authentication {
     const { config, clock, random, deriveKey, clientWarnings } = options;
     const { signal } = this.#closed;
     this.#options = options;
-    this.#attempts = new Attempts(clock, random, config.connectionFailedAuthenticationDelayMs, signal);
+    this.#guessThrottle = new Attempts(clock, random, config.connectionFailedAuthenticationDelayMs, signal);
     this.#credentials = new KnownCredentials(() => options.credentials(), random);
     this.#passwords = new Passwords(this.#credentials, deriveKey, random);
     this.#tokens = new Tokens(config, clock, new TokenKeys({ config, clock, clientWarnings, read: options.readTokenKeys, signal }));
@@ -138,7 +139,7 @@ export class Authentication {
     }
   }
 
-  /** Whether a user who has authenticated with a password has been deleted since. */
+  /** Whether a user who has authenticated with a password has been deleted since. `Identity.proof` is the method: password, token or certificate. */
   isDeleted({ principal, proof }: Identity): boolean {
     return proof === "password" && this.#options.credentials().of(principal.replace(/^User:/, "")) === undefined;
   }
@@ -158,6 +159,7 @@ export class Authentication {
     );
   }
 
+  /** The current values of the authentication metrics. */
   samples(): Metric[] {
     const counter = (name: string, help: string, key: "succeeded" | "failed"): Metric => ({
       type: "counter",
@@ -188,6 +190,8 @@ export class Authentication {
     return new ScramExchange(scram, this.#credentials, nonce);
   }
 
+  /** Runs one step of an authentication, throttled by the client's address, and counts its outcome.
+   * The identity is null while an exchange needs more steps. */
   async #attempt<T extends Pick<Reply, "identity">>(
     mechanism: string,
     client: ConnectingClient,
@@ -196,7 +200,7 @@ export class Authentication {
   ): Promise<T> {
     try {
       await this.#waitForInitialUsers();
-      const result = await this.#attempts.run(client.host, user, attempt);
+      const result = await this.#guessThrottle.run(client.host, user, attempt);
       if (result.identity !== null) this.#countersOf(client.listener, mechanism).succeeded++;
       return result;
     } catch (error) {

@@ -31,6 +31,7 @@ interface ClientNetworkOptions {
   /** The attributes with which this broker identifies itself to other nodes. */
   attributes(): Attributes;
   dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  /** The user for whom the requests are relayed. */
   readonly client: RelayedClient;
   /** Whether the client's authentication is no longer valid, because its token has expired or its user was deleted. */
   hasEnded(): boolean;
@@ -80,6 +81,7 @@ export class ClientNetwork implements Network {
     for (const session of this.#sessions) session.close();
   }
 
+  /** Opens a session with a service of this broker inside the process, without a socket. `dialling` and `accepting` are the names of the two ends. */
   #dialOwn(name: string, client: RelayedClient): Promise<Session> {
     const { ownServices, nodeId } = this.#options;
     const service = ownServices.find((each) => each.name === name);

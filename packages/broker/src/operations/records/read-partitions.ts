@@ -10,7 +10,9 @@ import type { AbortedTransaction } from "../../partition/producers/transactions.
 const NO_RECORDS: readonly Uint8Array[] = [];
 const NO_ABORTED: readonly AbortedTransaction[] = [];
 
-/** Reads the records for a fetch, one partition after the other, beginning at index `first`, until the records add up to `maxBytes`. */
+/** Reads the records for a fetch, one partition after the other, beginning at index `first`, until the records add up to `maxBytes`.
+ * @param parts the components of the broker
+ * @param views for each of `partitions`, its state as the fetch saw it before reading. A view's `end` is the offset up to which this client may read. */
 export async function readPartitions(
   parts: BrokerParts,
   partitions: readonly FetchPartition[],
@@ -44,6 +46,7 @@ function readOne(
 ): FetchedPartition | Promise<FetchedPartition> {
   const { partition, end } = view;
   if (view.error !== null || partition === null) return errorResult(parts, wanted, view.error);
+  // `diverging` is set if the client's last fetched epoch shows that its records diverge from this log (KIP-595).
   if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !isFirst))
     return successResult(view, wanted.fetchOffset, null);
   const options = { from: wanted.fetchOffset, until: end, maxBytes: Math.max(1, limit) };

@@ -20,6 +20,7 @@ export function dirtyRatio(replica: Replica, nowMs: number): number | null {
   return ratio >= minCleanableDirtyRatio || nowMs - oldestMs > maxCompactionLagMs ? ratio : null;
 }
 
+/** The range of offsets that may be compacted now, the clean and dirty bytes, and when the first dirty record was appended. */
 function compactable(replica: Replica, nowMs: number): Compactable {
   return replica.log.compactable(compactionLimits(replica, nowMs));
 }
@@ -32,7 +33,8 @@ function compactionLimits(
   return { upTo: producers.stableOffset(highWatermark), minLagMs: settings.minCompactionLagMs, nowMs };
 }
 
-/** The memory and I/O rate that a compaction may use, and the codecs for reading compressed batches. */
+/** The memory and I/O rate that a compaction may use, and the codecs for reading compressed batches.
+ * `mapBytes` is the size of the map from keys to offsets, `secret` seeds the hash of the keys, and `pace` throttles the work. */
 export interface CompactionResources extends Pick<CompactionOptions, "mapBytes" | "secret" | "pace"> {
   readonly codecs: Codecs;
 }
@@ -49,6 +51,7 @@ export function compactLog(
   const { log, producers, settings } = replica;
   const producerFacts: CompactionProducers = {
     isAborted: (header) => producers.isAborted(header),
+    // A producer's last batch is kept, even if it is emptied, because replicas learn the producer's sequence number from it.
     isLast: (header) => producers.isLast(header),
   };
   return log.compact({
@@ -57,6 +60,7 @@ export function compactLog(
     deleteRetentionMs: settings.deleteRetentionMs,
     producers: producerFacts,
     // A tombstone may be removed only after every connected follower has it: a follower may still have the record that the tombstone deletes.
+    // `leastAttachedEnd` is the lowest log end offset of those followers.
     mayRemoveTombstone: (offset) => offset < (leader()?.inSync.leastAttachedEnd ?? Infinity),
   });
 }

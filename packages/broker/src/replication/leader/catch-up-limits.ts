@@ -7,13 +7,15 @@ interface Limit {
   readonly bytesPerSecond: number;
 }
 
-/** Limits how fast one follower catches up: by the rate of its reassignment, and by the replication throttles of both brokers. */
+/** Limits, on the leader's side, how fast one follower catches up: by the rate of its reassignment, and by the replication throttles of both brokers.
+ * In the methods, `leader` is this broker's leader role for one partition. */
 export class CatchUpLimits {
   readonly #nodeId: number;
   readonly #rates: ThrottledRates;
   readonly #reassignmentThrottle: Throttle;
   readonly #followerThrottle: Throttle;
 
+  /** @param nodeId the follower's node id */
   constructor(nodeId: number, clock: Clock, rates: ThrottledRates) {
     this.#nodeId = nodeId;
     this.#rates = rates;
@@ -28,14 +30,16 @@ export class CatchUpLimits {
     return waitMs;
   }
 
+  /** Counts bytes that were sent to the follower against each limit that applies. */
   charge(leader: Leader, bytes: number): void {
     for (const { throttle } of this.#limitsOf(leader)) throttle.charge(bytes);
   }
 
   /** The limits that apply to this partition. */
   #limitsOf(leader: Leader): readonly Limit[] {
+    // `record` is the partition's metadata. A reassignment adds the replicas `adding`, each at `addingRate` bytes per second (0 for no limit).
     const { adding, addingRate } = leader.record;
-    // Producers wait for in-sync replicas, so these are never throttled.
+    // Producers wait for in-sync replicas, so these are never throttled. `maximal` includes the replicas whose entry into the ISR is only proposed.
     if (leader.inSync.maximal.includes(this.#nodeId)) return noLimits;
     const limits: Limit[] = [];
     const add = (throttle: Throttle, bytesPerSecond: number | null): void => {

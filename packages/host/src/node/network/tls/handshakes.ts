@@ -46,8 +46,8 @@ export class Handshakes {
   #keys: TlsKeys | null = null;
 
   /** @param protocol the protocol inside TLS, by its ALPN name; null for a protocol that has no ALPN name
-   * @param admit called with each connection that may be served: secured, or plain if `plainToo` allows it. Its first bytes may have been read and put
-   * back. */
+   * @param admit called with each connection that may be served: encrypted, or plaintext if `options.plainToo` accepts that too. Its first bytes may have
+   * been read and put back. */
   constructor(options: ListenTls, protocol: "h2" | "http/1.1" | null, admit: Admit, limits = HANDSHAKE_LIMITS) {
     this.#tls = options;
     this.#admit = admit;
@@ -132,10 +132,12 @@ export class Handshakes {
     if (certificate === undefined && this.#tls.clientCertificate === "required")
       return this.#refuse(peer, "it presents no certificate, but this listener requires one (ssl.client.auth)");
     if (certificate !== undefined && !socket.authorized) return this.#refuse(peer, whyHandshakeFailed(socket.authorizationError));
+    // OpenSSL also trusts the CAs in this side's own PKCS#12 file, so `isTrusted` checks that the certificate chains to a configured CA.
     if (certificate !== undefined && this.#keys !== null && !isTrusted(socket, this.#keys))
       return this.#refuse(peer, whyHandshakeFailed("UNABLE_TO_GET_ISSUER_CERT"));
     if (this.#removePending(peer) === null) return;
     if (certificate === undefined) return this.#admit(socket, null);
+    // The listener keeps track of the connection, to close it if its certificate is revoked later.
     this.#tls.onCertified?.(certifiedConnection(socket, peer));
     if (!socket.destroyed) this.#admit(socket, peerCertificate(certificate));
   }
