@@ -9,6 +9,8 @@ import { ShareGroup } from "./share-group.tsx";
 import { usePolled } from "./use-polled.ts";
 
 const SHOWN_MAX = 500;
+/** The key of the group's total lag in the result of {@link useLagHistory}. */
+const TOTAL_KEY = "";
 /** Chosen so that a curve covers the last two minutes. */
 const RELOAD_EVERY_MS = 120_000 / SPARKLINE_POINTS;
 
@@ -36,8 +38,8 @@ export function GroupView({ group }: { group: string }): JSX.Element {
     location.hash = "#/groups";
   };
   const curves = useLagHistory(value);
-  // `curves.get("")` below is the history of the total lag.
   const lag = value === undefined ? 0 : totalLag(value);
+  // The CSS class "changes" marks the buttons that a read-only console hides.
   return (
     <>
       <div class="title">
@@ -62,14 +64,14 @@ export function GroupView({ group }: { group: string }): JSX.Element {
                   <b>{count(lag)}</b> {lag === 1 ? "record" : "records"} behind
                 </p>
                 <Sparkline
-                  values={curves.get("") ?? []}
+                  values={curves.get(TOTAL_KEY) ?? []}
                   label={`How far the group was behind in the last two minutes; now ${count(lag)} records`}
                 />
               </div>
               <Lags lags={value.lags} curves={curves} />
             </>
           ) : (
-            <ShareGroup progress={value.progress} left={curves.get("") ?? []} />
+            <ShareGroup progress={value.progress} left={curves.get(TOTAL_KEY) ?? []} />
           )}
           <h2>Members</h2>
           <Members members={value.described?.members ?? []} />
@@ -112,7 +114,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
   );
 }
 
-/** The lag of the group at each of the last polls, by "topic/partition". The key "" holds the total. */
+/** The lag of the group at each of the last polls, by "topic/partition". {@link TOTAL_KEY} holds the total. */
 function useLagHistory(data: PageData | undefined): ReadonlyMap<string, readonly number[]> {
   const curves = useRef<ReadonlyMap<string, readonly number[]>>(new Map());
   const last = useRef(data);
@@ -120,7 +122,7 @@ function useLagHistory(data: PageData | undefined): ReadonlyMap<string, readonly
     last.current = data;
     const before = curves.current;
     const points = [
-      ["", totalLag(data)] as const,
+      [TOTAL_KEY, totalLag(data)] as const,
       ...data.lags.map(({ topic, partition, lag }) => [`${topic}/${partition}`, lag ?? 0] as const),
     ];
     curves.current = new Map(points.map(([key, lag]) => [key, [...(before.get(key) ?? []), lag].slice(-SPARKLINE_POINTS)]));
@@ -128,6 +130,7 @@ function useLagHistory(data: PageData | undefined): ReadonlyMap<string, readonly
   return curves.current;
 }
 
+/** The records that the group has yet to read or, for a share group, to finish (`left`). */
 function totalLag({ lags, progress }: PageData): number {
   return progress === null ? lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0) : progress.reduce((sum, { left }) => sum + (left ?? 0), 0);
 }

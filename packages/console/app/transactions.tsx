@@ -18,6 +18,7 @@ export function TransactionsView(): JSX.Element {
     { title: "Started by" },
     { title: "Action" },
   ];
+  // The CSS class "changes" marks the buttons that a read-only console hides. The user must type the dialog's `confirm` text to abort.
   return (
     <>
       <h1>Open transactions</h1>

@@ -8,7 +8,9 @@ const HEAD_BYTES = 64;
 export interface AssemblerOptions {
   /** May change between two messages. */
   maxFrameBytes: number;
+  /** Limits the memory of messages above {@link LARGE_FRAME_BYTES}: `take` and `tryTake` reserve bytes, and `give` releases them. */
   readonly budget: MemoryBudget;
+  /** Called with a message (a frame, without its length prefix) that took more than one read to arrive. */
   onFrame(frame: Uint8Array): void;
   /** Called with the messages that arrived complete with one read. */
   onGroup(group: FrameGroup): void;
@@ -22,7 +24,7 @@ export interface AssemblerOptions {
 }
 
 /** Splits the byte stream of a connection into length-prefixed messages. Large messages are read into their final memory: the socket reads into
- * {@link readBuffer} and reports with {@link bytesRead} how many bytes it read and into which buffer, because that may be the buffer of an earlier call. */
+ * {@link readBuffer}, and then calls {@link bytesRead}. It passes the buffer that it has used, because that may be an earlier value of `readBuffer`. */
 export class FrameAssembler {
   readonly #options: AssemblerOptions;
   /** The buffer for reads between two large messages. All connections share it, because its content is copied before the next read. */
@@ -62,7 +64,7 @@ export class FrameAssembler {
     const frame = this.#frame;
     if (frame !== null) {
       const frameBytes = Math.min(bytes, frame.byteLength - this.#received);
-      // Otherwise the socket has read directly into the frame.
+      // Bytes in the scratch buffer must be copied. In the other case the socket has read directly into the frame.
       if (into === this.#scratch) frame.set(into.subarray(0, frameBytes), this.#received);
       this.#received += frameBytes;
       if (this.#received === frame.byteLength) this.#completeFrame(frame);

@@ -15,6 +15,7 @@ const COMMAND_TIMEOUT_MS = 5_000;
 const GROUPS_MAX = 500;
 const OFFSETS_MAX = 10_000;
 
+/** The components of the broker that {@link GroupLag} needs. */
 export interface GroupLagParts {
   readonly clock: Clock;
   readonly codecs: Codecs;
@@ -22,6 +23,7 @@ export interface GroupLagParts {
   readonly nodeId: number;
   readonly image: ClusterImage;
   readonly partitions: Partitions;
+  /** The connection to the controllers, which store the offsets of groups. */
   readonly link: Pick<ControllerLink, "command">;
 }
 
@@ -29,6 +31,7 @@ export interface GroupLagParts {
  * cluster. */
 export class GroupLag {
   readonly #parts: GroupLagParts;
+  /** Looks up the timestamp of the oldest record that a group has not read (`unreadSinceMs`), for the lag in seconds. */
   readonly #unreadTimes: UnreadTimes;
   #positions: readonly GroupPosition[] = [];
   #sharePositions: readonly SharePosition[] = [];

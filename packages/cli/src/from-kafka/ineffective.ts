@@ -1,7 +1,7 @@
 import { ignoredKafkaSetting, nodeSettingRows } from "@ottla/protocol";
 import type { KafkaVariables } from "./kafka-variables.ts";
 
-/** Variables of Kafka's images that no node of Ottla needs, and why. */
+/** Variables of Kafka's container images that no node of Ottla needs, and why. The patterns match dotted names: `heap.opts` for KAFKA_HEAP_OPTS. */
 const reasons: readonly (readonly [names: RegExp, why: string])[] = [
   [
     /^(offsets|transaction\.state|share\.coordinator|transaction\.partition)\./,
@@ -32,7 +32,7 @@ export function removeIneffective(kafka: KafkaVariables): string | null {
     const why = reasons.find(([names]) => names.test(name))?.[1] ?? whyIgnored(name);
     if (why === null) continue;
     groups.set(why, [...(groups.get(why) ?? []), kafka.variableOf(name)]);
-    kafka.take(name);
+    kafka.take(name); // removes the variable
   }
   if (groups.size === 0) return null;
   return `These variables of Kafka have no effect here: ${[...groups].map(([why, variables]) => `${variables.join(", ")} (${why})`).join("; ")}`;

@@ -6,7 +6,8 @@ import { waitForTopics } from "../records/wait-for-topics.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { Options } from "./options.ts";
 
-const table = {
+/** The options of Kafka's tool. "values" marks a repeatable option; `instead` marks an unsupported one and says what to use in its place. */
+const optionTable = {
   ...connectionOptions,
   topic: "value",
   include: "value",
@@ -30,12 +31,13 @@ const table = {
   formatter: { instead: "ottla consume --json shows records with all their parts" },
 } as const;
 
+/** The formatter properties that each switch on one part of a record, in the order in which the parts are printed. */
 const parts = ["print.timestamp", "print.partition", "print.offset", "print.headers", "print.key", "print.value"] as const;
 const properties: readonly string[] = [...parts, "key.separator", "line.separator", "headers.separator", "null.literal"];
 
 /** Emulates kafka-console-consumer: prints records until it is stopped, or has printed as many as asked for. */
 export async function consoleConsumer(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, table);
+  const options = new Options(args, optionTable);
   const show = formatOf(keyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
   const settings = keyValues("--consumer-property", [...options.all("consumer-property"), ...options.all("command-property")]);
   for (const option of ["key-deserializer", "value-deserializer"])

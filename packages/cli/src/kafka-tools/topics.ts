@@ -6,7 +6,8 @@ import { keyValues, wholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { Options } from "./options.ts";
 
-const table = {
+/** The options of Kafka's tool. "values" marks a repeatable option; `instead` marks an unsupported one and says what to use in its place. */
+const optionTable = {
   ...connectionOptions,
   create: "flag",
   list: "flag",
@@ -30,7 +31,7 @@ const table = {
 
 /** Emulates kafka-topics, with the same output, because scripts parse it. */
 export async function topics(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, table);
+  const options = new Options(args, optionTable);
   const action = options.action("list", "create", "describe", "delete", "alter");
   const wanted = options.get("topic");
   const { terminal, signal } = context;
@@ -100,15 +101,15 @@ async function describe(admin: Admin, names: readonly string[], options: Options
   );
   const onlyTroubled = options.has("under-replicated-partitions") || options.has("unavailable-partitions");
   for (const [at, topic] of described.entries()) {
-    const set = (configs[at]?.configs ?? []).filter(({ source }) => source === "topic");
-    if (options.has("topics-with-overrides") && set.length === 0) continue;
-    if (!onlyTroubled) await terminal.write(topicLine(topic, set));
+    const overrides = (configs[at]?.configs ?? []).filter(({ source }) => source === "topic");
+    if (options.has("topics-with-overrides") && overrides.length === 0) continue;
+    if (!onlyTroubled) await terminal.write(topicLine(topic, overrides));
     if (!options.has("topics-with-overrides")) await terminal.write(partitionLines(topic, options).join(""));
   }
 }
 
-function topicLine({ name, id, partitions }: TopicDescription, set: readonly ConfigEntry[]): string {
-  const configs = set.map((entry) => `${entry.name}=${entry.value ?? ""}`).join(",");
+function topicLine({ name, id, partitions }: TopicDescription, overrides: readonly ConfigEntry[]): string {
+  const configs = overrides.map((entry) => `${entry.name}=${entry.value ?? ""}`).join(",");
   return `Topic: ${name}\tTopicId: ${id}\tPartitionCount: ${partitions.length}\tReplicationFactor: ${partitions[0]?.replicas.length ?? 0}\tConfigs: ${configs}\n`;
 }
 

@@ -7,7 +7,8 @@ import type { ClusterStatus, NodeStatus } from "./live-status.ts";
 /** Moves the cursor up by some lines, and erases everything from there to the end of the screen. */
 const eraseLines = (count: number): string => `\u001b[${count}A\u001b[0J`;
 
-/** The live display of `ottla cluster start`: a table of nodes that is redrawn in place, below the lines that were printed. */
+/** The live display of `ottla cluster start`: a table of nodes that is redrawn in place, below the lines that were printed. All of it goes to
+ * standard error (`terminal.error`). */
 export class Screen {
   readonly #terminal: Terminal;
   #drawnLines = 0;

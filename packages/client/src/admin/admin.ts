@@ -77,7 +77,8 @@ import { abortTransaction, describeTransactions, listTransactions } from "./tran
  * reports that the topic exists, unless `ifNotExists` allows it. If some items of a call fail, the others succeed, and an {@link AdminError} names each
  * failure. */
 export class Admin {
-  // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work.
+  // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work. `callLimits` checks and converts `timeoutMs`
+  // and `signal`. `wholeNumber(name, value, defaultValue, range)` throws for a value outside of the range.
   readonly #cluster: Cluster;
 
   /** @internal */
@@ -148,7 +149,8 @@ export class Admin {
     queries: readonly OffsetQuery[],
     options: CallOptions & { isolation?: "read_uncommitted" | "read_committed" } = {},
   ): Promise<ListedOffset[]> {
-    return await listPartitionOffsets(this.#cluster, queries, options.isolation === "read_committed" ? 1 : 0, callLimits(options));
+    const isolationLevel = options.isolation === "read_committed" ? 1 : 0;
+    return await listPartitionOffsets(this.#cluster, queries, isolationLevel, callLimits(options));
   }
 
   /** Deletes the records before an offset. They become unreadable immediately; disk space is freed when a whole segment is deleted. */
@@ -303,7 +305,8 @@ export class Admin {
   /** Starts to move every replica off a broker, live or dead. Call it again to see the progress. The broker gets no new replicas until
    * {@link cancelDrain}. The drain continues without this client, and when another controller takes over. */
   async drainBroker(nodeId: number, options: MoveOptions = {}): Promise<DrainProgress> {
-    return await drain(this.#cluster, checkNode(nodeId), rateOf(options), false, callLimits(options));
+    const cancel = false;
+    return await drain(this.#cluster, checkNode(nodeId), rateOf(options), cancel, callLimits(options));
   }
 
   /** Drains a broker and yields the progress every `intervalMs` (1000) until no replica is left. Ends early when all remaining replicas are stuck. If
@@ -316,7 +319,8 @@ export class Admin {
 
   /** Lets the broker receive new replicas again. Replicas that have moved stay where they are. */
   async cancelDrain(nodeId: number, options: CallOptions = {}): Promise<DrainProgress> {
-    return await drain(this.#cluster, checkNode(nodeId), 0, true, callLimits(options));
+    const [rate, cancel] = [0, true];
+    return await drain(this.#cluster, checkNode(nodeId), rate, cancel, callLimits(options));
   }
 
   /** Removes the registration of a broker that is stopped and holds no replicas.

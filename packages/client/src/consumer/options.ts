@@ -65,7 +65,8 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   /** A name for this member that stays the same when the program restarts. Its partitions then stay reserved for it (static membership) for the session
    * timeout of the cluster (`group.consumer.session.timeout.ms`, 45 s), instead of moving twice. Each running process needs its own. */
   readonly instanceId?: string;
-  /** Whether the partitions of a consumer with an `instanceId` stay reserved for it after `close`. True by default; false gives them to others at once. */
+  /** Whether a consumer with an `instanceId` is expected to come back after `close`, so that its partitions stay reserved for it. True by default; false
+   * gives them to others at once. */
   readonly returns?: boolean;
   /** How the cluster assigns the partitions: evenly with few moves (`uniform`, the default), or neighbouring ones together (`range`). */
   readonly assignor?: "uniform" | "range";

@@ -12,6 +12,7 @@ export class AppliedWaits {
   readonly #applied = new Map<number, number>();
   #waits: Wait[] = [];
 
+  /** Called when a broker reports that it has applied the log up to `index`. Releases the answers that wait for no other broker. */
   applied(nodeId: number, index: number): void {
     if (index <= (this.#applied.get(nodeId) ?? 0)) return;
     this.#applied.set(nodeId, index);
@@ -31,10 +32,12 @@ export class AppliedWaits {
     else this.#waits.push({ index, nodes: missing, deadlineMs, done });
   }
 
+  /** Called periodically. Releases the answers whose deadline has passed. */
   expire(nowMs: number): void {
     this.#finish((wait) => wait.deadlineMs <= nowMs);
   }
 
+  /** Drops all waits without calling `done`. Called when this controller stops leading. */
   clear(): void {
     this.#waits = [];
   }

@@ -2,11 +2,12 @@ import type { Quorum } from "@ottla/quorum";
 import type { MetadataVersions } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 
-/** The read-only view of Raft that decisions get. Decisions run only on the leader. */
+/** A read-only view of Raft for the controller's command handlers, which run only on the leader. */
 export interface QuorumView {
   readonly nodeId: number;
   readonly term: number;
   readonly commitIndex: number;
+  /** The index of the oldest entry that is still in the log. */
   readonly firstIndex: number;
   /** The voters and the learners. */
   members(): pb.QuorumMember[];

@@ -21,6 +21,7 @@ const LATE_TICK_MS = 1000;
 export class TimeLimits {
   readonly #clock: Clock;
   readonly #state: State;
+  /** Its `decide` queues a decision: a function that writes records to a `Draft`, the log entry that the leader is building. */
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #limits: (state: State) => Iterable<TimeLimit>;
   readonly #changes: (state: State) => number;
@@ -68,6 +69,7 @@ export class TimeLimits {
     return Math.max(0, this.#nextExpiryMs - this.#nowMs());
   }
 
+  /** Called periodically on the leader. Starts the timers of new limits, and queues the decisions of expired ones. */
   tick(): void {
     const sinceLastMs = this.#clock.monotonicMs() - this.#lastTickMs;
     if (sinceLastMs > LATE_TICK_MS) this.#pausedMs += sinceLastMs;
@@ -91,6 +93,7 @@ export class TimeLimits {
     this.#seenChanges = changes;
   }
 
+  /** Forgets all timers. Called when this controller stops leading. */
   clear(): void {
     this.#sinceMs.clear();
     this.#expiring.clear();

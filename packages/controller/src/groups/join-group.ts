@@ -13,11 +13,12 @@ const { CONSUMER } = pb.GroupType;
 const { EMPTY, PREPARING, STABLE } = pb.GroupRecord_Phase;
 const { JOINED, REPLACED, SUBSCRIBED } = pb.GroupEvent_Kind;
 
-/** Handles JoinGroup of the classic protocol: adds a member to the group, or records that it has rejoined.
+/** Handles JoinGroup of the classic protocol: adds a member to the group, or records that it has rejoined. Changes are written to `context.draft`, the log
+ * entry that the leading controller is building. A group's `record` is its replicated metadata, such as its phase and generation.
  * @throws ProtocolError INVALID_GROUP_ID, INVALID_SESSION_TIMEOUT, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID,
  * GROUP_MAX_SIZE_REACHED, UNSUPPORTED_VERSION */
 export function joinGroup(context: Context, call: pb.JoinGroupCommand): pb.JoinGroupReply {
-  check(context, call);
+  checkRequest(context, call);
   const group = context.draft.state.groups.get(call.group);
   if (group?.record.type === CONSUMER && group.members.size > 0) return joinConsumerGroup(context, call, group);
   checkProtocols(group, call);
@@ -52,8 +53,9 @@ export function awaitGroup(context: Context, { group: id, memberId, instanceId }
   return { generation, protocolType, protocol, leader, members };
 }
 
-function check({ draft, config, allowEmptyGroup }: Context, call: pb.JoinGroupCommand): void {
+function checkRequest({ draft, config, allowEmptyGroup }: Context, call: pb.JoinGroupCommand): void {
   checkGroupId(call.group, allowEmptyGroup);
+  // Throws if the cluster's metadata.version is too low for groups. The text is the beginning of the error message.
   requireLevel(draft.state, LEVEL_OF_GROUPS, "Group membership is supported");
   throwIfShareGroup(draft.state, call.group);
   const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = config;
@@ -93,10 +95,11 @@ function refuseProtocol(group: string, why: string): never {
 /** Adds a classic-protocol client to a group whose partitions the controllers assign (KIP-848). */
 function joinConsumerGroup(context: Context, call: pb.JoinGroupCommand, group: Group): pb.JoinGroupReply {
   const { draft, memberWatch } = context;
-  const classic = [...group.members.values()].filter(({ protocols }) => protocols.length > 0);
-  checkCommonProtocol(call, classic);
+  const classicMembers = [...group.members.values()].filter(({ protocols }) => protocols.length > 0);
+  checkCommonProtocol(call, classicMembers);
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
   if (!former && !group.members.has(call.memberId)) requireGroupNotFull(group, context.config);
+  // `knowsRequiredId`: the client understands MEMBER_ID_REQUIRED, so it can be told to join again with a new id (KIP-394).
   if (call.memberId === "" && call.instanceId === undefined && call.knowsRequiredId) return joinWithoutId(context, call);
   if (call.memberId !== "" && !memberWatch.isPendingMemberId(call.group, call.memberId)) requireMember(context, call.group, call);
   const memberId = call.memberId === "" ? newMemberId(context, call) : call.memberId;

@@ -87,6 +87,7 @@ export function framedContract(name: string, open: () => Setup): void {
       accepted,
       refusedPeers,
       dial: () => setup.dial(listener),
+      /** Connects a client, and returns both ends of the connection. */
       async pair(): Promise<[ByteClient, FramedConnection]> {
         const client = await setup.dial(listener);
         await until(() => accepted.length > 0);

@@ -31,11 +31,11 @@ export async function raiseStart(core: LogCore, offset: number): Promise<Segment
   const { active } = core;
   const deleted = core.segments.filter((segment) => segment !== active && segment.endOffset <= offset);
   core.startOffset = offset;
-  core.epochs.raiseStart(offset);
+  core.epochs.raiseStart(offset); // the leader epoch cache
   core.segments = core.segments.filter((segment) => !deleted.includes(segment));
-  core.damage = core.damage.filter((range) => range.until > offset);
-  core.version++;
-  core.notifyProgress();
+  core.damage = core.damage.filter((range) => range.until > offset); // the ranges of offsets that cannot be read
+  core.version++; // makes reads in progress retry
+  core.notifyProgress(); // tells the log's owner that its offsets have changed
   await core.saveState();
   core.durableStart = Math.max(core.durableStart, offset);
   core.notifyProgress();

@@ -36,11 +36,14 @@ interface Measurement {
   leaderlessMs: number;
 }
 
-/** Measures how soon the cluster works again after a fault of one node, as long as no other fault interferes (L1 to L7 of docs/invariants.md). */
+/** Measures how soon the cluster works again after a fault of one node, as long as no other fault interferes (L1 to L7 of docs/invariants.md). A `log` is
+ * the key of a partition: its topic id and its number. A {@link Target} is a limit on one recovery time. */
 export class Liveness {
+  /** The results of all measurements so far. */
   readonly figures: Figure[] = [];
   readonly #cluster: Cluster;
   readonly #clock: Clock;
+  /** The metadata that the controllers have committed: the `term` of the newest entry, and each partition's `record` with its leader. */
   readonly #decisions: Decisions;
   /** How many times a fault has begun or ended. Each of these ends the measurement of the fault before. */
   #faultChanges = 0;
@@ -49,7 +52,8 @@ export class Liveness {
   readonly #sentTo = new Set<string>();
   /** The sends in flight. */
   readonly #sends = new Set<{ readonly log: string; readonly invokedMs: number }>();
-  #watch: Measurement | null = null;
+  /** The measurement in progress. */
+  #measurement: Measurement | null = null;
 
   constructor(cluster: Cluster, clock: Clock, decisions: Decisions) {
     this.#cluster = cluster;
@@ -73,15 +77,15 @@ export class Liveness {
 
   /** Called when a send was acknowledged. */
   sendAcknowledged(log: string, invokedMs: number): void {
-    const watch = this.#watch;
-    if (watch === null || invokedMs < watch.beganMs) return;
-    watch.waits.set(log, Math.max(watch.waits.get(log) ?? 0, this.#clock.monotonicMs() - invokedMs));
+    const current = this.#measurement;
+    if (current === null || invokedMs < current.beganMs) return;
+    current.waits.set(log, Math.max(current.waits.get(log) ?? 0, this.#clock.monotonicMs() - invokedMs));
   }
 
   /** Called when a fault begins. If the cluster was healthy before, measures how soon it recovers.
    * @throws Violation when that takes too long */
   async faultBegins(fault: Fault, wasHealthy: boolean): Promise<void> {
-    this.#changed(1);
+    this.#countFaultChange(1);
     const led = this.#ledBy(fault.node);
     const sentTo = new Set([...this.#sentTo].filter((log) => led.size === 0 || led.has(log)));
     const targets =
@@ -91,7 +95,7 @@ export class Liveness {
     const measurable = targets.filter(({ what, limitMs }) => what !== "longest send" || (sentTo.size > 0 && waitedMs <= limitMs));
     if (measurable.length === 0) return;
     const faultChanges = this.#faultChanges;
-    const watch: Measurement = {
+    const current: Measurement = {
       fault,
       led,
       sentTo,
@@ -101,75 +105,75 @@ export class Liveness {
       waits: new Map(),
       leaderlessMs: 0,
     };
-    this.#watch = watch;
-    while (watch.open.size > 0 && this.#clock.monotonicMs() - watch.beganMs < MEASURED_FOR_MS) {
+    this.#measurement = current;
+    while (current.open.size > 0 && this.#clock.monotonicMs() - current.beganMs < MEASURED_FOR_MS) {
       await delay(this.#clock, POLL_EVERY_MS);
       if (this.#faultChanges !== faultChanges) return;
-      this.#measure(watch);
+      this.#measure(current);
     }
-    this.#watch = null;
+    this.#measurement = null;
   }
 
   /** Called when a node is permanently lost, which is a fault that never ends. */
   nodeLost(): void {
-    this.#changed(1);
+    this.#countFaultChange(1);
   }
 
   faultEnds(): void {
-    this.#changed(-1);
+    this.#countFaultChange(-1);
   }
 
-  #changed(by: 1 | -1): void {
+  #countFaultChange(by: 1 | -1): void {
     this.#activeFaults += by;
     this.#faultChanges += 1;
-    this.#watch = null;
+    this.#measurement = null;
   }
 
-  #measure(watch: Measurement): void {
-    const elapsedMs = this.#clock.monotonicMs() - watch.beganMs;
+  #measure(current: Measurement): void {
+    const elapsedMs = this.#clock.monotonicMs() - current.beganMs;
     const controllers = this.#cluster.machines.map((machine) => (machine.serving ? machine.controller?.inspect()?.role : null));
-    if (!controllers.includes("leader")) watch.leaderlessMs += POLL_EVERY_MS;
-    for (const target of watch.open) {
-      const ms = this.#measured(target, watch, elapsedMs);
-      const soFarMs = ms ?? this.#soFar(target, watch, elapsedMs);
+    if (!controllers.includes("leader")) current.leaderlessMs += POLL_EVERY_MS;
+    for (const target of current.open) {
+      const ms = this.#resultOf(target, current, elapsedMs);
+      const soFarMs = ms ?? this.#soFar(target, current, elapsedMs);
       // The name of a target begins with the two characters of its invariant, such as L4.
       if (soFarMs > TOLERANCE * target.limitMs)
         throw new Violation(
           target.name.slice(0, 2),
-          `${Math.round(soFarMs)} ms for ${target.name} (${watch.fault.kind} of node ${watch.fault.node}), but the limit is ${target.limitMs} ms`,
+          `${Math.round(soFarMs)} ms for ${target.name} (${current.fault.kind} of node ${current.fault.node}), but the limit is ${target.limitMs} ms`,
         );
       if (ms === null) continue;
       this.figures.push({ target: target.name, limitMs: target.limitMs, ms });
-      watch.open.delete(target);
+      current.open.delete(target);
     }
   }
 
   /** The measured time; null while the target is not reached. */
-  #measured({ what }: Target, watch: Measurement, elapsedMs: number): number | null {
-    const { node } = watch.fault;
+  #resultOf({ what }: Target, current: Measurement, elapsedMs: number): number | null {
+    const { node } = current.fault;
     switch (what) {
       case "next commit":
-        return this.#decisions.term > watch.term ? elapsedMs : null;
+        return this.#decisions.term > current.term ? elapsedMs : null;
       case "led elsewhere":
         return this.#ledBy(node).size === 0 ? elapsedMs : null;
       case "without leader":
-        return this.#decisions.term > watch.term ? watch.leaderlessMs : null;
+        return this.#decisions.term > current.term ? current.leaderlessMs : null;
       case "longest send": {
         // Sends to a partition are answered in order, so an answer to a send after the fault means that the delayed ones were answered too.
-        const logs = [...watch.sentTo];
-        if (this.#ledBy(node).size > 0 && watch.led.size > 0) return null;
-        return logs.every((log) => watch.waits.has(log)) ? Math.max(...logs.map((log) => watch.waits.get(log) ?? 0)) : null;
+        const logs = [...current.sentTo];
+        if (this.#ledBy(node).size > 0 && current.led.size > 0) return null;
+        return logs.every((log) => current.waits.has(log)) ? Math.max(...logs.map((log) => current.waits.get(log) ?? 0)) : null;
       }
     }
   }
 
   /** The time that has passed without reaching the target. */
-  #soFar({ what }: Target, watch: Measurement, elapsedMs: number): number {
-    if (what === "without leader") return watch.leaderlessMs;
+  #soFar({ what }: Target, current: Measurement, elapsedMs: number): number {
+    if (what === "without leader") return current.leaderlessMs;
     if (what !== "longest send") return elapsedMs;
     let longest = 0;
     for (const { log, invokedMs } of this.#sends)
-      if (invokedMs >= watch.beganMs && watch.sentTo.has(log)) longest = Math.max(longest, watch.beganMs + elapsedMs - invokedMs);
+      if (invokedMs >= current.beganMs && current.sentTo.has(log)) longest = Math.max(longest, current.beganMs + elapsedMs - invokedMs);
     return longest;
   }
 

@@ -28,13 +28,21 @@ const MAX_WORK_MS = 2_000;
 
 export interface CommitterOptions {
   readonly clock: Clock;
+  /** The commit interval. */
   readonly commitMs: number;
+  /** The names of the program's topics, including its changelogs. */
   readonly layout: Layout;
+  /** The local storage of the state stores. */
   readonly state: State;
+  /** Sends and commits with the program's guarantee: exactly once (`isAtomic`) or at least once. */
   readonly delivery: Delivery;
+  /** The output of the tasks that is not sent yet. */
   readonly outbox: Outbox;
+  /** Advances the stream time of idle tasks at the pace of the clock. */
   readonly idle: IdleTime;
+  /** While the program processes old records, makes the other inputs wait briefly for an input that has run empty. */
   readonly oldRecords: OldRecords;
+  /** Advances the stream time of tasks that read repartition topics to the time that the writers of these topics have published. */
   readonly time: Pick<SharedTime, "advance">;
   /** Moves an empty input past offsets without records, such as transaction markers. */
   skipOffsetGaps(input: Input): Promise<void>;
@@ -93,7 +101,7 @@ export class Committer {
         logged.map(async ({ change, changelog, end }) => ({ ...change, position: { changelog, offset: await end, writtenMs } })),
       ),
     );
-    for (const { task } of tasks) task.committed();
+    for (const { task } of tasks) task.committed(); // tells the task that its state changes are stored
     for (const { input, offset } of offsets) input.committed = offset;
     this.hasCommitted = true;
     this.#workMs = Math.min(MAX_WORK_MS, WORK_PER_COMMIT * (clock.monotonicMs() - workedUntilMs));
@@ -110,7 +118,7 @@ export class Committer {
     for (let count = 1; count > 0 && !this.shouldCommitSoon && !isFull() && clock.monotonicMs() < untilMs;) {
       this.#options.oldRecords.update(tasks);
       count = processInTimeOrder(tasks, SLICE_RECORDS, waitsForInputs);
-      for (const { task } of tasks) await task.finishCalls();
+      for (const { task } of tasks) await task.finishCalls(); // waits for asynchronous steps
       await this.#send(send);
       this.#options.resumeReading(); // otherwise this loop could wait for records of a paused partition
       await new Promise<void>((resolve) => clock.soon(resolve));
@@ -119,7 +127,7 @@ export class Committer {
     const idle = this.#options.idle.advance(tasks);
     this.#options.time.advance(tasks);
     const advanced = new Set(tasks.filter((task) => task.task.hasTimeAdvanced || idle.has(task)));
-    for (const { task } of tasks) await task.runDueWork();
+    for (const { task } of tasks) await task.runDueWork(); // such as emitting the results of windows that have closed
     await this.#send(send);
     return advanced;
   }
@@ -189,6 +197,7 @@ export class Committer {
 function processInTimeOrder(tasks: readonly RunningTask[], maxRecords: number, waitsForInputs: boolean): number {
   if (waitsForInputs && tasks.some(({ isBehind }) => isBehind)) return 0;
   const queue: QueuedTask[] = [];
+  // A task with `isAhead` is paused, because it is too far ahead of the slowest task of the program.
   for (const task of tasks) if (!task.isAhead) enqueue(queue, { task, nextMs: task.nextMs });
   let count = 0;
   while (count < maxRecords) {
@@ -206,6 +215,7 @@ function processInTimeOrder(tasks: readonly RunningTask[], maxRecords: number, w
 
 interface QueuedTask {
   readonly task: RunningTask;
+  /** The timestamp of the task's next record; Infinity if it has none. */
   nextMs: number;
 }
 

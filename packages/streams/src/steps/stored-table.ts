@@ -7,10 +7,13 @@ import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { sweeper } from "./sweeper.ts";
 
-/** The table of an aggregation without windows, such as `count`: it stores one result for each key. */
+/** The table of an aggregation without windows, such as `count`: it stores one result for each key. `TableParts` are the internals of a
+ * table: the step (processor node) that emits its changes, its codecs, and the ways to read its values. */
 export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: Result<A, V, K>): TableParts<A, K> {
   const { values } = result;
+  // A store's `meaning` describes its content. State that was written under another description is incompatible.
   const store = { name, meaning: kind, key: keys, value: withNonFiniteNumbers(values) };
+  // `withCopies` returns the aggregation's update function. The user's code gets a copy of the previous result if that result is still needed.
   return { ...storedTable({ kind, inputs: [input], store, createUpdater: (context) => withCopies(context, result) }), values };
 }
 
@@ -22,22 +25,24 @@ export function materialized<V, K>(table: TableParts<V, K>, name: string): Table
     kind: "remember",
     inputs: [step],
     store,
+    // Only a windowed table has `groupKeys`.
     ...(groupKeys !== undefined && { windowedSource: lookup }),
     createUpdater:
       () =>
       (_, { value }: StreamRecord<Change<V>, K>) =>
         value.after,
   });
+  // `changesTwice` marks a join that may emit an intermediate value which the table never really had.
   return { ...table, ...stored, values, changesTwice: false };
 }
 
 /** Creates a table whose values are kept in a store. Each input record updates the value of its key, and the change is forwarded.
- * @param options.nextIn returns, for one task, the function that computes a key's new value from its current value and a record
+ * @param options.createUpdater returns, for one task, the function that computes a key's new value from its current value and a record
  * @param options.windowedSource looks up values in the windowed source table. That table deletes expired windows without emitting a change, so this table
  * deletes its copies when the lookup finds nothing */
 export function storedTable<V, K, R>({
   store,
-  createUpdater: nextIn,
+  createUpdater,
   windowedSource,
   ...options
 }: Omit<StepOptions, "open" | "stores"> & {
@@ -51,8 +56,9 @@ export function storedTable<V, K, R>({
     stores: windowedSource === undefined ? [store] : [store, times],
     open(context) {
       const entries = context.store(store);
-      const next = nextIn(context);
+      const update = createUpdater(context);
       const source = windowedSource?.(context);
+      // Whenever stream time advances, the sweeper checks the next few entries, and deletes those that the windowed source no longer has.
       const time =
         source &&
         context.openTime(
@@ -66,8 +72,8 @@ export function storedTable<V, K, R>({
           // In a topic that is read as a table, a null value deletes its key. From any other input it is dropped.
           if (record.value === null && options.reads === undefined) return context.dropped("no value");
           time?.observe(record.timestamp);
-          const value = entries.change(key, (before) => next(before, record));
-          if (value.before !== null || value.after !== null) context.forward(withValue(record, value));
+          const change = entries.change(key, (before) => update(before, record));
+          if (change.before !== null || change.after !== null) context.forward(withValue(record, change));
         },
       };
     },

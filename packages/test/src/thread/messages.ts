@@ -13,9 +13,11 @@ export interface ThreadData {
   readonly started: SharedArrayBuffer;
 }
 
+/** The outcome of starting the brokers: their addresses, or an error message. */
 export type Started = Addresses | { readonly failed: string };
 
 export interface Addresses {
+  /** The addresses for Ottla's own gRPC clients. */
   readonly bootstrap: readonly string[];
   readonly kafkaBootstrap: readonly string[];
   readonly logins: Logins | null;

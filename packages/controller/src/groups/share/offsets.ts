@@ -24,6 +24,7 @@ export function describeShareOffsets(
   };
 }
 
+/** The group's offsets in one partition. Null if there is no `record`, the metadata record that holds the end offset of the group's progress. */
 function describe({ record, blocks }: PartitionProgress): pb.ShareOffset | null {
   if (!record) return null;
   // Each block covers a fixed range of offsets and lists the runs of unfinished records in it, all below `record.end`. The group's start offset is that of
@@ -60,7 +61,7 @@ export function alterShareOffsets(context: Context, { group, partitions }: pb.Al
         // Counts the resets by administrators, so that progress which a partition leader computed before this one is refused.
         const reset = (before?.reset ?? 0) + 1;
         // A start offset of -1 deletes the progress: the group then starts like a new one. The record is still written, so that the partition's leader
-        // notices the reset.
+        // notices the reset. `leaderEpoch` and `write` identify the leader's latest write of progress; there is none yet.
         draft.write({ case: "shareProgress", value: { group, topicId, partition, end: startOffset, reset, leaderEpoch: 0, write: 0 } });
       }),
     })),

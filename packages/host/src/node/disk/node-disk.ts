@@ -29,7 +29,9 @@ const flags: Record<OpenMode, number> = {
 /** The file system of this machine. On Windows it must be wrapped in a {@link WindowsDisk} to provide the guarantees of {@link Disk}. */
 export class NodeDisk implements Disk {
   readonly #directorySyncs = new Limiter(MAX_DIRECTORY_SYNCS);
+  /** Finds the unit in which a file system counts its blocks, which `statfs` does not always report. */
   readonly #blockSizes = new BlockSizes();
+  /** Shared by all files. They tell whether reads and writes are at present fast enough to be done synchronously. */
   readonly #latencies: LatencyTrackers = { read: new LatencyTracker(), write: new LatencyTracker() };
 
   open(file: string, mode: OpenMode, { background = false }: OpenOptions = {}): Promise<DiskFile> {

@@ -34,8 +34,9 @@ export class FramedSocket implements FramedConnection {
   readonly peer: string;
   readonly local: Address;
   readonly remote: Address;
+  /** Resolves with the reason once the connection has ended for its user. */
   readonly closed: Promise<Reason>;
-  /** Resolves when the socket is closed. */
+  /** Resolves when the socket itself is closed, which may be later than `closed`; see {@link LINGER_MS}. */
   readonly socketClosed: Promise<void>;
   readonly #socket: net.Socket;
   readonly #assembler: FrameAssembler;
@@ -48,7 +49,8 @@ export class FramedSocket implements FramedConnection {
   #paused = false;
   #corked = false;
 
-  /** @param accepted a connection from which nothing has been read yet, or one that has passed the listener's TLS step ({@link Handshakes}) */
+  /** @param accepted a connection from which nothing has been read yet, or one that has passed the listener's TLS step ({@link Handshakes})
+   * @param isHostClient whether an address is that of the machine that hosts this container. Such a client reaches the node as localhost */
   constructor(
     accepted: net.Socket,
     certificate: PeerCertificate | null,
@@ -109,6 +111,7 @@ export class FramedSocket implements FramedConnection {
     return this.#queue;
   }
 
+  /** The size of the partly received message and how much of it has arrived; null between messages and while reading is paused. */
   get arriving(): { readonly bytes: number; readonly received: number } | null {
     return this.#paused ? null : this.#assembler.arriving;
   }
@@ -139,6 +142,7 @@ export class FramedSocket implements FramedConnection {
     });
   }
 
+  /** Sets the maximum size of the messages that begin from now on. */
   limitFrames(bytes: number): void {
     this.#assembler.maxFrameBytes = bytes;
   }
@@ -171,6 +175,7 @@ export class FramedSocket implements FramedConnection {
     });
   }
 
+  /** Passes the bytes of a "data" event to the assembler. */
   #copy(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.byteLength;) {
       const into = this.#assembler.readBuffer;

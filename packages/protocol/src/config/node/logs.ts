@@ -24,7 +24,8 @@ function checkCleanupPolicy(items: readonly string[]): void {
   if (items.length === 0 || !isKnown) throw new InvalidValue("must be delete, compact, or compact,delete");
 }
 
-/** The settings for new topics and for the logs of partitions. */
+/** The settings for new topics and for the logs of partitions. Each key is a setting's name in camel case: `logRollMs` is log.roll.ms. `except` is a value
+ * within the range that is not allowed, `minMeans` documents the smallest value, and `coarser` lists the same setting in larger units. */
 export const logSettings = {
   numPartitions: int({
     default: 1,

@@ -9,7 +9,8 @@ const MiB = 1024 * KiB;
 const LEADER_SELECTOR = "org.apache.kafka.common.replica.LeaderSelector";
 export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/** The settings for the listeners of a node and their limits. */
+/** The settings for the listeners of a node and their limits. Each key is a setting's name in camel case: `grpcListeners` is grpc.listeners. In a list of
+ * addresses, `names` are the listener names that are allowed before `://`. */
 export const networkSettings = {
   listeners: listeners({
     use: "listen",

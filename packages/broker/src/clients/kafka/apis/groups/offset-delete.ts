@@ -12,12 +12,14 @@ export const offsetDelete = defineApi<kafka.OffsetDeleteRequest, kafka.OffsetDel
   handle,
 });
 
+/** Handles Kafka's OffsetDelete request by relaying it to the controllers, which store the offsets of groups. `parts` are the broker's components. */
 async function handle(
   { operations, parts, metrics }: KafkaParts,
   { version, context, body }: KafkaRequest<kafka.OffsetDeleteRequest>,
 ): Promise<kafka.OffsetDeleteResponse> {
   checkItemCount("OffsetDelete", body.topics, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countedCode(metrics, "OffsetDelete", version, error);
+  // `needs.deleteOffsets` lists the ACL operations that the client needs. `refusalOf` returns the authorization error, or null.
   const refusal = refusalOf(parts, context, needs.deleteOffsets, "group", body.groupId);
   if (refusal !== null) return { errorCode: code(refusal.error), topics: [] };
   const toDelete: pb.TopicPartition[] = [];
