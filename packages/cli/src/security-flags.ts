@@ -62,7 +62,7 @@ export function commandVariables(env: Environment): string[] {
   return [...variables].filter((name) => env[name] !== undefined);
 }
 
-/** Returns the variables that may be settings of a node. */
+/** Returns `env` without the variables of this file, so that a node does not take them for its settings. */
 export function nodeEnvironment(env: Environment): Environment {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !variables.has(name) && name !== REPLACES_KAFKA));
 }
@@ -107,7 +107,7 @@ function credentialsOf(flags: SecurityFlags, env: Environment): SecurityOptions 
   if (flags.passwordFile !== undefined) throw new UsageError("--password-file needs the name of the user: --user NAME, or OTTLA_USER");
   // The file is read again for each connection, because the token in it may be rotated.
   const token = fileReaderOf("--token-file", flags.tokenFile, "OTTLA_TOKEN_FILE", env) ?? env.OTTLA_TOKEN;
-  if (typeof token === "function") token();
+  if (typeof token === "function") token(); // reads it once now, so that an unreadable file is reported before connecting
   return token === undefined ? {} : { token };
 }
 

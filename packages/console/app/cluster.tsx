@@ -7,6 +7,7 @@ import { usePolled } from "./use-polled.ts";
 import { partitionKey, useRates } from "./use-rates.ts";
 
 const EVENTS_SHOWN = 30;
+const POLL_MS = 2000;
 
 interface PageData {
   readonly cluster: AdminResult<"describeCluster">;
@@ -30,7 +31,7 @@ async function load(): Promise<PageData> {
 
 /** The start page: the health of the cluster, its nodes and its latest events. */
 export function ClusterView(): JSX.Element {
-  const { value, error } = usePolled(load, 2000, "cluster");
+  const { value, error } = usePolled(load, POLL_MS, "cluster"); // "cluster" is the key that identifies the loaded data
   return (
     <>
       <h1>Cluster</h1>
@@ -86,6 +87,7 @@ function addressOf({ broker, endpoints }: PageData["cluster"]["nodes"][number]):
 }
 
 function Nodes({ data: { cluster, topics, disks } }: { data: PageData }): JSX.Element {
+  // The records per second of each partition, from how far its log has grown between two polls. Null while that is not known.
   const rates = useRates(disks);
   const partitions = topics.flatMap(({ name, partitions: topicPartitions }) =>
     topicPartitions.map((each) => ({ ...each, rateKey: partitionKey(name, each.partition) })),
@@ -108,6 +110,7 @@ function Nodes({ data: { cluster, topics, disks } }: { data: PageData }): JSX.El
         {cluster.nodes.map((node) => {
           const disk = disks.find(({ nodeId }) => nodeId === node.nodeId);
           const size = disk?.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+          // A broker is draining while its replicas are being moved to other brokers.
           const state = !node.broker ? "controller" : node.fenced ? "fenced" : node.draining ? "draining" : "live";
           const led = partitions.filter(({ leader }) => leader === node.nodeId);
           const perSecond = led.reduce((sum, { rateKey }) => sum + (rates?.get(rateKey) ?? 0), 0);

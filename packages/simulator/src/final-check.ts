@@ -36,9 +36,10 @@ export interface FinalCheckOptions {
 /** Reads all records at the end of a run and checks them against the history of what clients sent and read. */
 export async function checkHistory(options: FinalCheckOptions): Promise<{ history: CheckedHistory; anomalies: Anomaly[] }> {
   const { recorder, invariants, acknowledgesUnsynced } = options;
-  const ottla = connect(options.cluster, options.trace, "judge");
+  const ottla = connect(options.cluster, options.trace, "judge"); // "judge" is the client id
   try {
     const drains = await drain(ottla, options);
+    // `log` is a partition's key, `topicId-index`. The history instead identifies a partition by one number across all topics, which `recorder` assigns.
     const withPartitionNumber = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
       ...rest,
       partition: recorder.numberOf(invariants.nameOf(log)),
@@ -50,6 +51,7 @@ export async function checkHistory(options: FinalCheckOptions): Promise<{ histor
     // The checks write a position as partition number and offset, such as 3@17. The report shows the partition's name instead: orders-2@17.
     const withPartitionNames = (text: string): string =>
       text.replaceAll(/\b(\d+)@/g, (_, number: string) => `${recorder.nameOf(Number(number))}@`);
+    // `refusalAnomalies` checks that the offsets which brokers refused to serve are exactly the damaged ones.
     const anomalies = [...check(events, drains, history.dumps), ...refusalAnomalies(drains, damaged)];
     return { history, anomalies: anomalies.map(({ kind, text }) => ({ kind, text: withPartitionNames(text) })) };
   } finally {
@@ -87,8 +89,8 @@ export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla
  * compacted logs may differ. */
 function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedRanges }: FinalCheckOptions): Dump[] {
   // Damaged batches are left out, because a replica may have them as they were written or not at all.
-  const isDamaged = (name: string, offset: number): boolean =>
-    damagedRanges.some(({ log, fromOffset, untilOffset }) => log === name && offset >= fromOffset && offset < untilOffset);
+  const isDamaged = (logKey: string, offset: number): boolean =>
+    damagedRanges.some(({ log, fromOffset, untilOffset }) => log === logKey && offset >= fromOffset && offset < untilOffset);
   // A node that was permanently lost may still have records that a later unclean election discarded.
   const machines = cluster.allMachines.filter(({ gone }) => !(gone && acknowledgesUnsynced));
   return machines.flatMap(({ hostName, logs, broker }) =>

@@ -38,7 +38,7 @@ export class AnswerQueue {
 
   /** Call this with the answer of a request, or null if it has none. With `inOrder` the answer is held back until all earlier ones are sent. */
   ready(request: PendingRequest, answer: Frame | null): void {
-    request.releaseSlot();
+    request.releaseSlot(); // it no longer counts against the limit of concurrent requests
     if (!this.#options.inOrder) return this.#send(request, answer);
     request.answer = answer;
     this.#sendReady();
@@ -55,7 +55,7 @@ export class AnswerQueue {
     unanswered[0]?.onTurn?.();
   }
 
-  /** Sends an answer. For a request without one (null), this only counts the request and ends it. */
+  /** Sends an answer. For a request without one (null), this only updates the metrics and calls `done`. */
   #send(request: PendingRequest, answer: Frame | null): void {
     const { transport, watch, shared, done } = this.#options;
     const { clock, metrics } = shared;

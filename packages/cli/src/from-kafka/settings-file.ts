@@ -22,7 +22,7 @@ export function variablesIn(path: string): Record<string, string> {
   // As in Kafka's images, a dot in the name becomes one underscore, an underscore two, and a dash three.
   return Object.fromEntries(
     parseProperties(readValue(path)).map(({ name, value }) => [
-      `KAFKA_${name.replaceAll(/[._-]/g, (sign) => (sign === "." ? "_" : sign === "_" ? "__" : "___")).toUpperCase()}`,
+      `KAFKA_${name.replaceAll(/[._-]/g, (char) => (char === "." ? "_" : char === "_" ? "__" : "___")).toUpperCase()}`,
       value,
     ]),
   );

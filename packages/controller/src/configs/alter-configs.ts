@@ -20,6 +20,7 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
   const alter = (resource: pb.AlterResource, at: number): void => {
     if (resourceKeys.filter((each) => each === resourceKeys[at]).length > 1)
       throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${resource.name}": the request names it twice`);
+    // The target is the topic, group or broker whose settings change, or the cluster-wide defaults.
     const target = findTarget(context, resource);
     const changes = resolveChanges(target, resource);
     target.checkTogether?.(withChanges(target.configs, changes));
@@ -29,11 +30,13 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
     resources: call.resources.map((resource, at) => ({
       type: resource.type,
       name: resource.name,
+      // `outcomeOf` gives this resource's error code and message; a ProtocolError does not affect the other resources.
       ...outcomeOf(() => alter(resource, at)),
     })),
   };
 }
 
+/** Turns the requested operations into the new values. A deleted setting gets the value of `target.fallback`, or is removed if that is undefined. */
 function resolveChanges(target: ConfigTarget, { name, changes: requested, replace }: pb.AlterResource): Change[] {
   const changes = requested.map((change) => resolveChange(target, change));
   const changedNames = new Set(changes.map((change) => change.name));
@@ -44,6 +47,7 @@ function resolveChanges(target: ConfigTarget, { name, changes: requested, replac
   return [...changes, ...omitted.map((each) => ({ name: each, value: target.fallback(each) }))];
 }
 
+/** Writes the settings that really change into `draft`, the log entry that the leading controller is building, and updates what depends on them. */
 function write({ draft, ...environment }: Context, target: ConfigTarget, changes: readonly Change[]): void {
   const effective = changes.filter(({ name, value }) => target.configs.get(name) !== value);
   for (const { name, value } of effective) draft.write({ case: "config", value: target.record(name, value) });

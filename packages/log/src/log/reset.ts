@@ -10,6 +10,7 @@ import { EpochCache } from "./epoch-cache.ts";
  * @param tombstonesRemovedTo the offset below which compaction has removed tombstones in the replica from which the records will be copied
  * @returns the new durable mark: the position up to which the log is synced */
 export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: number): Promise<Mark> {
+  // All logs of the directory share these two: `marks` is the file that stores their durable marks, and `cache` holds their recent batches.
   const { marks, cache } = core.shared;
   const end = markAtSegmentStart(offset);
   const removed = core.segments;
@@ -18,21 +19,21 @@ export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: 
   if (offset < core.durable.offset) await marks.lower(core.name, markAtSegmentStart(first));
   const segment = Segment.empty(offset, core.settings.indexIntervalBytes);
 
-  core.version++;
+  core.version++; // makes reads that are in progress retry
   core.segments = [segment];
   // The cache is cleared before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
-  cache.cut(core.cached, 0);
+  cache.cut(core.cached, 0); // removes this log's batches from offset 0 on
   core.startOffset = core.writtenOffset = core.cached.writtenOffset = offset;
   core.epochs = new EpochCache([]);
   core.damage = [];
   core.compaction = tombstonesRemovedTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo };
-  // This makes a running compaction discard its result.
+  // The reset counts as a truncation at offset 0, which makes a running compaction discard its result.
   core.lowestTruncation = 0;
   core.durable = end;
   core.notifyProgress();
 
   await core.saveState();
-  core.durableStart = offset;
+  core.durableStart = offset; // the new start offset now survives a power failure
   await deleteSegments(core, removed);
   await marks.set(core.name, end);
   return end;

@@ -102,6 +102,7 @@ export class RecordReader {
     }
   }
 
+  /** Builds the error for malformed records; the caller throws it. */
   corrupt(what: string): ProtocolError {
     return new ProtocolError("CORRUPT_MESSAGE", `Cannot read the records of ${this.#batch}: ${what}`);
   }
@@ -126,21 +127,22 @@ export class RecordReader {
     this.#at += length;
   }
 
+  /** The slow path of {@link varint}, for more than four bytes. It uses floating-point arithmetic, because bit operations have only 32 bits. */
   #longVarint(): number {
     const from = this.#at;
-    // `low` is the lowest bit of the zigzag value and `half` the rest. `scale` is the weight in `half` of the current byte: 0.5, 64, 8192 and so on.
-    let low = 0;
+    // The zigzag value may need 54 bits, one more than a double holds exactly. So it is kept in two parts: its lowest bit, and the value halved.
+    let signBit = 0;
     let half = 0;
-    // The lowest bit is the sign. The rest is at most 2^53, so the floating-point sum is exact.
+    // `scale` is the weight of the current byte in `half`: 0.5 for the first byte, then 64, 8192 and so on.
     for (let scale = 0.5; scale <= 2 ** 62; scale *= 128) {
       if (this.#at >= this.#end) throw this.corrupt(`a number is cut off at byte ${this.#end}`);
       const byte = this.#bytes[this.#at++] as number;
       if (scale === 0.5) {
-        low = byte & 1;
+        signBit = byte & 1;
         half = (byte & 127) >>> 1;
       } else half += (byte & 127) * scale;
       if (byte < 128) {
-        const value = low === 0 ? half : -half - 1;
+        const value = signBit === 0 ? half : -half - 1;
         if (!Number.isSafeInteger(value)) break;
         return value;
       }

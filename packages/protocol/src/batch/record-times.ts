@@ -13,9 +13,9 @@ export interface RecordTimes {
   readonly keyless: boolean;
 }
 
-/** Finds the earliest and latest timestamp of a produced batch and whether it lacks keys, and checks the structure of all its records on the way. It runs for every produced record, so it
- * allocates nothing per record. Compressed records are not read: the result is then the timestamp of the first record and the maximum in the header, which some
- * producers do not set (-1).
+/** Finds the earliest and latest timestamp of a produced batch and whether a record lacks a key, and checks the structure of all records on the way.
+ * It runs for every produced record, so it allocates nothing per record. Compressed records are not read: the result then comes from the header, which
+ * has the timestamp of the first record and the maximum. Some producers do not set the maximum (-1).
  * @throws ProtocolError CORRUPT_MESSAGE when a length or an offset is wrong */
 export function recordTimes(batch: Uint8Array, { codec, recordCount, baseTimestamp, maxTimestamp }: BatchHeader): RecordTimes {
   if (codec !== "none")

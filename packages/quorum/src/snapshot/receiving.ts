@@ -8,6 +8,7 @@ import type { SnapshotSink } from "./types.ts";
 const MAX_WAITING_CHUNKS = 4;
 
 export interface SnapshotReceiverOptions {
+  /** Stores the snapshot, without touching the state in use. */
   readonly sink: SnapshotSink;
   readonly logger: Logger;
   reply(to: Voter, reply: pb.SnapshotReply): void;
@@ -18,6 +19,7 @@ export interface SnapshotReceiverOptions {
 /** Receives a snapshot from the leader, chunk by chunk. */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
+  /** The snapshot that is being received: its sender, the last log entry that it covers, and the number of bytes so far. */
   #current: { readonly from: Voter; readonly last: LogPosition; received: number } | null = null;
   /** The queue of writes: each chunk is stored after the one before. */
   #work: Promise<void> = Promise.resolve();
@@ -31,6 +33,7 @@ export class SnapshotReceiver {
   /** Queues a chunk to be stored and acknowledged.
    * @throws ProtocolError for a chunk that cannot be read */
   receive(from: Voter, chunk: pb.SnapshotChunk): void {
+    // The facts are the encoded records of the state machine. The digest is a hash of the whole state, by which the snapshot is verified.
     const { digest, facts } = unpackFacts(chunk.data, chunk.position === 0);
     if (this.#stopped || this.#waiting >= MAX_WAITING_CHUNKS) return;
     this.#waiting++;

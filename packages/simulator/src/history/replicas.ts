@@ -14,14 +14,14 @@ export function diverged(dumps: readonly Dump[]): Anomaly[] {
     const comparable = ({ batches }: Dump): Dump["batches"] => batches.filter(({ baseOffset }) => baseOffset >= from && baseOffset < until);
     const expected = comparable(first);
     for (const other of others) {
-      const held = comparable(other);
-      const at = Array.from({ length: Math.max(held.length, expected.length) }, (_, index) => index).find(
-        (index) => text(held[index]) !== text(expected[index]),
+      const actual = comparable(other);
+      const at = Array.from({ length: Math.max(actual.length, expected.length) }, (_, index) => index).find(
+        (index) => batchText(actual[index]) !== batchText(expected[index]),
       );
       if (at !== undefined)
         anomalies.push({
           kind: "diverged",
-          text: `Replicas differ from ${partition}@${firstOffset(held[at], expected[at])} on: node ${other.node} has ${text(held[at])}, node ${first.node} has ${text(expected[at])}`,
+          text: `Replicas differ from ${partition}@${firstOffset(actual[at], expected[at])} on: node ${other.node} has ${batchText(actual[at])}, node ${first.node} has ${batchText(expected[at])}`,
         });
     }
   }
@@ -32,6 +32,6 @@ function firstOffset(...batches: (Dump["batches"][number] | undefined)[]): numbe
   return Math.min(...batches.map((batch) => batch?.baseOffset ?? Infinity));
 }
 
-function text(batch: Dump["batches"][number] | undefined): string {
+function batchText(batch: Dump["batches"][number] | undefined): string {
   return batch === undefined ? "nothing" : `${batch.baseOffset} to ${batch.lastOffset} (${batch.hash})`;
 }

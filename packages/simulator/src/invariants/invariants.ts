@@ -31,9 +31,11 @@ interface CheckedReplicas {
 
 /** Checks the invariants of docs/invariants.md after every step of the simulation. It compares the files as observed at the disks, the metadata that the
  * controllers have committed, and the high watermarks of the replicas. Only what the step has changed is checked.
- * A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. */
+ * A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. Codes such as P15 or S1 name the invariants. */
 export class Invariants {
+  /** The metadata that the controllers have committed, and the checks on it. `decisions.shared` checks the share group. */
   readonly decisions: Decisions;
+  /** The data that all checks share. It also stores the first violation that `runCheck` catches or `report` is given; {@link step} throws it. */
   readonly #ledger: Ledger;
   readonly #elections: Elections;
   readonly #appends: Appends;
@@ -41,6 +43,7 @@ export class Invariants {
   /** For each node, the index of its metadata image when it was last checked. */
   readonly #imageIndexes = new Map<number, number>();
   #nodeChecks = 0;
+  /** For each node, how many times it had been started when it was last checked. */
   readonly #startCounts = new Map<number, number>();
   readonly #checkedOffsets = new WeakMap<ReplicaInspection, CheckedOffsets>();
   readonly #checkedReplicas = new Map<number, CheckedReplicas>();
@@ -54,15 +57,17 @@ export class Invariants {
     this.#appends = new Appends(this.#ledger);
   }
 
+  /** The committed records of each log. */
   get committed(): ReadonlyMap<string, CommittedLog> {
     return this.#ledger.committed;
   }
 
+  /** The records that elections have lost. */
   get losses(): readonly ElectionLoss[] {
     return this.#elections.losses;
   }
 
-  /** Returns the observer for the disk of a node. */
+  /** Returns the observer for the disk of a node. After `verifyAgain`, the node's log is compared with the committed records again from that offset. */
   observer(nodeId: number): LogObserver {
     const ledger = this.#ledger;
     return {
@@ -135,8 +140,10 @@ export class Invariants {
    * @throws Violation */
   step(): void {
     const ledger = this.#ledger;
+    // `takeActivity` tells whether the node has done anything since the last call.
     for (const node of ledger.observed.nodes) if (node.takeActivity()) this.#checkNode(node);
     if (ledger.changed.size > 0) {
+      // Candidates are the replicas that may be elected as leader. Each must have all committed records.
       for (const log of ledger.changed) ledger.runCheck(() => checkCandidates(ledger, log));
       ledger.changed.clear();
       ledger.runCheck(() => this.#appends.check());
@@ -200,6 +207,7 @@ export class Invariants {
     for (const log of this.decisions.partitions.keys()) this.#ledger.changed.add(log);
   }
 
+  /** Checks that a node's metadata image never goes back, and is never ahead of the controllers' commit index (P20). */
   #checkImage(nodeId: number, index: number | null): void {
     const seen = this.#imageIndexes.get(nodeId);
     if (index === null || index === seen) return;
@@ -217,6 +225,7 @@ export class Invariants {
     return Math.max(this.#quorum.commitIndex, this.decisions.index);
   }
 
+  /** Checks a replica whose high watermark has changed. If it is the highest so far, the records below it count as committed from now on. */
   #checkHighWatermark(nodeId: number, replica: ReplicaInspection): void {
     const { log } = replica;
     const committed = this.#ledger.committedLog(log);

@@ -1,6 +1,8 @@
 import { type ConsumerRecord, OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 
+// The errors of a running stream-processing program. A program is what Kafka Streams calls an application, and a step is one of its operators.
+
 /** A query needs a table partition that another process of the program owns, and that process cannot be queried. */
 export class ElsewhereError extends Error {
   override readonly name = "ElsewhereError";
@@ -35,6 +37,7 @@ export class LostTopicError extends Error {
 export class MissingTopicError extends OptionError {
   constructor(names: readonly string[]) {
     const all = names.map((name) => `"${name}"`).join(", ");
+    // The first argument names the invalid option.
     super("program", `Cannot read ${all}: the cluster has no such topic; create it first: ottla topic create ${names.join(" ")}`);
   }
 }

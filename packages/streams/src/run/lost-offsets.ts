@@ -4,6 +4,7 @@ import { dateText } from "../program/dates.ts";
 
 export interface OffsetsOptions {
   readonly ottla: Ottla;
+  /** The topics of the stream-processing program: its inputs, and the changelogs of its state stores. */
   readonly layout: Layout;
   /** The id of the program, which is also that of its group. */
   readonly id: string;
@@ -24,7 +25,7 @@ export async function checkOffsets({ ottla, layout, id, isNew }: OffsetsOptions)
   const when = dateText(changedMs);
   const topics = Array.from(layout.inputs.keys(), (name) => `--topic ${name}`).join(" ");
   throw new OptionError(
-    "id",
+    "id", // the option that the error is about
     `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes. Run it under a new id to recompute everything, or continue from the time of its last state change: ottla group reset-offsets ${id} ${topics} --to-datetime ${when}`,
   );
 }

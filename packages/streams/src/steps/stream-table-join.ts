@@ -7,11 +7,13 @@ import type { TableParts } from "../program/table.ts";
 import type { StepTime } from "../state/step-time.ts";
 
 interface LookupJoin {
+  /** The name of the operator, for descriptions and error messages. */
   readonly kind: string;
-  /** The step with the records of the stream. */
+  /** The step (a node of the topology) that emits the records of the stream. */
   readonly input: Step;
   /** Whether records without a match are emitted too, as in a left join. */
   readonly isOuter: boolean;
+  /** The user's joiner. Its result is passed through `synchronous`, which throws if it is a promise. */
   pair(value: unknown, match: unknown): unknown;
 }
 
@@ -36,7 +38,8 @@ export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey }:
         take(record: StreamRecord, inputIndex: number) {
           if (inputIndex !== 0) return; // only input 0, the stream, produces output
           if (record.key === null && needsKey && !isOuter) return context.dropped("no key");
-          // Advance the stream time of the table's history: its retention counts from the latest record that looks values up.
+          // Each step in `former` has a stream time, from which the retention of its earlier values counts. That time follows the records that look
+          // values up, so it is advanced here. `otherTimes` returns those stream times; it works only once all steps are open.
           times ??= context.otherTimes(former.map((values) => values.times));
           for (const time of times) time.observe(record.timestamp);
           const match = record.key === null ? null : lookup.get(record.key, record.timestamp);
@@ -58,7 +61,7 @@ export function globalTableJoin({ kind, input, isOuter, pair, table, key }: Glob
   return new Step({
     kind: `${kind} with ${table.topic.name}`,
     inputs: [input],
-    looksIn: table,
+    looksIn: table, // declares that this step looks values up in the global table
     open: ({ globals, forward }) => ({
       take(record: StreamRecord) {
         const chosen = checkedKey(key(record.value, record), kind);

@@ -28,7 +28,7 @@ interface ClientRequest {
   refusal(error: { readonly errorCode: number; readonly errorMessage: string }): Uint8Array;
 }
 
-/** Injects the pending faults into the requests of `@ottla/client`.
+/** Wraps a gRPC session of `@ottla/client` to inject the faults that a test has queued in `faults`: errors, and lost or late requests and answers.
  * @returns the session as the broker sees it */
 export function watchedSession(session: Session, { clock, faults }: { readonly clock: Clock; readonly faults: AnswerFaults }): Session {
   const [decodeRequest, decodeResponse] = [requestDecoders[session.service], responseDecoders[session.service]];
@@ -72,6 +72,7 @@ export function watchedSession(session: Session, { clock, faults }: { readonly c
       if (injected?.fault.kind === "never") return undefined;
       if (injected?.fault.kind === "late") await delay(clock, injected.fault.ms);
       if (injected?.fault.kind === "lost-answer") {
+        // This fault is meant to lose the answer to a successful request. An error answer is delivered, and the fault is queued for a later request.
         if (!hasError(answer)) return session.close();
         faults.requeue(injected);
       }

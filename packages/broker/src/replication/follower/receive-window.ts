@@ -6,11 +6,12 @@ const UNWRITTEN_MAX_BYTES = 8 << 20;
 /** Flow control for the data from one leader. The follower acknowledges data frames only while its disk keeps up, and the leader sends only a few frames
  * beyond the acknowledged ones. */
 export class ReceiveWindow {
+  /** The partitions that may have unwritten data. A `Follower` is this broker's replica of one partition. */
   readonly #writing = new Set<Follower>();
   #framesReceived = 0;
   #framesAcknowledged = 0;
 
-  /** Call this when a session begins. */
+  /** Call this when a replication session with the leader begins: frames are counted per session. */
   begin(): void {
     this.#framesReceived = this.#framesAcknowledged = 0;
   }

@@ -12,35 +12,37 @@ const RETRY_MS = 500;
 
 export interface StartOptions extends AssignmentOptions {
   readonly partitions: Partitions;
-  /** Finds the partitions that hold only records that are new to the group. */
+  /** Finds the partitions that were added after this consumer joined, or whose first record came after the group's last commit.
+   * These are read from the beginning even if `offsetReset` is latest, because all their records are new to the group. */
   readonly findNew: (partitions: readonly Partition[]) => Promise<ReadonlySet<Partition>>;
 }
 
 /** Sets the start offsets of newly assigned partitions: the committed offset of the group, else what `offsetReset` says. Retries until the signal aborts.
- * Partitions are started in independent groups, one per leader, so that a leader that is down delays only its own partitions. A partition whose committed
- * offset is pending in an open transaction ("unstable") is a group of its own. */
-export async function startPartitions(options: StartOptions, started: readonly Partition[]): Promise<void> {
+ * Partitions are started in independent sets, one per leader, so that a leader that is down delays only its own partitions. A partition whose committed
+ * offset is pending in an open transaction ("unstable") is a set of its own. */
+export async function startPartitions(options: StartOptions, assigned: readonly Partition[]): Promise<void> {
   const { cluster } = options;
-  const startGroups = new Map<number | Partition, Partition[]>();
-  for (const partition of started) {
+  const sets = new Map<number | Partition, Partition[]>();
+  for (const partition of assigned) {
     const leader = cluster.metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
     const key = partition.unstableSinceMs === null ? leader : partition;
-    startGroups.set(key, [...(startGroups.get(key) ?? []), partition]);
+    sets.set(key, [...(sets.get(key) ?? []), partition]);
   }
-  await Promise.all([...startGroups.values()].map((partitions) => startWithRetries(options, partitions)));
+  await Promise.all([...sets.values()].map((partitions) => startWithRetries(options, partitions)));
 }
 
 async function startWithRetries(options: StartOptions, some: readonly Partition[]): Promise<void> {
   const { cluster, signal, partitions } = options;
   const generations = new Map(some.map((partition) => [partition, partition.generation]));
   while (!signal.aborted) {
-    // Partitions that the program has moved with `seek` meanwhile, or that went to another consumer, are left out.
+    // A partition's `generation` changes when the program seeks in it or when it goes to another consumer. Such partitions are left out.
     const pending = some.filter((partition) => partition.generation === generations.get(partition));
     try {
       await startOnce(options, pending);
       return;
     } catch (error) {
       if (signal.aborted) return;
+      // The request for offsets has already retried a storage error for some seconds.
       const mayRecover = error instanceof ProtocolError && error.retriable && error.error !== "KAFKA_STORAGE_ERROR";
       if (!mayRecover) return pending.forEach((partition) => partitions.failPartition(partition, "UNKNOWN_SERVER_ERROR", error));
       const labels = pending.map(({ label }) => label).join(", ");
@@ -64,11 +66,12 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
     for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, signal)) partition.endOffset = end;
   }
   const withoutCommit = pending.filter(({ committed }) => committed < 0);
-  const added = settings.offsetReset === "latest" ? await options.findNew(withoutCommit) : new Set<Partition>();
+  const newToGroup = settings.offsetReset === "latest" ? await options.findNew(withoutCommit) : new Set<Partition>();
   const targets = pending.flatMap((partition) => {
-    const target = partition.committed >= 0 ? partition.committed : resetTarget(options, partition, added.has(partition));
+    const target = partition.committed >= 0 ? partition.committed : resetTarget(options, partition, newToGroup.has(partition));
     return target === null ? [] : [{ partition, target }];
   });
+  // Looks up the offset of each target, and seeks the partition there.
   await partitions.locate(targets);
   // Commits the start offsets of partitions that had no committed offset. Otherwise the group would miss the records that are written while it has no member.
   if (settings.offsetReset !== "latest" || !settings.autoCommit) return;

@@ -26,15 +26,15 @@ export class Attempts {
    * @returns false if it gave up because the signal aborted, or the partition went to another consumer
    * @throws the last error of the callback; RecordDecodeError; ConsumeError when the dead-letter topic rejects the record */
   async process(task: Task, signal: AbortSignal): Promise<boolean> {
-    let next: unknown;
+    let decoded: unknown;
     try {
-      next = task.decode();
+      decoded = task.decode();
     } catch (error) {
-      return await this.#failed(task, error, 0);
+      return await this.#failed(task, error, 0); // 0 attempts: the callback was never called
     }
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#settings.callback(next);
+        await this.#settings.callback(decoded);
         return true;
       } catch (error) {
         if (attempt >= this.#settings.attempts) return await this.#failed(task, error, attempt);
@@ -48,7 +48,7 @@ export class Attempts {
 
   /** Handles a task that has failed for good. Returns true if its record went to the dead-letter topic, false if it will be delivered again. */
   async #failed({ partition, generation, records }: Task, error: unknown, attempts: number): Promise<boolean> {
-    // After a seek or a rebalance the record is delivered again, and the failure is handled then.
+    // The generation changes with a seek, and when the partition is revoked. The record is then delivered again, and its failure is handled there.
     if (generation !== partition.generation) return false;
     if (this.#deadLetters === null) throw error;
     await this.#deadLetters.add(records[0], error, attempts);

@@ -23,7 +23,7 @@ export class DeadLetters {
     this.#cluster = cluster;
     this.#topic = topic;
     this.#group = group;
-    this.#producer = new Producer(cluster, { lingerMs: 0 }, () => {});
+    this.#producer = new Producer(cluster, { lingerMs: 0 }, () => {}); // nothing has to be notified when this producer closes
   }
 
   /** Resolves once all in-sync replicas have the record.

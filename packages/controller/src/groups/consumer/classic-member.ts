@@ -21,6 +21,7 @@ export function joinAsClassic(
   member: pb.GroupMemberRecord,
   { protocolType, reason }: pb.JoinGroupCommand,
 ): pb.JoinGroupReply {
+  // `draft` is the log entry that the leading controller is building; `draft.state` already includes that entry's records.
   const { draft, memberWatch } = context;
   const { group, memberId } = member;
   const before = draft.state.groups.get(group)?.members.get(memberId);
@@ -34,6 +35,7 @@ export function joinAsClassic(
   const generation = before?.generation ?? 0;
   const value = { ...member, generation, consumer: { ...consumerState, target, assigned, revoking, previousEpoch } };
   draft.write({ case: "groupMember", value });
+  // A new member or a changed subscription bumps the group epoch, and every member gets a new target assignment.
   if (!before) assignTargets(draft, group, { kind: JOINED, member: value, reason });
   // String() joins the topic names, so that the two lists are compared by content.
   else if (String(before.consumer?.subscription?.topics) !== String(consumerState.subscription?.topics))
@@ -60,6 +62,7 @@ export function syncAsClassic({ draft }: Context, member: pb.GroupMemberRecord):
 
 /** @throws ProtocolError REBALANCE_IN_PROGRESS when the member has partitions to revoke or to acquire, which a classic member does by rejoining */
 export function throwIfMustRejoin(group: Group, member: pb.GroupMemberRecord): void {
+  // Computes the member's next step towards its target assignment without writing it. The null means that the member reports no owned partitions.
   const next = reconcile(group, member, null).consumer;
   const now = member.consumer;
   if (!now || !next || next.revoking.length > now.revoking.length) throw rebalanceInProgress(member.group);

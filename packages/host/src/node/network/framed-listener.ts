@@ -14,6 +14,7 @@ export class FramedListener implements Listener {
   readonly #sockets = new Set<FramedSocket>();
   readonly #accept: (connection: FramedConnection) => void;
   readonly #options: FramedListenOptions;
+  /** Tells whether a client runs on the host of this container. Its connection then reports localhost as the local address. */
   readonly #isHostClient: IsHostClient;
   readonly #handshakes: Handshakes | null;
   #listening: Listening | null = null;
@@ -30,6 +31,7 @@ export class FramedListener implements Listener {
     this.#accept = accept;
     this.#options = options;
     this.#isHostClient = isHostClient;
+    // The null argument says that the protocol has no ALPN name. The limit is checked again after a handshake, because only admitted sockets count.
     this.#handshakes = options.tls
       ? new Handshakes(options.tls, null, (socket, certificate) => {
           if (this.#enforceConnectionLimit(socket)) this.#admit(socket, certificate);

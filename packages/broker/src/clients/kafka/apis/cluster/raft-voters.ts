@@ -37,6 +37,7 @@ async function changeVoters(
   timeoutMs?: number,
 ): Promise<ErrorFields> {
   try {
+    // `needs` is the table of the permissions that each operation requires; here it is ALTER on the cluster.
     requireClusterRight(broker.parts, context, needs.changeVoters);
     checkCluster(broker, body.clusterId);
     const { members } = await broker.operations.call("describeQuorum", withTimeout(broker.parts, context, timeoutMs), {});
