@@ -89,7 +89,8 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     const path = `/api/topics/${encodeURIComponent(topic)}/records`;
     const terms = searchParameters(search.text);
     const query = new URLSearchParams([["from", search.from], ...terms]).toString();
-    const follower = {
+    // The callbacks of a live search. `sampled` gets the newest records while they come too fast to show them all.
+    const liveView = {
       receive: (record: DisplayRecord) => receive([record]),
       sampled: ({ records, writtenCount: written, isComplete }: Sample) => {
         change({ isSampling: !isComplete });
@@ -99,14 +100,15 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
       refused: (reason: string) => finish(reason),
     };
     const read = async (): Promise<void> => {
-      const progressed = (progress: Progress): void => change({ progress });
+      const onProgress = (progress: Progress): void => change({ progress });
       const found =
         search.from === FROM_NEWEST && terms.size > 0
-          ? searchBack(path, terms, ended.signal, progressed)
-          : readRecords(`${path}?${query}&progress`, ended.signal, progressed);
+          ? searchBack(path, terms, ended.signal, onProgress)
+          : readRecords(`${path}?${query}&progress`, ended.signal, onProgress);
       for await (const records of found) receive(records);
     };
-    if (isLive) startSampling = followTopic(path, query, follower, ended.signal);
+    // `followTopic` starts the live search, and returns a function that switches it to sampling.
+    if (isLive) startSampling = followTopic(path, query, liveView, ended.signal);
     else
       void read().then(
         () => finish(),

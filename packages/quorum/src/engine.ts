@@ -29,11 +29,14 @@ export interface EngineOptions {
   readonly logger: Logger;
   readonly listener: QuorumListener;
   readonly log: EntryLog;
+  /** Stores this node's term and vote. */
   readonly votes: VoteFile;
   readonly raft: Raft;
   send(to: Voter, bytes: Uint8Array): void;
-  /** Called after each step of Raft, so that the caller can handle snapshots, transfers and suspensions. The engine has handled all other effects. */
+  /** Called after each step of Raft, so that the caller can handle snapshots, leadership transfers and suspensions of voters that have lost entries. The
+   * engine has handled all other effects. */
   stepped(input: Input, effects: Effects): void;
+  /** Called once, when an error has stopped the engine. */
   failed(error: Error): void;
 }
 
@@ -75,6 +78,7 @@ export class Engine {
     );
   }
 
+  /** The index of the last committed entry that was passed to the listener. */
   get deliveredIndex(): number {
     return this.#delivery.deliveredIndex;
   }
@@ -189,6 +193,7 @@ export class Engine {
       this.#delivery.push({ kind: "committed", ...committed });
     }
     if (leading !== null) this.#delivery.push({ kind: "leading", term: leading });
+    // A leadership transfer has failed and this node still leads, so the listener may propose again.
     if (transferUndone && this.#delivery.leadingTerm === this.raft.term) this.#options.listener.resumed();
   }
 

@@ -16,6 +16,7 @@ export async function checkReachability({ host, config, logger, nodeId, image }:
   const peers = [...image.brokers.values()].filter((broker) => broker.nodeId !== nodeId && !broker.fenced);
   await Promise.all(
     peers.map(async (peer) => {
+      // "NODE" is the listener at which a broker accepts connections from other nodes.
       const address = peer.endpoints.find(({ listener }) => listener === "NODE");
       if (!address || signal.aborted) return;
       const why = await connectionError(host, address, config.brokerSessionTimeoutMs, signal);

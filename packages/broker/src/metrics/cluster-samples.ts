@@ -11,6 +11,7 @@ const NON_KAFKA_LISTENERS: readonly string[] = ["GRPC", "HTTP", "NODE"];
 
 interface LedPartition {
   readonly labels: Labels;
+  /** The partition's metadata: leader, replicas, ISR, and the replicas that a reassignment is adding or removing. */
   readonly record: pb.PartitionRecord;
   /** The number of replicas that must be in sync for writes with acks=all. */
   readonly requiredInSync: number;

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-/** The kinds of names that `ottla complete` prints. */
+/** The kinds of names that shell completion offers besides fixed words: those of the cluster's topics or groups. `ottla complete` prints them. */
 export type Subject = "topic" | "group";
 
 export interface CompletionWords {
@@ -27,7 +27,7 @@ export function offeredByCommand(program: Command): Map<string, CompletionWords>
     const choices = command.registeredArguments.flatMap(({ argChoices }) => argChoices ?? []);
     offered.set(path, {
       words: [...subcommands.map((one) => one.name()), ...choices, ...options, "--help"],
-      names: command.registeredArguments.map((argument) => subjectOf(path, argument.name())).find((subject) => subject !== null) ?? null,
+      names: command.registeredArguments.map((argument) => nameKindOf(path, argument.name())).find((kind) => kind !== null) ?? null,
     });
     for (const one of subcommands) visit(one, path === "" ? one.name() : `${path} ${one.name()}`);
   };
@@ -37,7 +37,7 @@ export function offeredByCommand(program: Command): Map<string, CompletionWords>
 
 /** Whether a command's argument is the name of a topic or of a group; null if neither.
  * @param argument its name in the help, such as "topics" */
-function subjectOf(path: string, argument: string): Subject | null {
+function nameKindOf(path: string, argument: string): Subject | null {
   const singular = argument.replace(/s$/, "");
   if (singular === "topic" || singular === "group") return singular;
   // In the topic commands an argument called "name" is an existing topic, except in `topic create`.

@@ -38,7 +38,8 @@ export class StatusPoller {
   readonly #security: SecurityOptions;
   readonly #counters = new Map<number, Counters>();
 
-  /** @param security the credentials for the metrics of the nodes */
+  /** @param plans the nodes of the local cluster, each with the address of its HTTP listener
+   * @param security the credentials for the metrics of the nodes */
   constructor(ottla: Ottla, plans: readonly Pick<NodePlan, "nodeId" | "http">[], security: SecurityOptions) {
     this.#ottla = ottla;
     this.#plans = plans;
@@ -79,7 +80,7 @@ export class StatusPoller {
   /** The rates per second since the last poll; null at the first poll, after a restart, or if the node does not respond. */
   async #rates({ nodeId, http }: Pick<NodePlan, "nodeId" | "http">): Promise<{ records: number; bytes: number } | null> {
     const before = this.#counters.get(nodeId);
-    const now = await this.#count(http);
+    const now = await this.#readCounters(http);
     if (now === null) {
       this.#counters.delete(nodeId);
       return null;
@@ -91,7 +92,9 @@ export class StatusPoller {
     return { records: (now.records - before.records) / seconds, bytes: (now.bytes - before.bytes) / seconds };
   }
 
-  async #count(http: string): Promise<Counters | null> {
+  /** Reads the totals of produced records and bytes from a node's metrics; null if that fails.
+   * @param http the address of the node's HTTP listener */
+  async #readCounters(http: string): Promise<Counters | null> {
     try {
       const { status, text } = await this.#metrics(http);
       if (status !== 200) return null;

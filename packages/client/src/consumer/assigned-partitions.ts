@@ -15,6 +15,7 @@ export class AssignedPartitions implements PartitionSource {
   hasStarted = false;
   readonly #options: AssignmentOptions;
   readonly #topics: AssignedTopics;
+  /** The calls of {@link pause} that came before the partitions were found. */
   readonly #earlyPauseCalls: { chosen: readonly TopicPartition[] | undefined; paused: boolean }[] = [];
   readonly #missing: MissingTopics;
   #started: Promise<void> | null = null;
@@ -38,6 +39,7 @@ export class AssignedPartitions implements PartitionSource {
   }
 
   /** Waits for the next records. Unless the consumer has `until: "end"`, it also waits for topics that do not exist yet.
+   * @returns a cursor over decoded records of one partition
    * @throws ConsumeError when a partition cannot continue: `seek` may help */
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     const { settings, signal: closing } = this.#options;

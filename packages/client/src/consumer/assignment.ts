@@ -15,6 +15,7 @@ const UNSTABLE_OFFSET_RETRY_MS = 200;
 export interface AssignmentOptions {
   readonly cluster: Cluster;
   readonly settings: ConsumerSettings;
+  /** Reads and commits the offsets of the consumer's group; null without a group. */
   readonly commits: Commits | null;
   /** Aborts when the consumer closes. */
   readonly signal: AbortSignal;
@@ -61,7 +62,7 @@ export async function findAssigned(
   }
 }
 
-/** Whether partitions could not begin because an open transaction is about to commit other offsets for them (KIP-447). */
+/** Whether the start offsets of partitions are not known yet, because an open transaction may commit new offsets for them (KIP-447). */
 export function isUnstableOffsetError(error: unknown): boolean {
   return error instanceof ProtocolError && error.error === "UNSTABLE_OFFSET_COMMIT";
 }
@@ -124,6 +125,7 @@ async function setStarts(
     if (target === undefined && settings.offsetReset === "none") throw noStartError(partition, settings);
     return { partition, target: target ?? fallback };
   });
+  // `locate` resolves each target ("beginning", "end", a timestamp or an offset) to an offset.
   for (const [partition, offset] of await locate(cluster, targets, settings.isolation, signal)) partition.seek(offset);
 }
 

@@ -30,6 +30,7 @@ const sync: Record<CodecName, () => SyncCodec> = {
     return {
       compress: (data) => snappy.compressSync(data),
       decompress(data, maxOutputBytes) {
+        // Throws if the data would expand beyond the limit, which the library does not check.
         checkSnappy(data, maxOutputBytes);
         const expanded = withCodecErrors("snappy", maxOutputBytes, () => snappy.uncompressSync(data, { asBuffer: true }));
         return typeof expanded === "string" ? Buffer.from(expanded) : expanded;
@@ -41,6 +42,7 @@ const sync: Record<CodecName, () => SyncCodec> = {
     return {
       compress: (data) => lz4.compressFrameSync(asBuffer(data)),
       decompress(data, maxOutputBytes) {
+        // Throws if the data would expand beyond the limit, which the library does not check.
         checkLz4(data, maxOutputBytes);
         return withCodecErrors("lz4", maxOutputBytes, () => lz4.decompressFrameSync(asBuffer(data)));
       },

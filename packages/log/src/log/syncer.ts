@@ -9,12 +9,14 @@ import { OffsetWaiters } from "./waiters.ts";
 /** Syncs the log with group commit: one fdatasync runs at a time, and all appends that arrive meanwhile share the next one. After each sync the durable
  * mark (the position up to which the log is synced) is written to disk, and then the promises of the waiting callers resolve. */
 export class Syncer {
+  /** The state of the log. `core.shared` holds what all logs of the data directory share, such as the disk and the open files. */
   readonly #core: LogCore;
   readonly #onSynced: () => void;
   readonly #durableWaiters = new OffsetWaiters();
   /** The segments that were written to since the last sync began. */
   #unsynced = new Set<Segment>();
   #syncing: ReadonlySet<Segment> = new Set();
+  /** How far the log is written, synced or not. */
   #writtenEnd: Mark;
   /** The offset up to which a sync was requested. */
   #requestedOffset: number;
@@ -23,6 +25,7 @@ export class Syncer {
   #running: Promise<void> | null = null;
   #markWritesInFlight = 0;
   #lastMarkWrite: Promise<void> = Promise.resolve();
+  /** The timer for the next sync under the flush policy `interval`. */
   #interval: Timer | null = null;
 
   constructor(core: LogCore, onSynced: () => void) {
@@ -107,10 +110,11 @@ export class Syncer {
       const { disk, files } = core.shared;
       syncs.push(
         files.retryIfOutOfFiles(() => disk.syncDirectory(core.path)),
+        // Syncs the parent directory, so that the name of a new log is durable too.
         core.shared.syncNames(),
       );
     }
-    // The first batch of an epoch counts as durable only once the state with that epoch is saved. If saving fails, `saveState` has already made the log fail.
+    // The first batch of an epoch counts as durable only once the log's state file has that epoch. If saving fails, `saveState` has already made the log fail.
     const [outcomes] = await Promise.all([Promise.allSettled(syncs), core.stateSaving?.catch(() => {})]);
     const failures = outcomes.filter((outcome) => outcome.status === "rejected").map(({ reason }): unknown => reason);
     // Running out of file descriptors is temporary. Every other error is fatal, and so takes precedence.
@@ -148,6 +152,7 @@ export class Syncer {
     const core = this.#core;
     const newSegment = end.segmentBase !== core.durable.segmentBase;
     core.durable = end;
+    // `relaxedDurability` is a stored flag: batches may have been acknowledged unsynced, under another flush policy. It is cleared once they are all synced.
     if (core.settings.flush.kind === "commit") core.relaxedDurability.synced(end.offset);
     // Saving the state advances the recovery point, so that recovery does not scan the full, durable segment again.
     if (newSegment) void core.saveState().catch(() => undefined);

@@ -5,7 +5,7 @@ import { type FactChange, type FactKey, type FactRows, put, sortable } from "./f
 
 export interface Topic {
   readonly id: Uuid;
-  /** The topic's id. All metadata records (facts) about the topic share this one copy. */
+  /** The topic's id. All facts about the topic share this one copy. A fact is a metadata record that sets a value under a key. */
   readonly idBytes: Uint8Array;
   readonly name: string;
   /** Indexed by partition number, without gaps. The records are immutable: a change replaces them. */
@@ -104,6 +104,7 @@ export class Topics {
     this.#byMetricName.delete(metricName(name));
   }
 
+  /** Adds a partition (`before` is null), replaces it, or removes it (`after` is null). `value` is its new record, or the last one if it is removed. */
   changePartition({ value, before, after }: FactChange<pb.PartitionRecord>): void {
     const { partitions, name } = this.#mutable(value.topicId);
     if (after) {

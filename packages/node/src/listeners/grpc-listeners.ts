@@ -16,6 +16,7 @@ type ErrorCallbacks = Required<Pick<ListenOptions, "onForeignProtocol" | "onFail
  * broker serves, clients are refused and try again. */
 export class GrpcListeners {
   readonly #config: NodeConfig;
+  /** Stand-ins that refuse clients until {@link serve} provides the broker's real services. */
   readonly #services = new LateServices([...STREAMS, services.write, services.read]);
   readonly #health: HealthService;
   readonly #reflection: ReflectionService | null;
@@ -40,6 +41,7 @@ export class GrpcListeners {
    * @throws Error naming the address and the setting: the address is in use, or is not local */
   async open(tls?: ListenTls): Promise<void> {
     const { nodeId, grpcListeners, grpcMaxMessageBytes, maxConnections } = this.#config;
+    // The services for other nodes are offered here only to tell a node that it has dialled the wrong listener.
     const misdirected = rejectMisdirected(
       [services.session, services.metadata, services.raft, services.replication],
       () =>
@@ -69,7 +71,7 @@ export class GrpcListeners {
     return this.#listeners.map(({ address }) => local(address));
   }
 
-  /** The endpoints that the node registers: the advertised addresses, else the first listener. */
+  /** The endpoints that the node registers: the advertised addresses, else the first listener's, with the machine's name in place of a wildcard host. */
   endpoints(): pb.Endpoint[] {
     const first = this.#listeners[0];
     assert(first, "the gRPC listeners must be open before the node registers");

@@ -9,11 +9,13 @@ import { recordTimes, type RecordTimes } from "./record-times.ts";
 export interface ValidBatch {
   /** The header as the producer sent it. Its largest timestamp may be wrong; use `times.latest`. */
   readonly header: BatchHeader;
+  /** A summary of the timestamps of the batch's records. */
   readonly times: RecordTimes;
 }
 
 /** Validates a produced batch, except for rules that depend on other settings of the topic (timestamps, keys). Compressed records are not read.
- * @throws ProtocolError MESSAGE_TOO_LARGE, CORRUPT_MESSAGE, INVALID_RECORD, INVALID_TIMESTAMP, UNSUPPORTED_COMPRESSION_TYPE, all with `notAppended` */
+ * @throws ProtocolError MESSAGE_TOO_LARGE, CORRUPT_MESSAGE, INVALID_RECORD, INVALID_TIMESTAMP, UNSUPPORTED_COMPRESSION_TYPE. All have `notAppended` set,
+ * which says that the batch is certainly not in the log */
 export function validateBatch(bytes: Uint8Array, limits: { readonly maxBytes: number }): ValidBatch {
   const view = dataView(bytes);
   checkFrame(bytes, view, limits.maxBytes);

@@ -14,7 +14,7 @@ export interface Progress {
   probeSent: boolean;
   /** How many appends were refused since the last success. */
   refusals: number;
-  /** Whether the caller is reading entries for this follower from disk. None are sent until then. */
+  /** Whether entries for this follower are being read from disk. No entries are sent until they are loaded. */
   loading: boolean;
   /** In state `replicate`: the appends that are not acknowledged yet, in order. */
   readonly inFlight: { readonly lastIndex: number; readonly bytes: number }[];
@@ -26,8 +26,8 @@ export interface Progress {
   stalledTicks: number;
   /** The latest heartbeat round (`Leadership.round`) that the follower has answered. */
   round: number;
-  /** Set when the follower seems to lack entries that it had acknowledged. Only its reply to heartbeat round `round` or a later one can confirm that,
-   * because such a reply cannot be a delayed old message. */
+  /** Set when the follower seems to lack entries that it had acknowledged. `matchIndex` is what it had acknowledged by then, and `round` is the
+   * heartbeat round that was started to check. Only a reply to that round or a later one confirms the loss, because it cannot be a delayed old message. */
   doubt: { readonly round: number; readonly matchIndex: number } | null;
   /** The highest commit index that the follower can know from the messages sent to it. */
   commitSent: number;
@@ -52,8 +52,9 @@ export function newProgress(peer: Voter, nextIndex: number, silentTicks: number)
   };
 }
 
-/** Called when the follower lacks the entry before the appended ones.
- * @param matchIndex the highest entry that may be common. Each further refusal goes back twice as far, so that few round trips find it even in long logs
+/** Called when the follower lacks the entry before the appended ones. Each further refusal goes back twice as far, so that few round trips find the last
+ * common entry even in long logs.
+ * @param matchIndex the highest entry that may be common
  * @param firstSendableIndex the lowest entry that can be sent */
 export function onAppendRefused(progress: Progress, matchIndex: number, firstSendableIndex: number): void {
   const extra = 2 ** Math.min(progress.refusals, 30) - 1;

@@ -11,14 +11,16 @@ const RETRY_MS = 1000;
 export interface SnapshotsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Returns the snapshot to send. It is called for each transfer. */
   readonly source: () => SnapshotSource;
+  /** Stores the snapshot that is received. */
   readonly sink: SnapshotSink;
   /** The current term. */
   term(): number;
   send(to: Voter, bytes: Uint8Array): void;
-  /** A transfer has succeeded or failed. */
+  /** Called when the transfer to this node has succeeded or failed. */
   onEnded(nodeId: number): void;
-  /** A snapshot from the leader is stored and verified. */
+  /** Called when a snapshot from the leader is stored and verified. */
   onComplete(last: LogPosition): void;
 }
 
@@ -53,7 +55,7 @@ export class Snapshots {
     return this.#received;
   }
 
-  /** The lowest index at which a snapshot that is being sent ends. Their receivers will need the entries after it. */
+  /** The lowest last index among the snapshots that are being sent. Their receivers will need the log entries after that index. */
   get lowestIndexBeingSent(): number {
     let lowest = Number.MAX_SAFE_INTEGER;
     for (const sending of this.#sending.values()) lowest = Math.min(lowest, sending.lastIndex);
@@ -95,7 +97,9 @@ export class Snapshots {
     this.#sending.set(peer.nodeId, sending);
   }
 
-  /** @throws ProtocolError for a malformed chunk */
+  /** Handles a chunk of a snapshot, or the reply to a chunk that this node has sent.
+   * @param fromLeader whether the sender leads the current term; chunks from other nodes are ignored
+   * @throws ProtocolError for a malformed chunk */
   receive(from: Voter, message: pb.RaftMessage["message"], fromLeader: boolean): void {
     if (message.case === "snapshotReply") {
       const sending = this.#sending.get(from.nodeId);

@@ -6,21 +6,26 @@ import { Violation } from "./violation.ts";
 /** Checks that a replica never truncates committed records (P13 of docs/invariants.md).
  *
  * These removals are allowed, because no other replica relies on the log:
- * - The node's files were damaged. It truncates its logs at the damage, and by P9 it leaves ISR and ELR until it has caught up.
+ * - The node's files were damaged. It truncates its logs at the damage, and leaves ISR and ELR until it has caught up (invariant P9).
  * - The write of the batches has failed. Other replicas may have committed them meanwhile.
  * - The partition is not assigned to the node, which therefore removes its log.
  * - The node is neither in ISR nor in ELR, and the whole directory is removed: the partition was moved away and assigned to the node again before
  *   the old log was removed.
  * - The node is neither in ISR nor in ELR, and its log ends in the part that other replicas have compacted. It starts with an empty log, because the
  *   tombstones that it lacks may have been removed.
+ * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed (`decisions`), and the
+ * committed records of each partition
+ * @param log the key of the partition: its topic id and number
  * @throws Violation */
 export function checkTruncation(ledger: Ledger, nodeId: number, log: string, removed: readonly WrittenBatch[], how: Removal): void {
   const committed = ledger.committedLog(log);
   const first = removed[0];
   if (first === undefined) return;
+  // Make the next check of the invariants verify this node's log again, from the first removed offset on.
   committed.verifyAgain(nodeId, first.baseOffset);
   ledger.changed.add(log);
   if (how === "failed write") return;
+  // The partition's metadata: its replicas, ISR and ELR.
   const record = ledger.decisions.partitions.get(log)?.record;
   if (ledger.observed.damaged(nodeId) || record?.replicas.includes(nodeId) !== true) return;
   // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.

@@ -14,11 +14,15 @@ export interface MachineOptions {
   readonly seed: number;
   /** A host of the same cluster: it shares virtual time and the network with this machine. */
   readonly beside: MemoryHost;
+  /** Whether the disk behaves like NTFS, where a sync of the file, and not of its directory, makes a new file name durable. */
   readonly windows: boolean;
   readonly trace: Trace;
   readonly settings: Settings;
+  /** Is told of changes in the partition logs on this machine's disk. */
   readonly observer: LogObserver;
+  /** Called when the node's controller has replayed a committed entry of its log. */
   readonly onReplayed: OnCommitted;
+  /** Called with the broker that a process of the node has created. */
   readonly onBroker: (broker: Broker) => void;
   /** Called when the node has exited with an error, or has failed to start. */
   onEnded(error: Error): void;
@@ -28,6 +32,7 @@ export interface MachineOptions {
 export class Machine {
   readonly nodeId: number;
   readonly hostName: string;
+  /** The simulator's own view of the partition logs, as observed at the disk and not as the node reports them. */
   readonly logs: ReplicaLogs;
   /** Whether bits of its files have flipped. The node may not have noticed all of that yet. */
   damaged = false;
@@ -107,7 +112,7 @@ export class Machine {
     if (this.#host.crashed) this.#host = this.#host.restart();
     const host = this.#host;
     const nodeProcess = this.#createProcess(host);
-    // The disk is read before `prepare` may flip bits, so that damaged batches still count as written.
+    // After a power failure `logs` is rebuilt from the disk. That happens before `prepare` may flip bits, so that damaged batches still count as written.
     if (this.#powerLost) await this.logs.read(host.disk, `${DATA}/log`);
     else this.logs.killed();
     await prepare(host);
@@ -133,6 +138,8 @@ export class Machine {
     this.#powerLost = false;
   }
 
+  /** Cuts the power.
+   * @param keep what the disk keeps of the data that was not synced */
   losePower(keep: KeepUnsynced): void {
     const nodeProcess = this.#end(`loses power, its disk keeps ${keep}`);
     if (nodeProcess === null) return;

@@ -5,9 +5,10 @@ import { clicks, type Event, type Input, purchases, readings, type Row, type Use
 
 /** A stream of events, and a plain loop that computes the same records from the whole input. */
 export interface Source {
-  /** Describes the steps, for the text of a finding. */
+  /** Describes the steps, for the report of a failed check. */
   readonly text: string;
   readonly stream: Stream<Event>;
+  /** Computes the records that the stream is expected to have. */
   rows(input: Input): readonly Row<Event>[];
 }
 

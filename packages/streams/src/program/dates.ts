@@ -10,7 +10,7 @@ export function readDate(text: string): number {
   return Date.parse(text);
 }
 
-/** When the month of a moment begins and ends, in UTC. */
+/** The start and the exclusive end of the UTC month that contains the time `ms`. */
 export function monthAround(ms: number): readonly [from: number, until: number] {
   const date = new Date(ms);
   const [year, month] = [date.getUTCFullYear(), date.getUTCMonth()];

@@ -49,7 +49,8 @@ export function mapAsync<V, K, W>(
 
   return {
     take(record: StreamRecord<V, K>) {
-      // Records without a key share the empty key, so their calls also run one after the other.
+      // Records without a key share the empty key, so their calls also run one after the other. `retainedText` encodes a key as a string
+      // that is safe to keep in a Map.
       const key = record.key === null ? "" : retainedText(keys, record.key);
       const calling = call(record, calls.get(key));
       calls.set(key, calling);

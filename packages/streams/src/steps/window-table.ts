@@ -15,6 +15,8 @@ export interface WindowShape<A, V, K> extends WindowTimes {
   readonly meaning: string;
   /** The stores that this kind of window needs in addition to the store of results. */
   readonly stores: readonly StoreDefinition[];
+  /** Creates the worker that adds records to windows of this kind.
+   * @param next computes a window's new result from its previous result and a record */
   open(stores: Stores, windows: OpenWindows<A, K>, next: Result<A, V, K>["next"]): WindowWorker<V, K>;
   /** The start times of a key's windows between `fromMs` and `toMs`, the earliest first. Some of these windows may have no result. */
   startsOf(stores: Stores, key: K, fromMs: number, toMs: number): Iterable<number>;
@@ -28,9 +30,11 @@ export interface WindowWorker<V, K> {
   onWindowsDeleted?(fromMs: number, untilMs: number): Promise<void>;
 }
 
-/** Creates the table of a windowed aggregation, which has a result for each key and window. */
-export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape<A, V, K>): Table<A, Windowed<K>> {
-  const { kind, name, input, keys, values, late } = result;
+/** Creates the table of a windowed aggregation, which has a result for each key and window.
+ * @param aggregation its definition: the input, the codecs, how results are computed, and the topic for `late` records, if any */
+export function windowTable<A, V, K>(aggregation: Result<A, V, K>, shape: WindowShape<A, V, K>): Table<A, Windowed<K>> {
+  const { kind, name, input, keys, values, late } = aggregation;
+  // With `onClose`, each result is emitted only once, when its window closes.
   const { meaning, onClose } = shape;
   const store: StoreDefinition<A, Windowed<K>> = {
     name,
@@ -38,7 +42,9 @@ export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape
     key: windowedKey(keys),
     value: withNonFiniteNumbers(values),
   };
+  // This store keeps the step's stream time, and the window starts below which results are emitted (`EMITTED_UNTIL`) and deleted (`DELETED_UNTIL`).
   const times = streamTimeStore(name);
+  // Tables that are joined with this one add their stream times to `neededBy`. A result is kept until all these times have passed its window.
   const windowed: WindowedTable = { times, onClose, neededBy: new Set() };
   const step = new Step({
     kind,
@@ -50,12 +56,15 @@ export function windowTable<A, V, K>(result: Result<A, V, K>, shape: WindowShape
         if (untilMs > fromMs) await worker.onWindowsDeleted?.(fromMs, untilMs);
       };
       const time = context.openTime(times, onAdvance, {
+        // The earliest time of a result that is yet to be emitted.
         pendingMs: () => windows.pendingMs,
-        // No window with a record ends later than one that begins 1 ms after the latest record. Once that has closed, all results are emitted.
+        // The stream time at which the results of all records up to `latestMs` have been emitted. With `onClose`, that is when a window that begins at
+        // `latestMs + 1` has closed, because no window with a record ends later.
         settledMs: (latestMs) => (onClose ? shape.endOf(latestMs + 1) + shape.graceMs + 1 : latestMs),
       });
       const windows = new OpenWindows(shape, context, context.store(store), time, windowed.neededBy);
-      const worker = shape.open(context, windows, withCopies(context, result));
+      // `withCopies` returns the aggregation's `next`. It copies the previous result where that is still needed, because the user's function may mutate it.
+      const worker = shape.open(context, windows, withCopies(context, aggregation));
       return {
         take(record: StreamRecord<V, K>) {
           const { key, value, timestamp } = record;

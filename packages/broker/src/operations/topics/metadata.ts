@@ -23,14 +23,16 @@ import { createTopics } from "./topics.ts";
 const CREATED_MAX = 1000;
 const NO_ID = new Uint8Array(0);
 
-/** Describes topics. Named topics that do not exist are auto-created first, if the request and the configuration allow it. */
+/** Describes topics. Named topics that do not exist are auto-created first, if the request and the configuration allow it.
+ * @param parts the components of this broker; `parts.link` is its connection to the controllers */
 export async function metadata(parts: BrokerParts, context: RequestContext, call: pb.MetadataCall): Promise<pb.MetadataAnswer> {
   const { image, config } = parts;
   // A topic that is named repeatedly is described only once: a small request must not cause a response of gigabytes.
   const asked = [...new Set(call.names)];
   const denied = await authorizationErrors(parts, context, asked);
   const names = asked.filter((name) => !denied.has(name));
-  const refusalFor = topicRefusals(parts, context, needs.metadata);
+  // `needs.metadata` names the ACL rights that this request needs. The result is null if the cluster has no authorizer.
+  const authorizationErrorById = topicRefusals(parts, context, needs.metadata);
   const topicIds = [...new Set(call.topicIds.map(uuidFromBytes))];
   const missing = names.filter((name) => image.topicByName(name) === undefined);
   const creationErrors =
@@ -43,13 +45,14 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
   const current = missing.some(unknown) && (await parts.link.caughtUp());
   // If a leader has just died, wait briefly for its successor instead of returning the dead one.
   await parts.lostBrokers.waitForNewLeaders(() => leadersOf(parts, call, names, topicIds));
+  // `mapInTurns` is like `Array.map`, but spreads a long list over several turns of the event loop, so that other requests are not blocked.
   const topics = call.allTopics
     ? [...image.topics()]
         .filter(({ name }) => mayList(parts, context, needs.metadata, "topic", name))
         .map((topic) => describe(parts, topic))
     : [
         ...(await mapInTurns(parts.clock, asked, (name) => describeByName(parts, name, denied.get(name) ?? null, creationErrors))),
-        ...(await mapInTurns(parts.clock, topicIds, (id) => describeById(parts, id, refusalFor?.(id) ?? null))),
+        ...(await mapInTurns(parts.clock, topicIds, (id) => describeById(parts, id, authorizationErrorById?.(id) ?? null))),
       ];
   return {
     clusterId: image.clusterId ?? "",

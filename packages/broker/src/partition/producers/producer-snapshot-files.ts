@@ -37,8 +37,8 @@ export class ProducerSnapshotFiles {
     await this.#writing?.catch(() => {});
     this.#newestOffset = -1;
     const { producers, offset } = await this.#newestSnapshot(log);
-    // Compaction has removed end markers after the snapshot, so the transactions that were open in the snapshot have ended. Replaying the later batches finds
-    // the transactions that are open now.
+    // Below `tombstonesRemovedTo`, compaction may have removed tombstones and the end markers of transactions. If the snapshot is older than that, the
+    // transactions that were open in it have ended. Replaying the later batches finds the transactions that are open now.
     if (offset < log.tombstonesRemovedTo) producers.transactions.forgetUndecided();
     let batchesRead = 0;
     for (let from = Math.max(offset, log.startOffset); from < log.endOffset;) {
@@ -52,6 +52,7 @@ export class ProducerSnapshotFiles {
         break;
       } catch (error) {
         if (!(error instanceof LogDamagedError)) throw error;
+        // Skip the damaged range of offsets.
         from = error.until;
       }
     }
@@ -79,6 +80,7 @@ export class ProducerSnapshotFiles {
     if (found.offset !== offset)
       throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
     await this.#disk.makeDirectory(log.directory);
+    // `withReserve` lets the write use reserved space if the disk is full.
     await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
   }
 

@@ -52,7 +52,9 @@ export class ProducerStateManager {
     return this.#files.savedOffset;
   }
 
-  /** @returns the original batch if this one is a duplicate, else null
+  /** Checks the producer epoch and the sequence numbers of a batch that is about to be appended.
+   * @param refusedBefore finds a refused batch of the same producer that must be appended before this one
+   * @returns the original batch if this one is a duplicate, else null
    * @throws ProtocolError as {@link Producers.check} */
   check(header: BatchHeader, refusedBefore: RefusedBefore): ProducedBatch | null {
     return this.#producers.check(header, this.#log.endOffset, refusedBefore);
@@ -67,7 +69,9 @@ export class ProducerStateManager {
     return this.#producers.beginsTransaction(header);
   }
 
-  /** Throws unless a batch matches its producer's transaction state: see {@link Producers.requireTransaction}. */
+  /** Throws unless a batch matches its producer's transaction state: see {@link Producers.requireTransaction}.
+   * @param transaction the number of the transaction that the controllers know to be open; null if they were not asked. A producer's transactions are
+   * numbered within its epoch */
   requireTransaction(header: BatchHeader, transaction: number | null): void {
     this.#producers.requireTransaction(header, transaction);
   }
@@ -82,7 +86,7 @@ export class ProducerStateManager {
     return this.#producers.openBefore(offset);
   }
 
-  /** Forgets the transactions whose end markers are below the high watermark: see {@link Transactions.tidy}. */
+  /** Forgets the transactions whose end markers are below the high watermark: see {@link Transactions.pruneDecided}. */
   committed(highWatermark: number): void {
     this.#producers.transactions.tidy(highWatermark);
   }
@@ -118,6 +122,7 @@ export class ProducerStateManager {
   endMarkerOffset({ producerId, producerEpoch, number }: Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number">): number {
     const state = this.#producers.get(producerId);
     if (state === undefined || state.ended === null || state.epoch < producerEpoch) return -1;
+    // `state.ended` is the producer's last transaction whose end marker is in the log.
     return state.epoch > producerEpoch || state.ended.number >= number ? state.ended.offset : -1;
   }
 

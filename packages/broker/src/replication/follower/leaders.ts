@@ -28,6 +28,7 @@ export class Leaders {
     this.#options = options;
   }
 
+  /** Starts to replicate a partition. A `Follower` is this broker's replica of one partition, in its role as follower of one leader. */
   follow(follower: Follower): void {
     if (this.#closed) return;
     let link = this.#links.get(follower.leader);
@@ -43,16 +44,19 @@ export class Leaders {
     return this.#links.get(leader)?.failure ?? null;
   }
 
+  /** Queues a report to the leader of how far the follower has stored the log. */
   progressed(follower: Follower): void {
     this.#links.get(follower.leader)?.progressed(follower);
   }
 
+  /** Queues the follower's request that the leader start sending its partition. */
   attachAgain(follower: Follower): void {
     this.#links.get(follower.leader)?.attachAgain(follower);
   }
 
-  /** Call this after each change of the metadata image. Closes the sessions that are no longer needed, and reconnects at once to leaders whose broker record
-   * has changed. */
+  /** Call this after each change of the metadata image. Closes the sessions that are no longer needed, and reconnects at once to leaders whose registration
+   * has changed.
+   * @param brokers the ids of the brokers whose registration has changed */
   changed(brokers: ReadonlySet<number>): void {
     for (const [leader, link] of this.#links) {
       if (link.isEmpty) {

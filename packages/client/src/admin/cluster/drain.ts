@@ -10,7 +10,8 @@ const OFFLINE_TIMEOUT_MS = 30_000;
  * then. */
 const MIN_OBSERVATIONS = 2;
 
-/** Drains a broker and yields the progress until no replica is left, or until those that are left cannot move. */
+/** Moves all replicas off a broker, and yields the progress until no replica is left, or until the drain is stuck: none of the replicas left can move.
+ * @param rate the bytes per second that a leader may send to each new replica; 0 for no limit */
 export async function* drainUntilDone(
   cluster: Cluster,
   nodeId: number,
@@ -20,9 +21,11 @@ export async function* drainUntilDone(
 ): AsyncGenerator<DrainProgress, void> {
   const { clock } = cluster.host;
   const detector = new StuckDrainDetector();
+  const cancel = false;
   for (;;) {
     const offline = await countOfflineBrokers(cluster, nodeId, limits);
-    const progress = await drain(cluster, nodeId, rate, false, limits);
+    // The first call starts the drain; later calls return its progress.
+    const progress = await drain(cluster, nodeId, rate, cancel, limits);
     yield progress;
     if (progress.replicasLeft === 0 || detector.isStuck(progress, offline, clock.monotonicMs())) return;
     await delay(clock, intervalMs, limits.signal ?? cluster.closing);

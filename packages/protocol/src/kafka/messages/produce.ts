@@ -18,6 +18,7 @@ const request = struct({
   ),
 });
 
+/** The helpers are `since(firstVersion, type, default)`, `until(lastVersion, type)` and `tagged(tag, firstVersion, type)`. */
 const response = struct({
   responses: array(
     struct({

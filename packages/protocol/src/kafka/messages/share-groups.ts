@@ -55,6 +55,7 @@ const describeResponse = struct({
           assignment: struct({ topicPartitions: array(struct({ topicId: uuid, topicName: string, partitions: array(int32) })) }),
         }),
       ),
+      // NO_OPERATIONS is the value for a client that has not asked for its authorized operations.
       authorizedOperations: withDefault(int32, NO_OPERATIONS),
     }),
   ),

@@ -13,16 +13,18 @@ export interface Committed {
   readonly hash: number;
   /** The term of the leader that committed it first. */
   readonly inTerm: number;
+  /** The new voters, if this entry changes them. */
   readonly voters: Voters | null;
 }
 
-/** Everything that was ever written or committed, including what was lost in crashes. */
+/** Everything that was ever written or committed, including what was lost in crashes. `rule` throws if an invariant does not hold; names such as R3 are
+ * those of docs/invariants.md. A directory id identifies a node's disk, as in KIP-853. */
 export class History {
   /** The committed entries; entry 1 is at position 0. */
   readonly committed: Committed[] = [];
-  /** For each index and term, the hash of the log up to that entry and the directory of the leader that wrote it. */
+  /** For each index and term, the hash of the log up to that entry and the directory id of the leader that wrote it. */
   readonly #prefixes = new Map<number, { readonly hash: number; readonly by: string }>();
-  /** The newest term in which each directory was the first to write an entry. */
+  /** For each directory id, the newest term in which its node was the first to write an entry. */
   readonly #newestTerms = new Map<string, number>();
   /** The hashes of each node's log up to each index, as written to its disk. */
   readonly #hashes = new Map<number, number[]>();

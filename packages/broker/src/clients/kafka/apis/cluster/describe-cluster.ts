@@ -14,6 +14,7 @@ export const describeCluster = defineApi<kafka.DescribeClusterRequest, kafka.Des
   handle,
 });
 
+/** @param broker what the handler uses of this broker: `operations` are its protocol-independent handlers, and `parts` its components, such as the clock */
 async function handle(
   broker: KafkaParts,
   { version, context, body }: KafkaRequest<kafka.DescribeClusterRequest>,
@@ -32,7 +33,7 @@ async function handle(
         `There are no endpoints of type ${endpointType}: use type ${BROKER_ENDPOINTS} for brokers`,
       );
     const { clusterId, nodes } = broker.operations.call("describeCluster", withTimeout(broker.parts, context), {});
-    const reachable = nodes.filter(({ broker, host, fenced }) => broker && host !== "" && (includeFencedBrokers || !fenced));
+    const reachable = nodes.filter(({ broker: isBroker, host, fenced }) => isBroker && host !== "" && (includeFencedBrokers || !fenced));
     const brokers = reachable.map(({ nodeId, host, port, rack, fenced }) => ({
       brokerId: nodeId,
       host,
@@ -45,8 +46,8 @@ async function handle(
       brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId: nodeId }) => ({ nodeId })),
       broker.parts,
     );
-    const rest = includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: authorizedOnCluster(broker.parts, context) } : {};
-    return { ...noError, endpointType, clusterId, controllerId, brokers, ...rest };
+    const authorized = includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: authorizedOnCluster(broker.parts, context) } : {};
+    return { ...noError, endpointType, clusterId, controllerId, brokers, ...authorized };
   } catch (error) {
     return { ...responseErrors.fromCaught(error), endpointType, clusterId: "", brokers: [] };
   }

@@ -30,6 +30,7 @@ export class FetchSessions {
   }
 
   /** Begins a session.
+   * @param byIds whether the client names topics by id instead of by name
    * @returns its id, or 0 when there is no room for it */
   create(byIds: boolean, wanted: readonly SessionPartition[]): number {
     const nowMs = this.#clock.monotonicMs();

@@ -43,7 +43,7 @@ interface FetchPlan {
   readonly mayCreateSession: boolean;
 }
 
-/** The Fetch API, with the fetch sessions that all connections of a broker share. */
+/** The Fetch API, with the fetch sessions that all connections of a broker share. In this file `parts` are the broker's components (BrokerParts). */
 export function fetchApi({ clock, random, config }: BrokerParts): Api {
   const sessions = new FetchSessions({ clock, random, slots: config.maxIncrementalFetchSessionCacheSlots });
   return defineApi({
@@ -56,6 +56,7 @@ export function fetchApi({ clock, random, config }: BrokerParts): Api {
 }
 
 function handle(sessions: FetchSessions, broker: KafkaParts, request: Request): kafka.FetchResponse | Promise<kafka.FetchResponse> {
+  // `pending` holds this request's resources: the memory of its message, and a slot among the limited number of requests that are handled at once.
   const { version, body, pending } = request;
   checkItemCount("Fetch", body.topics, ({ partitions }) => partitions);
   const replicaId = version < FIRST_WITH_REPLICA_STATE ? body.replicaId : body.replicaState.replicaId;
@@ -205,6 +206,8 @@ function partitionResponseOf(
   };
   if (diverging !== null) return { ...row, divergingEpoch: diverging };
   if (error === null) return row;
+  // Older clients name topics by name and do not know UNKNOWN_TOPIC_ID, so `errorByTopicName` translates it; `needs.fetch` names the ACL rights that it
+  // checks. `wireCode` returns the error code to send in this version of the API.
   const errorCode = wireCode(
     kafka.apis.fetch.name,
     version,
