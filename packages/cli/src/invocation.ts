@@ -64,6 +64,7 @@ function defaultBootstrap(): string[] {
 /** Runs `work` with a client that has reached a node, and closes the client afterwards.
  * @throws Error within seconds when no node can be reached */
 export async function withClient<T>(options: ClusterOptions, work: (ottla: Ottla) => Promise<T>): Promise<T> {
+  // `connect` checks that a node can be reached. `connection.logger`, which the client gets, prints why the attempts fail.
   const connection = initialConnection(options);
   return await withClientUnchecked(
     options,

@@ -6,7 +6,9 @@ import { plural } from "./format.ts";
 import { parseHeaderLines, formatHeaderLines } from "./header-lines.ts";
 import { Dialog } from "./parts.tsx";
 
-/** The dialog that produces a record: a new one, or a dead letter, which can be edited before it is sent back. */
+/** The dialog that produces a record: a new one, or a dead letter, which can be edited before it is sent back.
+ * @param draft the topic and the initial content of the record; `isReturned` marks a dead letter
+ * @param written called after the record is produced, with the message to show to the user */
 export function WriteRecord({ draft, close, written }: { draft: Draft; close(): void; written(message: string): void }): JSX.Element {
   const [key, setKey] = useState(draft.key);
   const [value, setValue] = useState(draft.value);
@@ -83,7 +85,7 @@ export function SendBackDialog({
   written(message: string): void;
 }): JSX.Element {
   const topics = [...new Set(letters.map(({ topic }) => topic))];
-  // The oldest first, as they were written.
+  // `letters` has the newest first. They are sent in the order in which they were written.
   const lettersOf = (topic: string): Draft[] => letters.filter((letter) => letter.topic === topic).toReversed();
   const run = async (): Promise<void> => {
     const outcomes: string[] = [];

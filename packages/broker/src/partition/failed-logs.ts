@@ -13,6 +13,7 @@ export class FailedLogs {
   /** A semaphore that limits how many logs are opened concurrently. */
   readonly #slots: Slots;
   readonly #allPartitions: () => readonly Partition[];
+  /** Opens the logs that this broker should have, but could not open so far. */
   readonly #openMissing: () => Promise<unknown>;
   #timer: Timer | null = null;
   #reopening: Promise<void> = Promise.resolve();

@@ -23,8 +23,8 @@ export class ShareRecordReader {
     this.#codecs = codecs;
   }
 
-  /** Scans the next records of a partition. Control batches and aborted records are skipped.
-   * @returns the records, and `until`, the offset after the last one that was scanned */
+  /** Scans the records of a partition from offset `from`, at most up to `until` (exclusive). Control batches and aborted records are skipped.
+   * @returns the offset, key hash and delivery time of each record, and as `until` the offset at which the scan has stopped */
   async find(
     partition: Partition,
     isolation: Isolation,
@@ -43,18 +43,19 @@ export class ShareRecordReader {
   }
 
   /** Reads the given records, as batches that contain no other records.
-   * @param taken the records, in ascending order of offsets
-   * @returns in `count` how many of `taken` fit into `maxBytes`. That includes the offsets in `gone`, which compaction or retention has removed */
+   * @param acquired the records that a member has acquired, in ascending order of offsets
+   * @returns the batches in `parts`, and in `count` how many of `acquired` fit into `maxBytes`. That includes the offsets in `gone`, which compaction or
+   * retention has removed */
   async readAcquired(
     partition: Partition,
-    taken: readonly AcquiredRecord[],
+    acquired: readonly AcquiredRecord[],
     maxBytes: number,
   ): Promise<{ readonly parts: Uint8Array[]; readonly bytes: number; readonly count: number; readonly gone: ReadonlySet<number> }> {
     const parts: Uint8Array[] = [];
     const gone = new Set<number>();
     let [bytes, at] = [0, 0];
-    while (at < taken.length && (bytes === 0 || bytes < maxBytes)) {
-      const from = taken[at]?.offset ?? 0;
+    while (at < acquired.length && (bytes === 0 || bytes < maxBytes)) {
+      const from = acquired[at]?.offset ?? 0;
       if (from < partition.log.startOffset) {
         gone.add(from);
         at++;
@@ -68,7 +69,7 @@ export class ShareRecordReader {
         continue;
       }
       const offsets: number[] = [];
-      for (; (taken[at]?.offset ?? Infinity) <= batch.header.lastOffset; at++) offsets.push(taken[at]?.offset ?? 0);
+      for (; (acquired[at]?.offset ?? Infinity) <= batch.header.lastOffset; at++) offsets.push(acquired[at]?.offset ?? 0);
       const part = batch.select(offsets);
       if (bytes > 0 && bytes + part.length > maxBytes) return { parts, bytes, count: at - offsets.length, gone };
       parts.push(part);
@@ -88,6 +89,7 @@ export class ShareRecordReader {
     return found;
   }
 
+  /** Reads and opens the first batch at or after `offset`. A read with a limit of 1 byte still returns one whole batch. */
   async #readAt(partition: Partition, offset: number): Promise<OpenedBatch | null> {
     const { parts } = await readRecords(partition, offset, partition.log.endOffset, 1);
     for (const part of parts) for (const { bytes } of batches(part)) return this.#open(partition, bytes);

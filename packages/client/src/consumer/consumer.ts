@@ -39,9 +39,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #cluster: Cluster;
   readonly #settings: ConsumerSettings;
   readonly #commits: Commits | null;
+  /** Provides the partitions to read: those that the group assigns, or those in the option `assign`. */
   readonly #source: PartitionSource;
   /** The same object as `#source` if the consumer is a group member, else null. */
   readonly #groupPartitions: GroupPartitions | null;
+  /** Delivers the records to the application's loop or `run` callback. */
   readonly #reader: Reader<R>;
   readonly #closing = new AbortController();
   readonly #onClosed: () => void;
@@ -74,7 +76,9 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       closing: this.#closing.signal,
       signal: options.signal,
       onActiveChange: (isActive) => this.#groupPartitions?.setReaderActive(isActive),
+      // `runExactlyOnce` calls this once every former process with the same transactional id is fenced.
       onFenced: (transactionalId) => this.#groupPartitions?.takeOver(transactionalId),
+      // The reader calls this after `close`, once the last record is processed.
       finishClose: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
     });
     const { signal } = options;
@@ -126,6 +130,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         'Cannot run exactly once with isolation: "read_uncommitted": it would also process records of aborted transactions',
       );
     const { random } = this.#cluster.host;
+    // The transactional id is the group id, followed by this name.
     const name =
       membership === null
         ? // With `assign`, programs that read the same partitions have the same id, so that the last one fences the others.

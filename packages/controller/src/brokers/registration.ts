@@ -7,6 +7,9 @@ import { partitionsText, writeLeaderEvents } from "../partitions/leader-events.t
 import { writeEvent } from "../cluster/events.ts";
 import { METADATA_VERSION } from "../cluster/metadata-version.ts";
 
+// A `Draft` is the metadata log entry that the controller is building. `draft.write` adds a record to it, and applies that record to `draft.state` at once.
+// A decision is a function that reads the state and writes records to a draft.
+
 /** How many partitions one decision of {@link beforeRegistration} handles; that takes a few milliseconds. */
 const PARTITIONS_PER_DECISION = 100;
 
@@ -51,10 +54,11 @@ export function register(context: Context, command: pb.RegisterCommand, formerSt
     version,
     metadataVersionMin,
     metadataVersionMax,
+    // A draining broker is one whose replicas are being moved away. That continues after a restart.
     draining: former?.draining ?? false,
     drainingRate: former?.drainingRate ?? 0,
   };
-  // The cached replies belong to the commands of the former incarnation, so all of them are removed.
+  // The controller keeps its replies to a broker's commands, to answer retries. Those of the former incarnation are all removed.
   if (draft.state.replies.count(nodeId) > 0)
     draft.write({ case: "removeReply", value: { nodeId, belowSequence: Number.MAX_SAFE_INTEGER } });
   draft.write({ case: "broker", value: registered });
@@ -81,13 +85,13 @@ export function beforeRegistration(
   if (validationError(state, environment, nodeId, command)) return [];
   const unclean = uncleanReplicas(command, former);
   const affected = [...state.partitions.on(nodeId)].filter((partition) => unclean(partition) !== null);
-  const parts: ((draft: Draft) => void)[] = [];
+  const decisions: ((draft: Draft) => void)[] = [];
   // The last partitions are left to the registration itself.
   for (let at = PARTITIONS_PER_DECISION; at < affected.length; at += PARTITIONS_PER_DECISION) {
-    const part = affected.slice(at - PARTITIONS_PER_DECISION, at);
-    parts.push((draft) => {
+    const chunk = affected.slice(at - PARTITIONS_PER_DECISION, at);
+    decisions.push((draft) => {
       if (draft.state.brokers.get(nodeId) !== former || formerStatus() !== "gone") return;
-      const present = part.flatMap(({ topicId, partition }) => draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition] ?? []);
+      const present = chunk.flatMap(({ topicId, partition }) => draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition] ?? []);
       removeFromIsr(
         draft,
         environment,
@@ -97,7 +101,7 @@ export function beforeRegistration(
       );
     });
   }
-  return parts;
+  return decisions;
 }
 
 /** Returns a function that gives the last epoch and end offset of a replica that may lack acknowledged records, or null for a complete replica. It relies on
@@ -107,7 +111,7 @@ function uncleanReplicas(command: pb.RegisterCommand, former: pb.BrokerRecord): 
   const { nodeId } = former;
   const { damaged, directoryId } = command;
   const topicOf = cachingUuidConverter();
-  // The replicas in `damaged`, by topic and partition.
+  // The replicas that the broker names in `damaged`, by topic and partition: their logs were cut, are damaged, or were not synced.
   const named = new Map<Uuid, Map<number, pb.DamagedReplica>>();
   for (const each of damaged) {
     const topicId = topicOf(each.topicId);

@@ -9,6 +9,7 @@ const MINUTE_MS = 60_000;
 
 /** Removes offsets whose retention time is over, and groups that have neither members nor offsets, as many as fit one entry
  * of the log.
+ * @param draft the log entry that is being built; `decidedAtMs` is its wall-clock time
  * @returns whether more are left to remove */
 export function expireOffsets(draft: Draft, retentionMinutes: number): boolean {
   const expired = firstOf(expiredOffsets(draft.state, draft.decidedAtMs, retentionMinutes * MINUTE_MS), MAX_EXPIRED_PER_ENTRY);
@@ -24,6 +25,7 @@ function firstOf<T>(items: Iterable<T>, limit: number): T[] {
   return first;
 }
 
+/** Yields the ids of the groups that have neither members nor offsets. A group's `record` is its own metadata, such as its id and type. */
 function* abandonedGroups({ offsets, groups }: State): Iterable<string> {
   for (const { record, members } of groups.all()) {
     // The state does not show whether a share group is still in use, so a share group stays until it is deleted explicitly.

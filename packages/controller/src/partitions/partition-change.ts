@@ -33,7 +33,7 @@ export interface PartitionChange {
 
 /** Changes a partition as requested and derives the rest: the in-sync and eligible replicas (P11), a leader from the in-sync or else from the eligible
  * ones, and the end of a reassignment that is complete. Eligible replicas (`elr`, KIP-966) are out of sync but have all committed records.
- * Writes at most one record.
+ * Writes at most one record to `draft`, the metadata log entry that is being built. P11 is an invariant in docs/invariants.md.
  * @returns null when nothing changes */
 export function changePartition(
   draft: Draft,
@@ -54,7 +54,7 @@ export function changePartition(
     leaderEpoch: before.leaderEpoch + (keepsLeaderEpoch ? 0 : 1),
     partitionEpoch: before.partitionEpoch + 1,
   };
-  check(state, after);
+  assertValidPartition(state, after);
   draft.write({ case: "partition", value: after });
   return { before, after };
 }
@@ -98,10 +98,11 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
   next.leaderBrokerEpoch = leader?.brokerEpoch ?? 0;
   // Without a leader, the partition waits for one of the replicas that were in sync or eligible last.
   next.lastEligible = leader ? [] : onlyReplicas(before.leader === -1 ? before.lastEligible : [...new Set([...before.isr, ...before.elr])]);
-  // Reports are kept when a leader is elected, until it acts as one: it may die before that and come back with a shorter log than those reported.
+  // An election alone does not discard the reports. The new leader may die before it acts as leader, and come back with a shorter log than those reported.
   const reports = wanted.byLeader || wanted.forced !== undefined ? [] : [...(wanted.reports ?? []), ...before.reports];
-  const isComplete = (nodeId: number): boolean => next.isr.includes(nodeId) || next.elr.includes(nodeId);
-  next.reports = next.replicas.flatMap((nodeId) => (isComplete(nodeId) ? [] : (reports.find((report) => report.nodeId === nodeId) ?? [])));
+  // For each replica that is neither in sync nor eligible, only its newest report is kept.
+  const isInSyncOrEligible = (nodeId: number): boolean => next.isr.includes(nodeId) || next.elr.includes(nodeId);
+  next.reports = next.replicas.flatMap((nodeId) => (isInSyncOrEligible(nodeId) ? [] : (reports.find((report) => report.nodeId === nodeId) ?? [])));
   return next;
 }
 
@@ -168,7 +169,7 @@ function sameMembers(a: readonly number[], b: readonly number[]): boolean {
 }
 
 /** Asserts that no replica is both in sync and eligible (P11), that only live brokers are in sync, and that the leader is one of them. */
-function check(state: State, record: pb.PartitionRecord): void {
+function assertValidPartition(state: State, record: pb.PartitionRecord): void {
   const { replicas, isr, elr, leader } = record;
   const live = isr.every((nodeId) => state.brokers.isActive(nodeId));
   const isrAndElrValid =

@@ -8,7 +8,9 @@ export class Window {
   /** The position at which reading ends. */
   readonly #limit: number;
   #buffer = new Uint8Array(0);
+  /** The position in the file of the buffer's first byte. */
   #position = 0;
+  /** How many bytes of the buffer are filled. */
   #length = 0;
 
   constructor(file: DiskFile, limit: number) {

@@ -4,14 +4,18 @@ import { becomeLeader, stepDown } from "./leadership.ts";
 import type { LogPosition, NodeId, VoteReply, VoteRequest, Voter } from "./types.ts";
 import { isSame } from "./voter-sets.ts";
 
+// `Core` is the Raft state of this node. Its `outbox` collects what the caller has to do: `outbox.vote` asks it to persist the term and the vote.
+// `sendWithTerm` holds a message back until the current term and vote are on disk.
+
 /** After the connection to the leader is lost, a voter starts its pre-vote after LOST_LEADER_TICKS + rank * LOST_LEADER_TICKS_PER_RANK ticks. Its rank
  * is its position after the leader in the ring of node ids, starting at 1. */
 const LOST_LEADER_TICKS = 5;
 const LOST_LEADER_TICKS_PER_RANK = 10;
-/** After {@link reachedPeer}, a pre-vote waits REACHED_TICKS, so that the peer has its streams open too, plus REACHED_TICKS_PER_RANK for each voter with a
- * lower node id, so that those go first, plus a random jitter. */
+/** After {@link reachedPeer}, a pre-vote waits at least this long, so that the peer has time to open its own connections. */
 const REACHED_TICKS = 2;
-const REACHED_TICKS_PER_RANK = 5;
+/** Added to that wait for each voter with a lower node id, so that those voters go first. */
+const REACHED_TICKS_PER_LOWER_ID = 5;
+/** The most that is added to that wait at random. */
 const REACHED_JITTER_TICKS = 2;
 /** The range of the first backoff after a failed pre-vote. */
 const RETRY_TICKS_MIN = 5;
@@ -60,8 +64,8 @@ export function lostPeer(core: Core, peer: NodeId): void {
 export function reachedPeer(core: Core, peer: NodeId): void {
   const ids = votersOf(core).map((voter) => voter.nodeId);
   if (!ids.includes(peer)) return;
-  const rank = Math.max(0, ids.indexOf(core.self.nodeId));
-  preVoteWithin(core, REACHED_TICKS + REACHED_TICKS_PER_RANK * rank + core.random.below(REACHED_JITTER_TICKS + 1));
+  const lowerIdCount = Math.max(0, ids.indexOf(core.self.nodeId));
+  preVoteWithin(core, REACHED_TICKS + REACHED_TICKS_PER_LOWER_ID * lowerIdCount + core.random.below(REACHED_JITTER_TICKS + 1));
 }
 
 /** Schedules the next pre-vote within `ticks`, if no leader is known and this node is not a candidate. */

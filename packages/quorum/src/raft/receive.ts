@@ -7,7 +7,7 @@ import { onTimeoutNow } from "./transfer.ts";
 import type { Message, Voter } from "./types.ts";
 
 /** Handles a message. Requests are answered even if the sender is not a known voter, because this node may not know the newest voters yet. Replies count
- * only from voters. */
+ * only from voters. A node is `suspended` once it is known to have lost entries that it had acknowledged; it then ignores all messages. */
 export function receive(core: Core, from: Voter, message: Message): void {
   if (from.nodeId === core.self.nodeId || core.suspended) return;
   if (message.term > core.term && provesTerm(message)) becomeFollower(core, message.term, null);
@@ -28,7 +28,8 @@ export function receive(core: Core, from: Voter, message: Message): void {
   }
 }
 
-/** Answers a request from an older term with the current one. Replies from an older term are ignored. */
+/** Answers a request from an older term with the current one. Replies from an older term are ignored. `sendWithTerm` holds the answer back until
+ * the current term is on disk. */
 function rejectOldTerm(core: Core, from: Voter, message: Message): void {
   const { term } = core;
   if (message.kind === "append-request") {

@@ -6,6 +6,7 @@ import { Violation } from "./violation.ts";
 /** The committed metadata of one partition. */
 export interface CommittedPartition {
   readonly record: pb.PartitionRecord;
+  /** The index of the entry in the metadata log that wrote `record`. */
   readonly index: number;
 }
 
@@ -16,20 +17,23 @@ interface LogEntry {
   readonly nodeId: number;
 }
 
-/** Called when a partition's metadata has changed. `recordedLoss` tells whether the same entry records an election that may have lost records. */
+/** Called when a partition's metadata has changed. `recordedLoss` tells whether the same entry records an election that may have lost records.
+ * `log` identifies the partition, as `topicId-partition`. */
 export type OnPartition = (log: string, record: pb.PartitionRecord, former: pb.PartitionRecord | null, recordedLoss: boolean) => void;
 
 /** Tracks and checks the metadata that the controllers have committed. All controllers must replay the same log, and every change of a partition must
  * keep the invariants of docs/invariants.md, which the violations name (R5, P1, …). */
 export class Decisions {
-  /** By log: the topic id in hexadecimal digits, a dash and the partition. */
+  /** By `topicId-partition`, with the topic id in hexadecimal digits. This key is called `log` below. */
   readonly partitions = new Map<string, CommittedPartition>();
   readonly brokers = new Map<number, pb.BrokerRecord>();
   /** The names of the topics, by topic id. */
   readonly topics = new Map<string, string>();
   /** The index of the entry that last set each config value, by `name=value`. */
   readonly changes = new Map<string, number>();
+  /** Checks that each partition has one owner at a time in the simulated consumer group. */
   readonly groups = new GroupOwnership();
+  /** Checks the deliveries and acknowledgements of the simulated share group. */
   readonly shared = new SharedRecords();
   readonly #entries = new Map<number, LogEntry>();
   /** The leader of each partition in each epoch. */

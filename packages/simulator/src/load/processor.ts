@@ -12,7 +12,7 @@ export const TRANSACTION_TIMEOUT_MS = 5_000;
  * connection in the middle of a transaction. */
 export class Processor extends RestartingProgram {
   constructor(options: RestartingProgramOptions) {
-    super(options, "process");
+    super(options, "process"); // the prefix of this program's error messages
   }
 
   /** Processes the remaining records, up to the end of the topic. */
@@ -20,7 +20,8 @@ export class Processor extends RestartingProgram {
     await this.connect(`${this.options.name}.last`, (ottla) => processAll(ottla, this.options.topic));
   }
 
-  protected async work(ottla: Ottla, _: string, leavesAtMs: number): Promise<void> {
+  /** Processes records until the program is stopped, or until the time `leavesAtMs`. The base class then calls it again with a new client, unless stopped. */
+  protected async work(ottla: Ottla, _clientId: string, leavesAtMs: number): Promise<void> {
     const { host, random, topic } = this.options;
     const leaving = new AbortController();
     const signal = AbortSignal.any([this.stopping, leaving.signal]);

@@ -16,6 +16,7 @@ const CHUNK_CHARACTERS = 64 * 1024;
 export interface ProcessQueryOptions {
   readonly program: string;
   readonly tables: ReadonlyMap<string, NamedTable>;
+  /** Gives access to the stores of the tasks that run in this process. */
   readonly local: LocalTasks;
 }
 

@@ -33,13 +33,18 @@ const FIND_TOPIC_TIMEOUT_MS = 5_000;
 interface AppParts {
   readonly ottla: Ottla;
   readonly host: Host;
+  /** Whether `run` has created the host. Its network is then closed with the program. */
   readonly ownsHost: boolean;
   readonly logger: Logger;
   readonly settings: RunSettings;
+  /** The program's steps, grouped into stages. A task runs one stage for one partition. */
   readonly plan: Plan;
+  /** The program's topics as they exist in the cluster. */
   readonly layout: Layout;
+  /** The local copy of the state stores, in LevelDB. */
   readonly state: LevelState;
   readonly globals: GlobalTables;
+  /** The HTTP server for queries; null without the option `listen`. */
   readonly listener: Listener | null;
 }
 
@@ -88,7 +93,7 @@ export class App implements AsyncDisposable {
     this.#joined = new Promise((resolve) => (this.#resolveJoined = resolve));
     this.#layout = parts.layout;
     this.#session = this.#newSession();
-    this.#queries = new Queries({ ...parts, clock: this.#clock, local: this.#local() });
+    this.#queries = new Queries({ ...parts, clock: this.#clock, local: this.#localTasks() });
     this.#statistics = new WorkStatistics({ ...parts, clock: this.#clock, counts: this.#counts, tasks: () => this.#session.tasks });
   }
 
@@ -141,7 +146,7 @@ export class App implements AsyncDisposable {
   }
 
   /** Gives queries access to the topics and the committed state of the tasks in this process. */
-  #local(): LocalTasks {
+  #localTasks(): LocalTasks {
     return {
       topicsOf: (stage) => [...this.#layout.inputs].flatMap(([topic, input]) => (input.stage === stage ? [{ ...input, name: topic }] : [])),
       storesOf: (stage) =>
@@ -183,6 +188,7 @@ export class App implements AsyncDisposable {
         await this.#session.join();
         this.#state = "running";
         this.#resolveJoined();
+        // `failed` and `damaged` never resolve. They reject when a global table cannot be read, or the local state turns out to be damaged.
         return await Promise.race([this.#session.run(), this.#parts.globals.failed, this.#parts.state.damaged]);
       } catch (error) {
         await this.#session.close().catch(() => {}); // keep the original error, which says more than one from closing
@@ -223,6 +229,7 @@ export class App implements AsyncDisposable {
     while (!this.#closing.signal.aborted)
       try {
         this.#layout = await prepareTopics(ottla.admin(), plan, settings.id);
+        // `ownTopics` are the internal topics and changelogs. Another topic id means that such a topic was deleted, and its records are lost.
         for (const [name, topicId] of this.#layout.ownTopics)
           if (ownTopics.get(name) !== topicId) throw new LostTopicError(name, settings.id);
         return;
@@ -249,6 +256,7 @@ export class App implements AsyncDisposable {
     await this.#statistics[Symbol.asyncDispose]();
     await this.finished.catch(() => {}); // callers that await `finished` get the error
     if (this.#state !== "failed") this.#state = "closed";
+    // Tells the check for programs with the same id that this program no longer runs.
     programEnded(settings.instanceId ?? state.name);
     await ottla.close();
     await state[Symbol.asyncDispose]();

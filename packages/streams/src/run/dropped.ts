@@ -77,13 +77,14 @@ export class DroppedRecords {
     this.#warn(why, { [why]: count }, warning.text);
   }
 
-  /** Logs a warning. If the user has set no logger, only the first warning for each reason is printed. */
-  #warn(why: DropReason, details: object, text: string, reason = ""): void {
+  /** Logs a warning. If the user has set no logger, only the first warning for each reason is printed. `errorLogger` is the default
+   * logger in that case; it prints only errors. */
+  #warn(why: DropReason, details: object, text: string, errorMessage = ""): void {
     const { program, logger } = this.#options;
     if (logger !== errorLogger) return logger.warn({ program, ...details }, text);
     if (this.#printed.has(why)) return;
     this.#printed.add(why);
-    const first = `Program "${program}": ${text}${reason && `: ${reason}`}`;
+    const first = `Program "${program}": ${text}${errorMessage && `: ${errorMessage}`}`;
     logger.error({}, `${first}. Further such records are only counted, in app.status.dropped; set the option logger to log them too`);
   }
 }

@@ -32,10 +32,11 @@ export interface State extends AsyncDisposable {
   readonly name: string;
   /** Called when another running process has the same name, because the state directory was copied. */
   rename(name: string): Promise<void>;
+  /** Read access to the keys and values that {@link write} has stored for this partition. */
   committedEntries(part: StorePartition): CommittedEntries;
   /** null if there is no local copy of this partition. */
   positionOf(part: StorePartition): Position | null;
-  /** Called before an empty partition is restored from its changelog, from `position` to the offset `until`. */
+  /** Called before an empty partition is restored from its changelog, from `position` to the offset `until`. The entries follow through {@link write}. */
   restoreFrom(part: StorePartition, position: Position, until: number): Promise<void>;
   /** Applies committed changes and stores the new positions. */
   write(parts: readonly StorePartitionWrites[]): Promise<void>;

@@ -23,7 +23,7 @@ const whyRequired: Readonly<Record<string, string>> = {
   exp: "every token must have an expiry time",
 };
 
-/** Checks the tokens (JWT) of clients. */
+/** Checks the tokens (JWT) of clients. The texts of refusals are for the broker's log; "its token" in them means the client's token. */
 export class Tokens {
   readonly #config: NodeConfig;
   readonly #clock: Clock;
@@ -35,7 +35,8 @@ export class Tokens {
     this.#keys = keys;
   }
 
-  /** @throws AuthenticationFailed */
+  /** Verifies a token, and returns the identity of its user, which expires with the token.
+   * @throws AuthenticationFailed */
   async check(token: string): Promise<Identity> {
     const { saslOauthbearerJwksEndpointUrl, saslOauthbearerSubClaimName: nameClaim } = this.#config;
     if (saslOauthbearerJwksEndpointUrl === "")

@@ -5,7 +5,8 @@ import type { HandlerParts } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
 
-/** Size limit of requests without records. Nodes relay their content to each other in messages of at most 64 MiB, in which names may be repeated. */
+/** Size limit of requests without records. A node may forward the content of such a request to another node, in a message of at most 64 MiB. That message
+ * can be larger than the request, because it may repeat names. */
 const RECORDLESS_MAX_BYTES = 16 << 20;
 
 /** The parts of the broker that the handlers of Kafka's APIs use. All connections share one object. */

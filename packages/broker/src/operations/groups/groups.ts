@@ -5,6 +5,9 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { groupsMayHaveMembers } from "./members.ts";
 
+// `relay` sends a command to the controllers, which keep the groups, and returns their answer. `needs` lists the ACL rights that each operation requires.
+// `access.isOn` is false if no authorizer is configured.
+
 /** Lists the groups that the client may describe. */
 export async function listGroups(parts: BrokerParts, context: RequestContext, call: pb.ListGroupsCall): Promise<pb.ListGroupsAnswer> {
   const answer = await relay(parts, context, "listGroups", call);
@@ -35,7 +38,7 @@ export async function deleteGroups(
 interface FoundGroup {
   /** The group's entry in the list of all groups. */
   readonly listed: pb.ListedGroup | undefined;
-  /** Absent for a group that never had members. */
+  /** The group's own metadata, such as its generation and protocol. Absent for a group that never had members. */
   readonly record: pb.GroupRecord | undefined;
   readonly members: readonly pb.GroupMemberRecord[];
 }
@@ -56,6 +59,7 @@ export async function findGroups(
   if (groups.length === 0) return found;
   const [{ groups: all }, { groups: described }] = await Promise.all([
     relay(parts, context, "listGroups", {}),
+    // The controllers are asked for members only if the cluster's metadata.version supports group membership.
     groupsMayHaveMembers(parts) ? relay(parts, context, "describeGroups", { groups }) : { groups: [] },
   ]);
   const listed = new Map(all.map((each) => [each.group, each]));

@@ -14,9 +14,10 @@ interface Waiter {
  * leader still has the records. */
 export class RecordDeletions {
   readonly #replica: Replica;
+  /** What the leader knows of the other replicas and their logs. */
   readonly #inSync: InSync;
   readonly #announce: () => void;
-  #waiting: Waiter[] = [];
+  #waiters: Waiter[] = [];
   /** The offset up to which the followers were last told to delete. */
   #announced = 0;
 
@@ -48,7 +49,7 @@ export class RecordDeletions {
   }
 
   /** Waits until the logs of all replicas durably start at `offset` or later. Never rejects.
-   * @returns null on success; an error after the timeout, or if the leader fails the wait */
+   * @returns null on success; an error after the timeout, or the error passed to {@link fail} */
   whenDeletedEverywhere(offset: number, timeoutMs: number): Promise<ProtocolError | null> {
     return this.#waitUntil(
       () => this.#replica.log.durableStart >= offset && this.#inSync.replicasWithRecordsBefore(offset).length === 0,
@@ -57,28 +58,29 @@ export class RecordDeletions {
     );
   }
 
-  /** Call this when the start of a log has moved, or when a replica was fenced, added or removed. */
+  /** Resolves the waits that are now complete. Call this when the start of a log has moved, or when a replica was fenced, added or removed. */
   review(): void {
-    for (const waiting of this.#waiting) if (waiting.isDone()) waiting.settle(null);
+    for (const waiter of this.#waiters) if (waiter.isDone()) waiter.settle(null);
   }
 
+  /** Ends all pending waits with `error`. */
   fail(error: ProtocolError): void {
-    for (const waiting of this.#waiting) waiting.settle(error);
+    for (const waiter of this.#waiters) waiter.settle(error);
   }
 
   #waitUntil(isDone: () => boolean, timeoutMs: number, timedOut: () => ProtocolError | null): Promise<ProtocolError | null> {
     if (isDone()) return Promise.resolve(null);
     return new Promise((resolve) => {
-      const waiting: Waiter = {
+      const waiter: Waiter = {
         isDone,
         settle: (refusal) => {
           timer.cancel();
-          this.#waiting = this.#waiting.filter((other) => other !== waiting);
+          this.#waiters = this.#waiters.filter((other) => other !== waiter);
           resolve(refusal);
         },
       };
-      const timer = this.#replica.environment.timeouts.after(timeoutMs, () => waiting.settle(timedOut()));
-      this.#waiting.push(waiting);
+      const timer = this.#replica.environment.timeouts.after(timeoutMs, () => waiter.settle(timedOut()));
+      this.#waiters.push(waiter);
     });
   }
 

@@ -8,20 +8,22 @@ import { resolvedTopic, withTopics } from "./resolve.ts";
 
 const specialTimestamps = { earliest: EARLIEST, latest: LATEST, max: MAX_TIMESTAMP };
 
-/** Implements `Admin.listOffsets`: resolves the topic names, and asks the partition leaders for the offsets. */
+/** Implements `Admin.listOffsets`: resolves the topic names, and asks the partition leaders for the offsets.
+ * @throws AdminError naming each topic or partition that failed */
 export function listPartitionOffsets(
   cluster: Cluster,
   queries: readonly OffsetQuery[],
   isolation: Isolation,
   limits: CallLimits,
 ): Promise<ListedOffset[]> {
-  return withTopics(cluster, "list the offsets of", queries, limits, async (topics) => {
+  const action = "list the offsets of"; // for error messages, where the topics or partitions follow
+  return withTopics(cluster, action, queries, limits, async (topics) => {
     const requests = queries.map(({ topic, partition, at }) => ({
       topic: resolvedTopic(topics, topic),
       partition,
       timestamp: typeof at === "number" ? at : specialTimestamps[at],
     }));
-    const answers = requireResponses("list the offsets of", await listOffsets(cluster, requests, isolation, limits), label);
+    const answers = requireResponses(action, await listOffsets(cluster, requests, isolation, limits), label);
     return [...answers].map(([{ topic, partition }, { offset, timestamp, leaderEpoch }]) => ({
       topic: topic.name,
       partition,
@@ -33,7 +35,8 @@ export function listPartitionOffsets(
 }
 
 export function deleteRecords(cluster: Cluster, partitions: readonly DeleteRecordsBefore[], limits: CallLimits): Promise<DeletedRecords[]> {
-  return withTopics(cluster, "delete records of", partitions, limits, async (topics) => {
+  const action = "delete records of"; // for error messages, where the topics or partitions follow
+  return withTopics(cluster, action, partitions, limits, async (topics) => {
     const requests = partitions.map(({ topic, partition, before }) => ({
       topic: resolvedTopic(topics, topic),
       partition,
@@ -51,7 +54,7 @@ export function deleteRecords(cluster: Cluster, partitions: readonly DeleteRecor
       },
       limits,
     );
-    return [...requireResponses("delete records of", answers, label)].map(([{ topic, partition }, { logStartOffset }]) => ({
+    return [...requireResponses(action, answers, label)].map(([{ topic, partition }, { logStartOffset }]) => ({
       topic: topic.name,
       partition,
       logStartOffset,

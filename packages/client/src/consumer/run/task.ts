@@ -5,7 +5,7 @@ import type { RunSettings } from "./settings.ts";
 /** A record, or a batch of them, that the callback of `run` has to process. */
 export interface Task {
   readonly partition: Partition;
-  /** The generation of the partition when the records were decoded: a seek makes them obsolete. */
+  /** The value of `partition.generation` when the task's records were buffered. Each seek increments that counter, which makes the task obsolete. */
   readonly generation: number;
   readonly records: readonly [RawRecord, ...RawRecord[]];
   /** The partition is processed up to here once this task and all before it are done. */
@@ -18,17 +18,18 @@ export interface Task {
   done: boolean;
 }
 
-/** Creates tasks for the cursor's undelivered records, at most `maxRecords` of them. */
+/** Creates tasks for the cursor's undelivered records, at most `maxRecords` of them. A cursor holds fetched records of one partition; those before its
+ * `index` have been delivered. */
 export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each" | "order">, maxRecords: number): Task[] {
   const { partition, generation } = cursor;
   const isLimited = maxRecords < cursor.records.length - cursor.index;
   const records = cursor.records.slice(cursor.index, isLimited ? cursor.index + maxRecords : undefined);
-  const task = (part: readonly RawRecord[], deliver: () => unknown, lane = partition.label): Task[] => {
+  const task = (part: readonly RawRecord[], decode: () => unknown, lane = partition.label): Task[] => {
     const [first, ...others] = part;
     if (first === undefined) return [];
     const last = part[part.length - 1];
     const nextOffset = last === undefined || last === cursor.records.at(-1) ? cursor.nextOffset : last.offset + 1;
-    return [{ partition, generation, records: [first, ...others], nextOffset, lane, decode: deliver, done: false }];
+    return [{ partition, generation, records: [first, ...others], nextOffset, lane, decode, done: false }];
   };
   if (each === "record")
     return records.flatMap((record) =>
@@ -50,6 +51,7 @@ export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each
   ];
 }
 
+/** Decodes the records before the first one that cannot be decoded. `decodeRecords` stops there, and throws only if that is the very first record. */
 function readablePart(partition: Partition, records: readonly RawRecord[]): readonly unknown[] {
   try {
     return decodeRecords(partition, records);

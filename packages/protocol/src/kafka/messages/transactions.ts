@@ -2,6 +2,8 @@ import { defineApi } from "../api.ts";
 import { array, bool, int16, int32, int64, int8, nullable, saturatingInt64, since, string, struct, until } from "../schema.ts";
 import { committedResults, throttleTimeMs, topicPartitions } from "./shared.ts";
 
+// `since(version, type, fallback)` is a field that exists from that version on; earlier versions read it as `fallback`. `until` includes its version.
+
 const producer = { transactionalId: string, producerId: int64, producerEpoch: int16 };
 const topicResults = array(
   struct({ name: string, resultsByPartition: array(struct({ partitionIndex: int32, partitionErrorCode: int16 })) }),
@@ -140,6 +142,7 @@ export const listTransactions = defineApi({
   request: struct({
     stateFilters: array(string),
     producerIdFilters: array(int64),
+    // Values beyond JavaScript's safe integers are read as the nearest safe integer.
     durationFilter: since(1, saturatingInt64, -1),
     transactionalIdPattern: since(2, nullable(string)),
   }),

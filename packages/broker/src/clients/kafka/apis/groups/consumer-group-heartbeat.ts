@@ -4,7 +4,7 @@ import { countedCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
 
 /** From this version on members choose their ids themselves. */
-const FIRST_WITH_OWN_IDS = 1;
+const FIRST_VERSION_WITH_OWN_IDS = 1;
 
 /** The heartbeat of the consumer protocol (KIP-848). With it, consumers join and leave, subscribe to topics and get their partitions from the
  * controllers. */
@@ -13,9 +13,10 @@ export const consumerGroupHeartbeat = defineApi({
   versions: [0, 1],
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { random } = parts;
-    const isNew = version < FIRST_WITH_OWN_IDS && body.memberId === "" && body.memberEpoch === 0;
-    const memberId = isNew ? Buffer.from(random.uuid()).toString("base64url") : body.memberId;
+    const needsId = version < FIRST_VERSION_WITH_OWN_IDS && body.memberId === "" && body.memberEpoch === 0;
+    const memberId = needsId ? Buffer.from(random.uuid()).toString("base64url") : body.memberId;
     try {
+      // The heartbeat is translated into Ottla's own call, which the controllers answer. `groupContext` adds a deadline.
       // Kafka's request has no counterpart of waitMs, takesOver, disconnectTimeoutMs, transactionalId and tasks, so they are left empty.
       const answer = await operations.call("consumerHeartbeat", groupContext(parts, context), {
         group: body.groupId,
@@ -29,6 +30,7 @@ export const consumerGroupHeartbeat = defineApi({
         disconnectTimeoutMs: 0,
         transactionalId: "",
         tasks: undefined,
+        // The partitions that the member owns; undefined if they have not changed.
         held: body.topicPartitions === null ? undefined : { topics: body.topicPartitions.map(toTopic) },
         subscription: subscriptionOf(body),
         sameTopics: body.subscribedTopicNames === null,

@@ -22,6 +22,7 @@ function handle(
 ): kafka.DescribeProducersResponse {
   const count = checkItemCount("DescribeProducers", body.topics, ({ partitionIndexes }) => partitionIndexes);
   const seen = new PartitionSet();
+  // Limits the total size of the error messages in the response.
   const texts = new ErrorTexts();
   const answer = ({ name, partitionIndexes }: (typeof body.topics)[number]) => {
     const topicId = topicIdOf(parts, name);
@@ -34,6 +35,8 @@ function handle(
           ? operations.call("describeProducers", context, { topicId, partition: partitionIndex })
           : duplicatePartitionError(name, partitionIndex);
         if (described instanceof ProtocolError) {
+          // This API names topics, so an error about a topic id is translated. A client without the ACL rights in `needs.describeProducers` does not learn
+          // whether the topic exists. `wireCode` then picks a code that this version of the API knows.
           const error = errorByTopicName(parts, context, needs.describeProducers, described, name);
           metrics.failed("DescribeProducers", described.code);
           const errorCode = wireCode(kafka.apis.describeProducers.name, version, error.error);

@@ -20,6 +20,7 @@ export const writeTxnMarkers = defineApi({
   async handle(broker, { version, context: clientContext, body: { markers } }) {
     checkItemCount("WriteTxnMarkers", markers, ({ topics }) => topics.flatMap(({ partitionIndexes }) => partitionIndexes));
     const context = transactionContext(broker.parts, clientContext);
+    // `needs` lists the ACL rights that each operation requires. `refusal` is the authorization error, or null if the client has the right.
     const refusal = clusterRefusalOf(broker.parts, context, needs.abortTransaction);
     const answers = [];
     for (const { producerId, producerEpoch, transactionResult, coordinatorEpoch, topics } of markers) {
@@ -44,7 +45,8 @@ export const writeTxnMarkers = defineApi({
   },
 });
 
-/** Aborts a producer's open transaction in one partition, and returns the error code for the response. */
+/** Aborts a producer's open transaction in one partition, and returns the error code for the response.
+ * @param producer its `number` is that of the producer's last ended transaction */
 async function abort(
   { operations, parts }: KafkaParts,
   context: RequestContext,
