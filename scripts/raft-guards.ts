@@ -48,10 +48,10 @@ const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
     { file: "election.ts", intact: "if (!isVoter(core, from)) return;", broken: "" },
     {
       file: "commit.ts",
-      intact: "else if (progress !== undefined && isSame(progress.peer, voter))",
+      intact: "else if (progress !== undefined && isSameVoter(progress.peer, voter))",
       broken: "else if (progress !== undefined)",
     },
-    { file: "replication.ts", intact: "|| !isSame(progress.peer, from)", broken: "" },
+    { file: "replication.ts", intact: "|| !isSameVoter(progress.peer, from)", broken: "" },
   ],
   "R16-late-answer": [{ file: "suspension.ts", intact: "if (round < doubt.round) return false;", broken: "" }],
   R17: [{ file: "leadership.ts", intact: "< core.limits.electionTicks;", broken: "< Number.POSITIVE_INFINITY;" }],

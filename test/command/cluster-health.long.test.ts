@@ -45,7 +45,7 @@ test("creating a topic with two replicas says that writes need both", async () =
 });
 
 test("a kind without events is answered with the kinds that occurred", async () => {
-  const stderr = expect.stringMatching(/^No events of that kind; there are some of .*founded, .*registered, /);
+  const stderr = expect.stringMatching(/^No events of that kind; the kinds that have occurred are .*founded, .*registered, /);
   expect(await cluster.run("cluster events --kind nonsense")).toMatchObject({ code: 0, stdout: "", stderr });
 });
 

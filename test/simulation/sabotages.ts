@@ -133,7 +133,7 @@ export const sabotages = {
   J6: [
     {
       file: "packages/broker/src/share-groups/record-search.ts",
-      intact: "this.#deliveries.removedBelow(startOffset);",
+      intact: "this.#deliveries.finishRemovedBelow(startOffset);",
       broken: "",
     },
     {
@@ -205,8 +205,8 @@ export const sabotages = {
   "restore-without-the-last-change": [
     {
       file: "packages/streams/src/run/restore.ts",
-      intact: "copy.take(records, ",
-      broken: "copy.take(records.slice(0, -1), ",
+      intact: "copy.applyRecords(records, ",
+      broken: "copy.applyRecords(records.slice(0, -1), ",
     },
   ],
   /** A streams program writes its state to disk before the transaction is committed to which the state belongs. */

@@ -1,7 +1,7 @@
 import { createServer } from "node:net";
 
 /** Whether the port is unused. Errors other than EADDRINUSE count as free. */
-export async function isFree(at: { readonly host: string; readonly port: number }): Promise<boolean> {
+export async function isPortFree(at: { readonly host: string; readonly port: number }): Promise<boolean> {
   const server = createServer();
   const code = await new Promise<string | undefined>((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) => resolve(error.code));

@@ -1,7 +1,7 @@
 import { basename, dirname } from "node:path";
 import type { Ottla } from "@ottla/client";
 import { formatAddress, type NodeConfig } from "@ottla/protocol";
-import { isFree } from "./free-port.ts";
+import { isPortFree } from "./free-port.ts";
 
 /** How long to wait for a response from the process that occupies a port. A node on this machine responds much sooner. */
 const PROBE_TIMEOUT_MS = 3_000;
@@ -13,7 +13,7 @@ export async function checkPortsOf(config: NodeConfig): Promise<void> {
   const clients = config.processRoles.includes("broker") ? { listeners: config.listeners, "grpc.listeners": config.grpcListeners } : {};
   const bySetting = { ...clients, "http.listeners": config.httpListeners, "node.listeners": config.nodeListeners };
   const all = Object.entries(bySetting).flatMap(([setting, addresses]) => addresses.map(({ host, port }) => ({ setting, host, port })));
-  const free = await Promise.all(all.map(isFree));
+  const free = await Promise.all(all.map(isPortFree));
   const taken = all.filter((_, at) => !free[at]);
   const [first] = taken;
   if (first === undefined) return;

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { markedEncoding } from "@ottla/records";
+import { bomEncoding } from "@ottla/records";
 import { UsageError } from "./exit-codes.ts";
 
 /** Reads a file that holds a single value, such as a password or a certificate. */
 export function readValue(path: string): string {
   const bytes = readFileSync(path);
-  return new TextDecoder(markedEncoding(bytes)?.name).decode(bytes);
+  return new TextDecoder(bomEncoding(bytes)?.name).decode(bytes);
 }
 
 export interface SettingsText {
@@ -22,7 +22,7 @@ export async function readSettingsFile(path: string): Promise<SettingsText> {
     throw new UsageError(`Cannot read ${path}: ${error.message}`);
   });
   try {
-    return { text: new TextDecoder(markedEncoding(bytes)?.name ?? "utf-8", { fatal: true }).decode(bytes), warning: null };
+    return { text: new TextDecoder(bomEncoding(bytes)?.name ?? "utf-8", { fatal: true }).decode(bytes), warning: null };
   } catch {
     const text = bytes.toString("latin1");
     // The number of the first line with a byte outside ASCII, or 0 if there is none. Only values matter: comment lines are left out.

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "./api.ts";
 import { bytes, count, readableSetting, shellWord } from "./format.ts";
 import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
-import { RecordsView } from "./records.tsx";
+import { RecordsView } from "./records/records.tsx";
 import { usePolled } from "./use-polled.ts";
 
 const views = [

@@ -6,7 +6,7 @@ import { CheckpointDirectory } from "./checkpoint/directory.ts";
 import { Checkpoints } from "./checkpoint/checkpoints.ts";
 import { directoryIdOf, moveDirectoryAside } from "./controller-directory.ts";
 import { type LogPosition, salvageEntries, VoteFile } from "@ottla/quorum";
-import { checkState } from "./cluster/metadata-version.ts";
+import { checkMetadataVersionOfState } from "./cluster/metadata-version.ts";
 import { sameDigest } from "./state/digest.ts";
 import { State } from "./state/state.ts";
 
@@ -114,7 +114,7 @@ async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Sa
     last = { index, term };
   }
   // Throws if this node does not support the state's metadata.version.
-  checkState(state, metadataVersions);
+  checkMetadataVersionOfState(state, metadataVersions);
   return { state, last, lastIndex: Math.max(lastIndex, last.index), votedTerm: await votedTerm(host, directory) };
 }
 

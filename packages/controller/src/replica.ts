@@ -5,7 +5,7 @@ import { ReceivedCheckpoint } from "./checkpoint/received.ts";
 import { type CommittedEntry, DamagedControllerError, Quorum, type SnapshotSource, type Suspension } from "@ottla/quorum";
 import { quorumSettings } from "./replica-quorum.ts";
 import type { ReplicaListener, ReplicaOptions } from "./replica-options.ts";
-import { checkFeature, checkState } from "./cluster/metadata-version.ts";
+import { checkMetadataVersionOfRecord, checkMetadataVersionOfState } from "./cluster/metadata-version.ts";
 import { DigestMismatch, sameDigest } from "./state/digest.ts";
 import { encodeFact } from "./state/facts.ts";
 import { InFlight } from "./state/in-flight.ts";
@@ -73,7 +73,7 @@ export class Replica {
     };
     try {
       // Throws if this node does not support the state's metadata.version.
-      checkState(state, options.metadataVersions);
+      checkMetadataVersionOfState(state, options.metadataVersions);
       const quorum = await Quorum.open({
         ...quorumSettings(options, state, restored),
         clusterId: () => replica?.clusterId ?? options.clusterId,
@@ -205,7 +205,7 @@ export class Replica {
     const changes: Change[] = [];
     for (const record of records) {
       // Throws if the record raises metadata.version to a level that this node does not support.
-      checkFeature(record, this.#options.metadataVersions);
+      checkMetadataVersionOfRecord(record, this.#options.metadataVersions);
       this.state.replay(record, changes);
     }
     return { records, changes };

@@ -38,14 +38,15 @@ export interface CopyOptions {
 export async function copyRecords({ ottla, reading, isEvents, output, signal, maxRecords }: CopyOptions): Promise<ReadPlan | null> {
   // The next offset of each partition. It is also the id of each server-sent event; `position.event` is an event with only that id, the heartbeat.
   const position = new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit);
-  const format = (record: ConsumerRecord): string => (isEvents ? position.eventOf(record, recordJson(record)) : `${recordJson(record)}\n`);
+  const format = (record: ConsumerRecord): string =>
+    isEvents ? position.advanceAndFormat(record, recordJson(record)) : `${recordJson(record)}\n`;
   const writeUnlessFull = (text: string): void => {
     // Progress and heartbeats are skipped under backpressure: a later one replaces them. A write error surfaces when the next records are written.
     if (!output.isFull) void output.write(text).catch(() => {});
   };
   const writeProgress = (progress: Progress): void =>
     writeUnlessFull(isEvents ? `event: progress\ndata: ${JSON.stringify(progress)}\n\n` : `${JSON.stringify({ progress })}\n`);
-  const timer = isEvents ? setInterval(() => writeUnlessFull(position.event), POSITION_EVERY_MS) : undefined;
+  const timer = isEvents ? setInterval(() => writeUnlessFull(position.idOnlyEvent), POSITION_EVERY_MS) : undefined;
   // The records searched, the records that matched, and the CPU time that is not yet charged to the quota.
   let [read, found, usedMs] = [0, 0, 0];
   const chargeCpuTime = async (): Promise<void> => {

@@ -12,15 +12,15 @@ test.each([3, 40, 10_000])("each id gives back the offsets of %i partitions, and
   for (const [at, partition] of [1, 1, 0, partitions - 1, partitions, partitions, 1].entries()) {
     const offset = 1000 * at;
     offsets.set(partition, offset + 1);
-    expect(resumedFrom(idOf(position.eventOf({ partition, offset }, "{}")))).toEqual({ offsets, left: 99 - at });
+    expect(resumedFrom(idOf(position.advanceAndFormat({ partition, offset }, "{}")))).toEqual({ offsets, left: 99 - at });
     // A search has passed over records of another partition.
     if (at % 3 === 0) position.advance(2, offsets.set(2, offset + 7).get(2) ?? 0);
   }
-  expect(resumedFrom(idOf(position.event)).offsets).toEqual(offsets);
+  expect(resumedFrom(idOf(position.idOnlyEvent)).offsets).toEqual(offsets);
 });
 
 test("the id for 10,000 partitions is shorter than 128 KiB, whatever their offsets", () => {
-  expect(new EventPosition(each(10_000, Number.MAX_SAFE_INTEGER), 5).event.length).toBeLessThan(121_000);
+  expect(new EventPosition(each(10_000, Number.MAX_SAFE_INTEGER), 5).idOnlyEvent.length).toBeLessThan(121_000);
 });
 
 test("an id that names its partitions is understood, however many they are", () => {

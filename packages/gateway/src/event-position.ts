@@ -27,13 +27,13 @@ export class EventPosition {
   }
 
   /** An event without data, for which the browser only remembers the id. */
-  get event(): string {
+  get idOnlyEvent(): string {
     return `id: ${this.#idAfter(0)}\n\n`;
   }
 
   /** Advances past a record, and returns its server-sent event.
    * @param json the record as JSON */
-  eventOf({ partition, offset }: Pick<ConsumerRecord, "partition" | "offset">, json: string): string {
+  advanceAndFormat({ partition, offset }: Pick<ConsumerRecord, "partition" | "offset">, json: string): string {
     this.advance(partition, offset + 1);
     this.#left--;
     return `id: ${this.#idAfter(partition)}\ndata: ${json}\n\n`;

@@ -57,7 +57,9 @@ export async function readRecords(
   response.flushHeaders();
   // If the connection breaks before the first record, the browser resumes from here.
   if (isEvents)
-    response.write(new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit).event);
+    response.write(
+      new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit).idOnlyEvent,
+    );
   const output: Output = {
     get isFull() {
       return response.writableNeedDrain;

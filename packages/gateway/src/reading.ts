@@ -115,7 +115,7 @@ export async function* readBatches(
   // `Ends` tracks which partitions have not reached their end offset yet.
   const ends = endOffsets === null ? null : new Ends(endOffsets);
   // A partition that starts at or beyond its end is finished before anything is read.
-  for (const start of starts) ends?.reached(start, start.offset);
+  for (const start of starts) ends?.finishIfReached(start, start.offset);
   if (ends?.finished === true) return;
   const isWanted = compileFilter(filter);
   const until = ends === null ? {} : { until: "end" as const };
@@ -138,7 +138,7 @@ export async function* readBatches(
     yield { partition, records, count: all.length, next, workMs: performance.now() - beganMs };
     remaining -= records.length;
     if (remaining === 0) return;
-    ends?.reached({ topic, partition }, next);
+    ends?.finishIfReached({ topic, partition }, next);
     if (ends !== null && ends.finished) return;
     // A search through many records must not hold up other requests.
     await yieldToEventLoop();

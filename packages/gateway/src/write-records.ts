@@ -9,7 +9,7 @@ import {
   InputError,
   inputRecords,
   LineRanges,
-  markedEncoding,
+  bomEncoding,
   type SourceBytes,
   unescape,
   UnsentLines,
@@ -138,7 +138,7 @@ async function wrapMultilineObject(request: Readable): Promise<Readable> {
   }
   const whole = Buffer.concat(chunks);
   // Skips the three bytes of a UTF-8 byte-order mark.
-  const json = whole.subarray(markedEncoding(whole)?.name === "utf-8" ? 3 : 0);
+  const json = whole.subarray(bomEncoding(whole)?.name === "utf-8" ? 3 : 0);
   const isMultilineObject = json.includes("\n") && json.toString("latin1", 0, 64).trimStart().startsWith("{") && isJson(json);
   return Readable.from(isMultilineObject ? [Buffer.concat([Buffer.from("["), json, Buffer.from("]")])] : [whole]);
 }

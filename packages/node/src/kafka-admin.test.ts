@@ -193,7 +193,10 @@ describe("topics", () => {
     };
     expect(await grow(5, { validateOnly: true })).toMatchObject({ name: "growing", errorCode: 0 });
     expect(await grow(4, { assignments: [{ brokerIds: [2, 3, 1] }] })).toMatchObject({ errorCode: 0, errorMessage: null });
-    expect(await grow(4)).toMatchObject({ errorCode: errors.INVALID_PARTITIONS.code, errorMessage: expect.stringContaining("it already has 4") });
+    expect(await grow(4)).toMatchObject({
+      errorCode: errors.INVALID_PARTITIONS.code,
+      errorMessage: expect.stringContaining("it already has 4"),
+    });
     expect(await grow(0)).toMatchObject({ errorCode: errors.INVALID_PARTITIONS.code });
     const [grown] = await describeTopics(["growing"]);
     expect(grown?.partitions.map(({ replicaNodes }) => replicaNodes)[3]).toEqual([2, 3, 1]);

@@ -73,7 +73,7 @@ export { nodeDefaults, type NodeConfig } from "./config/node-settings.ts";
 export { resolveMinFreeBytes, maxBatchBytes } from "./config/node/logs.ts";
 export { RACK_AWARE_SELECTOR } from "./config/node/network.ts";
 // Shell commands that convert unsupported key and certificate files, for error messages.
-export { conversions } from "./config/node/tls.ts";
+export { keyConversionCommands } from "./config/node/tls.ts";
 export { clientAuthOf, configOfListener } from "./config/per-listener.ts";
 export type { PrincipalRule } from "./config/principal-rules.ts";
 export { parseProperties } from "./config/properties.ts";
@@ -106,7 +106,15 @@ export {
   type QuotaKind,
 } from "./access/names.ts";
 // Write ACLs and their parts as they are typed on the command line, such as `alice` and `topic:orders-*`. `shellWord` quotes an argument for a shell.
-export { aclWords, operationWord, principalWord, resourceTypeWord, resourceWord, shellWord, visible } from "./access/words.ts";
+export {
+  aclAsCommandArguments,
+  operationWord,
+  principalWord,
+  resourceTypeWord,
+  resourceWord,
+  shellWord,
+  escapeControlCharacters,
+} from "./access/words.ts";
 export { checkUserName, reservedUserNames, userNameProblem } from "./user-name.ts";
 export { credentialChanges, SCRAM_ITERATIONS, SCRAM_SALT_BYTES, scramKeys, type ScramMechanism, scramMechanisms } from "./scram.ts";
 

@@ -3,7 +3,7 @@ import type { Uuid } from "@ottla/protocol";
 import type { Voters } from "./raft/index.ts";
 import type { Engine } from "./engine.ts";
 import { checkFounding } from "./founding.ts";
-import { lostMajority, mayLackMajority } from "./lost-majority.ts";
+import { lostMajorityAdvice, emptyMajorityAdvice } from "./lost-majority.ts";
 import { voterListText, type Handshake } from "./handshake.ts";
 import type { Inbound } from "./inbound.ts";
 import type { QuorumOptions } from "./options.ts";
@@ -105,7 +105,7 @@ export class Discovery {
   #checkVoterList(voters: Voters): void {
     const { logger, nodeId, listed } = this.#options;
     this.#waitingFor = [];
-    const withoutMajority = this.#engine.raft.leader === null ? lostMajority(voters, this.#directories()) : null;
+    const withoutMajority = this.#engine.raft.leader === null ? lostMajorityAdvice(voters, this.#directories()) : null;
     const concern = this.#problem.update(withoutMajority ?? voterListProblem({ nodeId, listed }, voters, this.#options.addresses()));
     if (concern === (this.#concerns[0] ?? null)) return;
     this.#concerns = concern === null ? [] : [concern];
@@ -160,7 +160,7 @@ export class Discovery {
     const ownAddressProblem =
       withoutInboundStream.length === 0 ? null : addressProblem(nodeId, this.#options.nodeAddress(), withoutInboundStream);
     const handshakes = new Map(connected.map(({ peer, handshake }) => [peer, handshake]));
-    const problem = this.#problem.update(ownAddressProblem ?? mayLackMajority(nodeId, listed, handshakes));
+    const problem = this.#problem.update(ownAddressProblem ?? emptyMajorityAdvice(nodeId, listed, handshakes));
     const waitingFor = problem === null ? state.waitingFor : [...state.waitingFor, problem];
     this.#waitingFor = waitingFor;
     const text = waitingFor.join("; ");

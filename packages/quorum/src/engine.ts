@@ -93,7 +93,7 @@ export class Engine {
   }
 
   /** Called when more of the log is on disk, or when the log has failed. */
-  progressed(): void {
+  onLogProgress(): void {
     if (!this.#ended) this.writer.check();
   }
 
@@ -183,18 +183,18 @@ export class Engine {
   }
 
   /** Passes changes of the leadership and newly committed entries on to the listener. */
-  #deliver({ lost, committed, leading, transferUndone }: Effects): void {
+  #deliver({ lost, committed, leading, transferFailed }: Effects): void {
     if (lost !== null) {
-      this.proposals.lost();
+      this.proposals.onLeadershipLost();
       this.#delivery.push({ kind: "lost", term: lost });
     }
     if (committed !== null) {
-      this.proposals.committed(committed.to);
+      this.proposals.onCommitted(committed.to);
       this.#delivery.push({ kind: "committed", ...committed });
     }
     if (leading !== null) this.#delivery.push({ kind: "leading", term: leading });
     // A leadership transfer has failed and this node still leads, so the listener may propose again.
-    if (transferUndone && this.#delivery.leadingTerm === this.raft.term) this.#options.listener.resumed();
+    if (transferFailed && this.#delivery.leadingTerm === this.raft.term) this.#options.listener.resumed();
   }
 
   #send(envelopes: readonly Envelope[]): void {

@@ -5,7 +5,7 @@ import type { Peer } from "./options.ts";
 
 /** Returns advice for the operator if half of the voters or more have lost their directories, so that no leader can be elected; otherwise null.
  * @param running the directory ids of the running controllers, by node id */
-export function lostMajority(voters: Voters, running: ReadonlyMap<number, Uuid>): string | null {
+export function lostMajorityAdvice(voters: Voters, running: ReadonlyMap<number, Uuid>): string | null {
   // A voter that is not running is assumed to still have its directory.
   const lost = voters.filter(({ nodeId, directoryId }) => (running.get(nodeId) ?? directoryId) !== directoryId).map(({ nodeId }) => nodeId);
   if (2 * lost.length < voters.length) return null;
@@ -19,7 +19,7 @@ export function lostMajority(voters: Voters, running: ReadonlyMap<number, Uuid>)
 /** Returns advice for the operator if this controller is empty (has no log) and half of the voters or more are empty too, so that the cluster may have
  * lost its majority; null otherwise. An empty controller knows the voters only from controller.quorum.voters (`listed`).
  * @param connected the handshakes of the connected controllers, by node id */
-export function mayLackMajority(nodeId: number, listed: readonly Peer[], connected: ReadonlyMap<number, Handshake>): string | null {
+export function emptyMajorityAdvice(nodeId: number, listed: readonly Peer[], connected: ReadonlyMap<number, Handshake>): string | null {
   const nonEmpty = listed.filter((peer) => connected.get(peer.nodeId)?.empty === false).map((peer) => peer.nodeId);
   const empty = listed.filter((peer) => peer.nodeId === nodeId || connected.get(peer.nodeId)?.empty === true).map((peer) => peer.nodeId);
   if (nonEmpty.length === 0 || 2 * empty.length < listed.length) return null;

@@ -50,7 +50,7 @@ export class Proposals {
   }
 
   /** Stops counting the bytes of the proposals up to the index `upTo`. */
-  committed(upTo: number): void {
+  onCommitted(upTo: number): void {
     let count = 0;
     for (const { index, bytes } of this.#uncommitted) {
       if (index > upTo) break;
@@ -61,7 +61,7 @@ export class Proposals {
   }
 
   /** Forgets uncommitted proposals after leadership is lost. */
-  lost(): void {
+  onLeadershipLost(): void {
     this.#uncommitted = [];
     this.#bytes = 0;
   }

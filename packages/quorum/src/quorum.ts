@@ -64,9 +64,9 @@ export class Quorum {
       changed: () => this.#discovery.update(),
       // `broken`: the connection to a peer broke. `lost`: the first attempt to reconnect has failed too.
       broken: (peer) => {
-        this.#snapshots.broken(peer);
+        this.#snapshots.connectionBroke(peer);
         this.#engine.step({ kind: "broken", peer });
-        this.#transfers.broken();
+        this.#transfers.connectionBroke();
       },
       lost: (peer) => this.#engine.step({ kind: "lost", peer }),
     });
@@ -93,7 +93,7 @@ export class Quorum {
     let quorum: Quorum | null = null;
     const storage = await openStorage(options, {
       progress: () => {
-        if (quorum !== null) quorum.#engine.progressed();
+        if (quorum !== null) quorum.#engine.onLogProgress();
       },
       fatal: (error) => {
         if (quorum === null) options.onFatal(error);
@@ -179,7 +179,7 @@ export class Quorum {
 
   /** Returns the next change that replaces a voter which lost its directory, with a description for the log; null when there is nothing to do.
    * @param current the voters in the replicated state */
-  replacement(current: pb.VotersRecord): { record: pb.VotersRecord; text: string } | null {
+  nextVoterReplacement(current: pb.VotersRecord): { record: pb.VotersRecord; text: string } | null {
     return caughtUpReplacement(current, this.#voterStatus());
   }
 
@@ -187,7 +187,7 @@ export class Quorum {
    * (R18 of docs/invariants.md), and at once on a node that does not lead.
    * @returns whether another controller leads now */
   transferLeadership(signal: AbortSignal, to: number | null = null): Promise<boolean> {
-    return this.#transfers.begin(signal, to);
+    return this.#transfers.handOver(signal, to);
   }
 
   /** Returns the index that a reader must have applied to see everything that was committed before this call (Raft dissertation §6.4).
@@ -251,7 +251,7 @@ export class Quorum {
     const { raft } = this.#engine;
     this.#electionLog.update(raft);
     this.#reportLeader(raft.leader);
-    if (effects.lost !== null) this.#snapshots.lost();
+    if (effects.lost !== null) this.#snapshots.onLeadershipLost();
     for (const peer of effects.snapshots) this.#snapshots.send(peer);
     this.#transfers.stepped(effects);
     this.#discovery.stepped();

@@ -30,7 +30,7 @@ export class Transfers {
   /** Hands over leadership, and waits until the transfer has ended, for at most one election timeout.
    * @param to the successor; null for the voter with the longest log
    * @returns whether another controller leads now */
-  async begin(signal: AbortSignal, to: number | null): Promise<boolean> {
+  async handOver(signal: AbortSignal, to: number | null): Promise<boolean> {
     const { raft, proposals } = this.#engine;
     if (this.#engine.ended || raft.role !== "leader" || this.#hasNoSuccessor) return false;
     proposals.flush();
@@ -47,13 +47,13 @@ export class Transfers {
   }
 
   /** Called after each step of Raft, which may have ended a transfer. */
-  stepped({ transferUndone }: Effects): void {
-    if (this.#waiting.length === 0 || (!transferUndone && !this.#ledByAnother)) return;
+  stepped({ transferFailed }: Effects): void {
+    if (this.#waiting.length === 0 || (!transferFailed && !this.#ledByAnother)) return;
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   /** Called when a connection to a peer broke. Ends the transfer if no voter is connected any more, as when all nodes stop together. */
-  broken(): void {
+  connectionBroke(): void {
     if (this.#waiting.length > 0 && this.#hasNoSuccessor) for (const resolve of this.#waiting.splice(0)) resolve();
   }
 

@@ -12,7 +12,7 @@ const marks: readonly (readonly [mark: readonly number[], name: Encoding["name"]
 ];
 
 /** The encoding that a leading byte-order mark names; null without such a mark. Editors and shells on Windows write one. */
-export function markedEncoding(bytes: Uint8Array): Encoding | null {
+export function bomEncoding(bytes: Uint8Array): Encoding | null {
   for (const [mark, name] of marks) if (mark.every((byte, at) => bytes[at] === byte)) return { name, length: mark.length };
   return null;
 }

@@ -25,7 +25,7 @@ export class Ends {
 
   /** Marks the partition as finished if reading has reached its end offset.
    * @param next the offset after the last record that was read */
-  reached(partition: TopicPartition, next: number): void {
+  finishIfReached(partition: TopicPartition, next: number): void {
     if (next >= this.endOffsetOf(partition)) this.finish(partition);
   }
 

@@ -2,7 +2,7 @@
 
 export { asBuffer } from "./as-buffer.ts";
 // The text encoding that a leading byte-order mark names.
-export { markedEncoding } from "./byte-order-mark.ts";
+export { bomEncoding } from "./byte-order-mark.ts";
 // Validates the column delimiter of CSV.
 export { checkedDelimiter } from "./csv-layout.ts";
 // Where reading stops: `endsOf` finds the offset in each partition, and `Ends` tracks which partitions have reached it. `offsetsAt` lists the earliest or

@@ -1,6 +1,6 @@
 import { TextDecoder } from "node:util";
 import { UsageError } from "./errors.ts";
-import { mayBeIncompleteBom, markedEncoding } from "./byte-order-mark.ts";
+import { mayBeIncompleteBom, bomEncoding } from "./byte-order-mark.ts";
 import { peek } from "./peek.ts";
 
 /** Returns the canonical name of an encoding.
@@ -24,7 +24,7 @@ const SAMPLE_BYTES = 64;
 export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | undefined): AsyncIterable<Buffer> {
   // Reads ahead until a byte-order mark can be recognized. `all` is the whole input, including `beginning`.
   const [beginning, all] = await peek(input, mayBeIncompleteBom);
-  const marked = markedEncoding(beginning);
+  const marked = bomEncoding(beginning);
   const unmarked = marked === null && named === undefined ? unmarkedUtf16(beginning) : null;
   // The caller puts "Cannot read <file>: " before the message.
   if (unmarked !== null)

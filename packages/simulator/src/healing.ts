@@ -102,7 +102,7 @@ export class Healing {
   }
 
   /** Called when a reader has received a record. */
-  read(log: string, offset: number): void {
+  onRecordRead(log: string, offset: number): void {
     if (offset >= (this.#unread.get(log) ?? Infinity)) this.#unread.delete(log);
   }
 }

@@ -10,12 +10,12 @@ import {
 import {
   accessOperations,
   type NodeConfig,
-  aclWords,
+  aclAsCommandArguments,
   operationWord,
   patternTypes,
   resourceTypes,
   resourceTypeWord,
-  visible,
+  escapeControlCharacters,
   WILDCARD,
 } from "@ottla/protocol";
 
@@ -30,17 +30,21 @@ const describeAdvice: ReadonlyMap<number, string> = new Map([
 /** Puts an authorization decision into words: whether the principal is allowed and why, and for a denial the command that would allow it. */
 export function explain(question: AuthorizationRequest, { allowed, by, acl }: Verdict): string {
   const { principal, alias, host, operation, resourceType, resource } = question;
-  const what = resourceType === resourceTypes.cluster ? "the cluster" : `${resourceTypeWord(resourceType)} '${visible(resource)}'`;
+  const what =
+    resourceType === resourceTypes.cluster ? "the cluster" : `${resourceTypeWord(resourceType)} '${escapeControlCharacters(resource)}'`;
   // `alias` is a second name of a user with a certificate: the principal name that Kafka would give it.
-  const who = alias === undefined ? visible(principal) : `${visible(principal)} (in Kafka ${visible(alias)})`;
+  const who =
+    alias === undefined
+      ? escapeControlCharacters(principal)
+      : `${escapeControlCharacters(principal)} (in Kafka ${escapeControlCharacters(alias)})`;
   const answer = `${who}${host === "" ? "" : ` at ${host}`} may ${allowed ? "" : "not "}${operationWord(operation)} ${what}`;
   if (by === "superUsers") return `${answer}: super.users names this user`;
-  if (acl !== null && allowed) return `${answer}: a rule allows it, ${aclWords(acl)}`;
-  if (acl !== null) return `${answer}: a rule denies it. Remove it with: ottla acl remove ${aclWords(acl)}`;
+  if (acl !== null && allowed) return `${answer}: a rule allows it, ${aclAsCommandArguments(acl)}`;
+  if (acl !== null) return `${answer}: a rule denies it. Remove it with: ottla acl remove ${aclAsCommandArguments(acl)}`;
   if (allowed) return `${answer}: there is no rule for it, and allow.everyone.if.no.acl.found is set`;
   const missingAcl = { principal, host: WILDCARD, operation, resourceType, resource, prefixed: false, deny: false };
   const advice = operation === accessOperations.describe ? (describeAdvice.get(resourceType) ?? "") : "";
-  return `${answer}: no rule allows it. ${advice}Allow it with: ottla acl ${aclWords(missingAcl)}`;
+  return `${answer}: no rule allows it. ${advice}Allow it with: ottla acl ${aclAsCommandArguments(missingAcl)}`;
 }
 
 /** If the question names no client host, an ACL for one particular host may reverse the decision. Returns a sentence that names such a host and ACL, or
@@ -54,7 +58,7 @@ export function hostExceptionNote(acls: Acls, question: AuthorizationRequest, ve
     .matching({ ...unfiltered, resourceType, resource, patternType: patternTypes.match, deny: verdict.allowed })
     .filter((acl) => acl.host !== WILDCARD && principalsOf(question).includes(acl.principal) && coversOperation(acl, operation));
   const [first] = others;
-  return first === undefined ? "" : `. From ${first.host} a rule ${first.deny ? "denies" : "allows"} it: ${aclWords(first)}`;
+  return first === undefined ? "" : `. From ${first.host} a rule ${first.deny ? "denies" : "allows"} it: ${aclAsCommandArguments(first)}`;
 }
 
 /** Returns a warning if no principal may change the ACLs, for example because the authorizer was enabled without super.users; otherwise an empty list. */

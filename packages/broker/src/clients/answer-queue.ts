@@ -63,7 +63,7 @@ export class AnswerQueue {
     // The name is empty if the request could not be decoded.
     if (request.name !== "") metrics.answered(request.name, nowMs - request.arrivedMs);
     if (answer === null) return done(request);
-    request.countAnswer(answer);
+    request.chargeForAnswer(answer);
     watch.answerReady(nowMs);
     const sent = (): void => {
       watch.answerRead(clock.monotonicMs());

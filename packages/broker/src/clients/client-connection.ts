@@ -135,7 +135,7 @@ export class ClientConnection {
           arrivingBytes?.give(Math.min(frame.length, arrivingBytes.limit));
           // All connections together start one large request per turn of the event loop.
           // There must be no await between this loop and #start, or several waiting connections could start theirs in the same turn.
-          for (let turn = scheduler.turnForLarge(); turn !== null; turn = scheduler.turnForLarge()) await turn;
+          for (let turn = scheduler.waitBeforeLargeRequest(); turn !== null; turn = scheduler.waitBeforeLargeRequest()) await turn;
         }
         if (this.#closing) {
           request.end();

@@ -23,7 +23,7 @@ export class FairScheduler {
 
   /** Call this before starting a large request, which may name very many partitions. All connections together start one such request per turn.
    * @returns null if the request may start, else a promise to await before calling this again */
-  turnForLarge(): Promise<void> | null {
+  waitBeforeLargeRequest(): Promise<void> | null {
     return this.#hasStartedLarge ? new Promise((resolve) => this.#waiting.push(resolve)) : null;
   }
 

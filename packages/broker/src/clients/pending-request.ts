@@ -113,7 +113,7 @@ export class PendingRequest {
 
   /** Charges the budgets for the part of a large answer that the handler has not reserved. The answer is built already, so this overdraws them instead of
    * waiting. */
-  countAnswer(answer: Frame): void {
+  chargeForAnswer(answer: Frame): void {
     let bytes = -this.#reservedBytes;
     for (const { length } of answer) bytes += length;
     if (bytes <= LARGE_ANSWER_BYTES) return;

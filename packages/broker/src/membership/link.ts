@@ -226,7 +226,7 @@ export class ControllerLink {
     const { clock, heartbeatIntervalMs } = this.#options;
     this.#heartbeat?.cancel();
     this.#heartbeat = coalescedTimer(clock, heartbeatIntervalMs, () => {
-      if (this.#watchdog.exceeded()) return this.#session?.close({ code: "SILENT", message: "The controller does not respond" });
+      if (this.#watchdog.checkTimedOut()) return this.#session?.close({ code: "SILENT", message: "The controller does not respond" });
       this.#registration.begin();
       this.#watchdog.requestSent();
       this.#send(this.#takeQueued());

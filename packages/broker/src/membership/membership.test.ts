@@ -93,11 +93,11 @@ test("time in which this process did not run does not count against the controll
   const watchdog = new ResponseWatchdog(clock, 500);
   watchdog.requestSent();
   await clock.advance(500);
-  expect(watchdog.exceeded()).toBe(false);
+  expect(watchdog.checkTimedOut()).toBe(false);
   await clock.advance(60_000);
-  expect(watchdog.exceeded()).toBe(false);
+  expect(watchdog.checkTimedOut()).toBe(false);
   await clock.advance(500);
-  expect(watchdog.exceeded()).toBe(true);
+  expect(watchdog.checkTimedOut()).toBe(true);
 });
 
 test("controllers that answer late are given more time with each that was given up, until one answers in time", async () => {
@@ -108,7 +108,7 @@ test("controllers that answer late are given more time with each that was given 
     watchdog.requestSent();
     for (let ms = 500; ; ms += 500) {
       await clock.advance(500);
-      if (watchdog.exceeded()) return ms;
+      if (watchdog.checkTimedOut()) return ms;
     }
   };
   const waits: number[] = [];

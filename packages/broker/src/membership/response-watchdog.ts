@@ -41,7 +41,7 @@ export class ResponseWatchdog {
   }
 
   /** Whether the controller has not answered for too long. If so, the limit for the next controller is doubled. Must be called at regular intervals. */
-  exceeded(): boolean {
+  checkTimedOut(): boolean {
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - this.#checkedMs;
     this.#checkedMs = nowMs;

@@ -85,7 +85,7 @@ export class GroupLag {
         else positions.push(...(await this.#positionsOf(group)).slice(0, room));
         shown++;
       }
-      await this.#unreadTimes.read([...positions, ...sharePositions]);
+      await this.#unreadTimes.updatePositions([...positions, ...sharePositions]);
       this.#positions = positions;
       this.#sharePositions = sharePositions;
       this.#groups = groups;

@@ -10,7 +10,7 @@ test("end markers and aborted records do not count as lag, but records of open t
   /** The lag in records, under both names, and in seconds of a group that has committed this offset. */
   const lag = async (offset: number): Promise<unknown[]> => {
     const position = { group: "g", topic: "orders", partition, offset, next: offset, end: partition.highWatermark, unreadSinceMs: null };
-    await rig.run(times.read([position]));
+    await rig.run(times.updatePositions([position]));
     const series = groupSeries([position], { clusterId: "c", nowMs: host.clock.wallMs() });
     const names = ["kafka_consumergroup_lag", "kafka_consumergroup_group_lag", "kafka_consumergroup_group_lag_seconds"];
     return names.map((name) =>

@@ -31,7 +31,7 @@ export class UnreadTimes {
 
   /** Sets `unreadSinceMs` of each position, and moves `next` to the end if no record is left to read. Positions beyond READS_MAX keep the timestamp from an
    * earlier refresh. */
-  async read(positions: readonly GroupPosition[]): Promise<void> {
+  async updatePositions(positions: readonly GroupPosition[]): Promise<void> {
     const unread = positions.filter(({ next, end }) => next < end);
     const nextCache = new Map<string, FoundRecord>();
     let reads = 0;

@@ -7,7 +7,7 @@ const ITEMS_PER_TURN = 2000;
 
 /** Runs a function that handles `count` partitions of one request, with stack traces disabled if there are many. The stack trace is most of the cost of an
  * error, and a request with a hundred thousand invalid partitions must not block other requests. */
-export function withCheapErrors<T>(count: number, run: () => T): T {
+export function withoutStackTracesIfMany<T>(count: number, run: () => T): T {
   if (count <= STACK_TRACES_MAX) return run();
   const limit = Error.stackTraceLimit;
   Error.stackTraceLimit = 0;
@@ -26,7 +26,7 @@ export function mapInTurns<T, R>(
   map: (item: T) => R,
   itemsPerTurn = ITEMS_PER_TURN,
 ): R[] | Promise<R[]> {
-  if (items.length <= itemsPerTurn) return withCheapErrors(items.length, () => items.map((item) => map(item)));
+  if (items.length <= itemsPerTurn) return withoutStackTracesIfMany(items.length, () => items.map((item) => map(item)));
   return mapOverTurns(clock, items, map, itemsPerTurn);
 }
 
@@ -35,7 +35,7 @@ async function mapOverTurns<T, R>(clock: Clock, items: readonly T[], map: (item:
   for (let from = 0; from < items.length; from += itemsPerTurn) {
     if (from > 0) await new Promise<void>((resolve) => clock.soon(resolve));
     const chunk = items.slice(from, from + itemsPerTurn);
-    withCheapErrors(items.length, () => {
+    withoutStackTracesIfMany(items.length, () => {
       for (const item of chunk) mapped.push(map(item));
     });
   }

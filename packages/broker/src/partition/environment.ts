@@ -42,9 +42,9 @@ export interface PartitionPeers {
   /** Why the leader of a follower cannot be reached; null while it can, as far as is known. */
   whyUnreachable(follower: Follower): string | null;
   /** Reports the state of a follower's log to its leader, because it has changed. */
-  progressed(follower: Follower): void;
+  reportProgress(follower: Follower): void;
   /** Sends the leader a new attach request. The response says from which offset replication continues. */
-  attachAgain(follower: Follower): void;
+  sendAttachRequest(follower: Follower): void;
   /** Reports the truncation of a log to the controllers, which record it as a cluster event. */
   reportTruncation(truncation: pb.Truncation): void;
   /** Call this when the metadata image has changed, or when this broker has become the leader of a partition.

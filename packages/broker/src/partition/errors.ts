@@ -92,7 +92,7 @@ export function lowSpace(action: string, path: string, freeBytes: number, limitB
 }
 
 /** @param records the indexes, within their batch, of the records without a key */
-export function keylessRecord(partition: string, records: readonly number[]): ProtocolError {
+export function missingKeyError(partition: string, records: readonly number[]): ProtocolError {
   return new ProtocolError(
     "INVALID_RECORD",
     `Cannot append a record without a key to ${partition}: its topic is compacted (cleanup.policy), which keeps the last record of each key`,

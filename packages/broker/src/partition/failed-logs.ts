@@ -27,7 +27,7 @@ export class FailedLogs {
   }
 
   /** Schedules the next attempt. Call this when a log has failed. */
-  watch(): void {
+  scheduleReopen(): void {
     if (this.#timer !== null || this.#closed) return;
     this.#timer = this.#environment.clock.after(REOPEN_EVERY_MS, () => {
       this.#timer = null;
@@ -61,6 +61,6 @@ export class FailedLogs {
           ),
       ),
     );
-    if (failed.some((partition) => partition.failed)) this.watch();
+    if (failed.some((partition) => partition.failed)) this.scheduleReopen();
   }
 }

@@ -30,8 +30,8 @@ export const nobody: PartitionPeers = {
   follow: () => {},
   stopFollowing: () => {},
   whyUnreachable: () => null,
-  progressed: () => {},
-  attachAgain: () => {},
+  reportProgress: () => {},
+  sendAttachRequest: () => {},
   reportTruncation: () => {},
   changed: () => {},
 };

@@ -309,7 +309,7 @@ export class Partition {
   /** Called when more of the log is written or durable, when its start has moved, when its settings have changed, or when it has failed or recovered. */
   #onLogChanged(): void {
     const role = this.#roles.current;
-    if (role instanceof Leader) role.progressed();
+    if (role instanceof Leader) role.replicaChanged();
     else role?.logChanged();
     const { failure } = this.log;
     if (failure === null || this.#reopening !== null) return;

@@ -202,7 +202,7 @@ export class Partitions {
           { topic: topic.name, partition: index, err: error },
           `Cannot open the log of partition ${index} of topic ${topic.name} yet; trying again`,
         );
-        this.#failedLogs.watch();
+        this.#failedLogs.scheduleReopen();
       })
       .finally(() => this.#opening.delete(name));
     this.#opening.set(name, opened);
@@ -211,7 +211,7 @@ export class Partitions {
 
   async #openOne(topicId: Uuid, index: number, topicName: string, settings: TopicSettings, traffic: TopicTraffic): Promise<void> {
     const partition = await Partition.open(
-      { topicId, index, topicName, settings, traffic, onFailed: () => this.#failedLogs.watch() },
+      { topicId, index, topicName, settings, traffic, onFailed: () => this.#failedLogs.scheduleReopen() },
       this.#environment,
     );
     this.#highWatermarks.restore(partition);

@@ -48,7 +48,7 @@ export class Replica {
   raiseHighWatermark(offset: number): boolean {
     if (offset <= this.#highWatermark) return false;
     this.#highWatermark = offset;
-    this.producers.committed(offset);
+    this.producers.onHighWatermarkRaised(offset);
     return true;
   }
 

@@ -111,13 +111,13 @@ export class Replication implements PartitionPeers {
   }
 
   /** Reports the changed state of a follower's log to its leader. */
-  progressed(follower: Follower): void {
-    this.#followerSide.progressed(follower);
+  reportProgress(follower: Follower): void {
+    this.#followerSide.reportProgress(follower);
   }
 
   /** Asks the leader anew from which offset the follower's replication continues. */
-  attachAgain(follower: Follower): void {
-    this.#followerSide.attachAgain(follower);
+  sendAttachRequest(follower: Follower): void {
+    this.#followerSide.sendAttachRequest(follower);
   }
 
   /** Tells the controllers that a log was truncated; they record it as a cluster event. */

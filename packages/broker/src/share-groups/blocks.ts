@@ -4,7 +4,7 @@ import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** Decodes one block of a share group's progress. The controllers store the records that the group has not finished in blocks of OFFSETS_PER_SHARE_BLOCK
  * offsets, as runs of consecutive records with the same delivery count (`deliveries`) and earliest delivery time (`notBeforeMs`). */
-export function runsOf({ block, starts, lengths, deliveries, notBeforeMs }: pb.ShareBlockRecord): UnfinishedRun[] {
+export function decodeRuns({ block, starts, lengths, deliveries, notBeforeMs }: pb.ShareBlockRecord): UnfinishedRun[] {
   return starts.map((start, at) => ({
     offset: block * OFFSETS_PER_SHARE_BLOCK + start,
     length: lengths[at] ?? 0,
@@ -15,7 +15,7 @@ export function runsOf({ block, starts, lengths, deliveries, notBeforeMs }: pb.S
 }
 
 /** Encodes the unfinished records in a block of offsets for the controllers. The controllers delete a block that has no runs. */
-export function blockOf(
+export function encodeRuns(
   { group, topicId, partition }: Pick<pb.ShareBlockRecord, "group" | "topicId" | "partition">,
   block: number,
   runs: readonly UnfinishedRun[],

@@ -104,7 +104,9 @@ export class DeadLetters {
     const topic = deadLetterTopic(config, image, name);
     const { maxMessageBytes } = effectiveSettings(config, image, topic);
     const copiesContent = settings.errorsDeadletterqueueCopyRecordEnable;
-    const { originals, count } = copiesContent ? await readOriginals(recordReader, codecs, from, dead) : { originals: null, count: dead.length };
+    const { originals, count } = copiesContent
+      ? await readOriginals(recordReader, codecs, from, dead)
+      : { originals: null, count: dead.length };
     const letters = dead.slice(0, count).map((one) => deadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
     // Halves the number of dead letters until their batch fits the topic's max.message.bytes.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {

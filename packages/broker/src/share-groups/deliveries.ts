@@ -118,18 +118,18 @@ export class Deliveries {
   }
 
   /** How many records are locked by members. */
-  get taken(): number {
+  get lockedCount(): number {
     return this.#locked.size;
   }
 
   /** How many records members could acquire now. */
-  get free(): number {
+  get availableCount(): number {
     return this.#available.size;
   }
 
   /** Adds the next records of the log. Offsets in the gaps between them, such as control batches and aborted records, count as finished.
    * @param until the offset after the last one that was scanned */
-  found(records: Iterable<FoundRecord>, until: number): void {
+  addScanned(records: Iterable<FoundRecord>, until: number): void {
     // Records may have been removed from the log while these were read.
     if (until <= this.#next) return;
     for (const { offset, key, notBeforeMs } of records)
@@ -142,7 +142,7 @@ export class Deliveries {
 
   /** Finishes records that retention or an administrator has removed from the log. Locked records stay until their member acknowledges them, and records that
    * were given up still get their dead letter. */
-  removedBelow(start: number): void {
+  finishRemovedBelow(start: number): void {
     const isRemoved = ({ offset }: Unfinished): boolean => offset < start;
     for (const record of [...this.#unfinished.values()])
       if (isRemoved(record) && record.member === null && !this.#dead.has(record)) this.#finish(record);
@@ -156,10 +156,10 @@ export class Deliveries {
 
   /** Makes records available whose delivery time has come or whose retry pause is over.
    * @returns whether the wait of any record has ended */
-  due(wallMs: number, monotonicMs: number): boolean {
+  endDueWaits(wallMs: number, monotonicMs: number): boolean {
     const isWaiting = (record: Unfinished): boolean => this.#unfinished.get(record.offset) === record && record.member === null;
-    const scheduled = this.#scheduled.due(wallMs).filter(isWaiting);
-    const paused = this.#paused.due(monotonicMs).filter(isWaiting);
+    const scheduled = this.#scheduled.takeDue(wallMs).filter(isWaiting);
+    const paused = this.#paused.takeDue(monotonicMs).filter(isWaiting);
     for (const record of scheduled) {
       record.notBeforeMs = 0;
       // `add` returns true only for the first record of its key. The others become available in `changesCommitted`.
@@ -220,7 +220,7 @@ export class Deliveries {
   }
 
   /** Records that were given up and are to be written into the dead-letter topic, ascending. */
-  dead(max: number): DeadRecord[] {
+  deadRecords(max: number): DeadRecord[] {
     const dead: DeadRecord[] = [];
     for (const [{ offset, deliveries }, reason] of this.#dead) {
       if (dead.length >= max) break;
@@ -285,8 +285,8 @@ export class Deliveries {
   }
 
   /** Marks the group's start offset as not yet reported to the controllers. */
-  markStart(): void {
-    this.#unreported.addStart();
+  markStartUnreported(): void {
+    this.#unreported.addStartOffset();
   }
 
   /** Whether there are changes that {@link takeChanges} has not returned yet. */
@@ -296,7 +296,7 @@ export class Deliveries {
 
   /** Marks a block of offsets as changed, so that it is reported to the controllers again.
    * @param offset any offset in the block */
-  markChanged(offset: number): void {
+  markBlockUnreported(offset: number): void {
     this.#unreported.addBlockOf(offset);
   }
 

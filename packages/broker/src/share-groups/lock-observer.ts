@@ -4,7 +4,7 @@ import type { pb } from "@ottla/protocol";
  * Times are on the broker's monotonic clock. */
 export interface LockObserver {
   /** The member has acquired the ranges of offsets in `taken`. */
-  given(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
+  acquired(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
   /** The member has acknowledged records.
    * @param renewedUntilMs the new expiry time of the locks that this acknowledgement renews */
   acknowledged(member: string, outcomes: readonly pb.ShareOutcome[], renewedUntilMs: number): void;

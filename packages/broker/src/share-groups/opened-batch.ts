@@ -8,7 +8,7 @@ export class OpenedBatch {
   readonly partition: Partition;
   readonly header: BatchHeader;
   /** The offset, key hash and delivery time of each record. */
-  readonly found: readonly FoundRecord[];
+  readonly recordInfos: readonly FoundRecord[];
   /** The leader epoch in which the batch was read. After an unclean election the same offsets may hold other records. */
   readonly #leaderEpoch: number;
   readonly #batch: Uint8Array;
@@ -21,7 +21,7 @@ export class OpenedBatch {
     this.partition = partition;
     this.#leaderEpoch = partition.leaderEpoch;
     this.header = readBatchHeader(batch);
-    this.found = found;
+    this.recordInfos = found;
     this.#batch = batch;
     this.#records = records;
     this.#starts = starts;
@@ -58,17 +58,17 @@ export class OpenedBatch {
   /** Builds a batch with only these records.
    * @param offsets ascending */
   select(offsets: readonly number[]): Uint8Array {
-    if (offsets.length === this.found.length) return this.#batch;
+    if (offsets.length === this.recordInfos.length) return this.#batch;
     const parts: Uint8Array[] = [];
     let count = 0;
     // `next` is an index in `offsets`, and `at` one in `recordInfos`. An offset that the batch does not contain is skipped.
     for (let next = 0, at = this.#indexOf(offsets[0] ?? 0); next < offsets.length; next++) {
       const offset = offsets[next] ?? 0;
-      if (this.found[at]?.offset !== offset) at = this.#indexOf(offset);
-      if (this.found[at]?.offset !== offset) continue;
+      if (this.recordInfos[at]?.offset !== offset) at = this.#indexOf(offset);
+      if (this.recordInfos[at]?.offset !== offset) continue;
       const first = at++;
       // Records that follow each other are copied together.
-      while (next + 1 < offsets.length && this.found[at]?.offset === offsets[next + 1]) [next, at] = [next + 1, at + 1];
+      while (next + 1 < offsets.length && this.recordInfos[at]?.offset === offsets[next + 1]) [next, at] = [next + 1, at + 1];
       parts.push(this.#records.subarray(this.#starts[first], this.#starts[at]));
       count += at - first;
     }
@@ -78,10 +78,10 @@ export class OpenedBatch {
 
   /** The index in `recordInfos` of the first record at or after an offset. */
   #indexOf(offset: number): number {
-    let [from, until] = [0, this.found.length];
+    let [from, until] = [0, this.recordInfos.length];
     while (from < until) {
       const middle = (from + until) >> 1;
-      if ((this.found[middle]?.offset ?? 0) < offset) from = middle + 1;
+      if ((this.recordInfos[middle]?.offset ?? 0) < offset) from = middle + 1;
       else until = middle;
     }
     return from;

@@ -37,7 +37,7 @@ export class ShareRecordReader {
       for (const { header, bytes } of batches(part)) {
         if (isHidden(partition, isolation, header)) continue;
         const opened = this.#cached(partition, header.baseOffset) ?? (await this.#open(partition, bytes));
-        for (const record of opened.found) if (record.offset >= from && record.offset < until) records.push(record);
+        for (const record of opened.recordInfos) if (record.offset >= from && record.offset < until) records.push(record);
       }
     return { records, until: Math.max(from, Math.min(until, nextOffset)) };
   }

@@ -40,8 +40,8 @@ export class RecordSearch {
   async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
     for (;;) {
       requireOpen();
-      const { free, size, next } = this.#deliveries;
-      if (free >= wanted || next >= this.#readableEnd()) return;
+      const { availableCount, size, next } = this.#deliveries;
+      if (availableCount >= wanted || next >= this.#readableEnd()) return;
       if (size >= UNFINISHED_MAX) return this.#warnOfLimit();
       this.#runningScan ??= this.#findNext().finally(() => (this.#runningScan = null));
       await this.#runningScan;
@@ -54,7 +54,7 @@ export class RecordSearch {
     const { startOffset } = this.#source.partition.log;
     if (startOffset <= this.#logStart) return false;
     this.#logStart = startOffset;
-    this.#deliveries.removedBelow(startOffset);
+    this.#deliveries.finishRemovedBelow(startOffset);
     return true;
   }
 
@@ -84,7 +84,7 @@ export class RecordSearch {
       key: keepsOrder ? key : null,
       notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0,
     }));
-    this.#deliveries.found(found, Math.max(until, from + 1));
+    this.#deliveries.addScanned(found, Math.max(until, from + 1));
   }
 
   /** The offset at which a scan stops. While a new leader does not know yet what is committed, the scan does not pass its outdated high watermark. */

@@ -32,12 +32,16 @@ export class Schedule<Item> {
   }
 
   /** Removes and returns the items whose time has come. */
-  due(nowMs: number): Item[] {
+  takeDue(nowMs: number): Item[] {
     const due: Item[] = [];
     // Normally the loop steps through time by RESOLUTION_MS. After a jump of the clock it is cheaper to visit only the times that have items.
     const hasJumped = (nowMs - this.#earliestMs) / RESOLUTION_MS > this.#byTime.size;
     const sortedTimes = hasJumped ? [...this.#byTime.keys()].sort((one, other) => one - other) : null;
-    for (let at = 0; this.#size > 0 && this.#earliestMs <= nowMs; this.#earliestMs = sortedTimes?.[at++] ?? this.#earliestMs + RESOLUTION_MS) {
+    for (
+      let at = 0;
+      this.#size > 0 && this.#earliestMs <= nowMs;
+      this.#earliestMs = sortedTimes?.[at++] ?? this.#earliestMs + RESOLUTION_MS
+    ) {
       const items = this.#byTime.get(this.#earliestMs);
       if (!items) continue;
       this.#byTime.delete(this.#earliestMs);

@@ -2,7 +2,7 @@ import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
 import { type GroupConfig, groupConfig, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Reader } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
-import { blockOf } from "./blocks.ts";
+import { encodeRuns } from "./blocks.ts";
 import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
 import type { LockObserver } from "./lock-observer.ts";
 import { RecordSearch } from "./record-search.ts";
@@ -93,7 +93,7 @@ export class SharePartition implements Reader {
     const deliveries = await (hasBegun
       ? restoreDeliveries(parts, source, progress, blocks)
       : initialDeliveries(parts, source, shareAutoOffsetReset));
-    if (write === 0) deliveries.markStart();
+    if (write === 0) deliveries.markStartUnreported();
     return new SharePartition(parts, group, source, fence, deliveries);
   }
 
@@ -127,8 +127,8 @@ export class SharePartition implements Reader {
 
   /** Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the dead-letter topic, or blocks its key. */
   get isBusy(): boolean {
-    const { taken, waiting, hasDead, hasBlockedKeys } = this.#deliveries;
-    return taken > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waiting.size > 0;
+    const { lockedCount, waiting, hasDead, hasBlockedKeys } = this.#deliveries;
+    return lockedCount > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waiting.size > 0;
   }
 
   /** How long ago a member last fetched; 0 while the partition is busy. */
@@ -144,8 +144,8 @@ export class SharePartition implements Reader {
   /** Counts for metrics and descriptions of the group: locked records (`taken`), records that wait for their delivery time or a retry, redeliveries
    * (`repeated`), and records that were rejected or reached the delivery limit (`givenUp`). The controllers do not store them. */
   get activity(): pb.ShareActivity {
-    const { taken, waiting, repeated, givenUp } = this.#deliveries;
-    return { taken, waiting, repeated, givenUp };
+    const { lockedCount, waiting, repeated, givenUp } = this.#deliveries;
+    return { taken: lockedCount, waiting, repeated, givenUp };
   }
 
   close(reason: ProtocolError): void {
@@ -190,7 +190,7 @@ export class SharePartition implements Reader {
       const given = read.filter(({ offset }) => !gone.has(offset));
       if (given.length === 0) return null;
       const runs = runsOfTaken(given);
-      this.observer?.given(member, runs, lockEndMs);
+      this.observer?.acquired(member, runs, lockEndMs);
       return { records: Buffer.concat(parts, bytes), taken: runs, count: given.length };
     } finally {
       for (const { offset } of held(taken.slice(kept))) this.#deliveries.releaseUntouched(offset, offset);
@@ -282,7 +282,7 @@ export class SharePartition implements Reader {
    * log. Call this regularly while the partition is busy.
    * @returns whether to write to the controllers now */
   tick(nowMs: number, wallMs: number): boolean {
-    if (this.#deliveries.due(wallMs, nowMs)) this.wakeNext();
+    if (this.#deliveries.endDueWaits(wallMs, nowMs)) this.wakeNext();
     if (nowMs - this.#checkedMs < CHECK_EVERY_MS) return this.mustWrite;
     this.#checkedMs = nowMs;
     const haveLocksExpired = this.#deliveries.unlock(({ lockedUntilMs }) => lockedUntilMs <= nowMs, this.#limits()) > 0;
@@ -292,7 +292,7 @@ export class SharePartition implements Reader {
 
   /** Records that were given up (rejected, or at the delivery limit) and must be written to the group's dead-letter topic. */
   dead(max: number): DeadRecord[] {
-    return this.#deliveries.dead(max);
+    return this.#deliveries.deadRecords(max);
   }
 
   get hasDead(): boolean {
@@ -342,7 +342,7 @@ export class SharePartition implements Reader {
     const groupPartition = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index };
     return {
       progress: { ...groupPartition, end: changes.end, reset, leaderEpoch, write: ++this.#fence.write },
-      blocks: Array.from(changes.blocks, ([block, runs]) => blockOf(groupPartition, block, runs)),
+      blocks: Array.from(changes.blocks, ([block, runs]) => encodeRuns(groupPartition, block, runs)),
     };
   }
 
@@ -355,13 +355,13 @@ export class SharePartition implements Reader {
   /** Call this when a write has failed and may not have reached the controllers. The next change includes its blocks again. */
   changeFailed({ blocks }: pb.ShareProgressChange): void {
     this.#isWriting = false;
-    for (const { block } of blocks) this.#deliveries.markChanged(block * OFFSETS_PER_SHARE_BLOCK);
+    for (const { block } of blocks) this.#deliveries.markBlockUnreported(block * OFFSETS_PER_SHARE_BLOCK);
   }
 
   /** Whether a fetch could acquire records now. */
   get mayHaveRecords(): boolean {
-    if (this.#deliveries.taken >= this.#limits().taken) return false;
-    return this.#deliveries.free > 0 || this.#search.mayFindMore;
+    if (this.#deliveries.lockedCount >= this.#limits().taken) return false;
+    return this.#deliveries.availableCount > 0 || this.#search.mayFindMore;
   }
 
   get #settings(): GroupConfig {

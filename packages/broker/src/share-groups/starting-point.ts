@@ -1,7 +1,7 @@
 import type { Log } from "@ottla/log";
 import { type pb, ProtocolError, shareGroupStartMs } from "@ottla/protocol";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
-import { runsOf } from "./blocks.ts";
+import { decodeRuns } from "./blocks.ts";
 import { Deliveries } from "./deliveries.ts";
 import type { ShareSource, ShareParts } from "./share-parts.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
@@ -19,7 +19,7 @@ export async function restoreDeliveries(
   const { log } = source.partition;
   const { startOffset } = log;
   const end = survivingEnd(log, progress);
-  const runs = blocks.flatMap(runsOf);
+  const runs = blocks.flatMap(decodeRuns);
   const survivingRuns = runs.flatMap(({ offset, length, deliveries, notBeforeMs }) => {
     const from = Math.max(offset, startOffset);
     const survivingLength = Math.min(offset + length, end) - from;
@@ -31,8 +31,8 @@ export async function restoreDeliveries(
   const deliveries = new Deliveries(Math.max(end, startOffset), survivingRuns, (offset) => keys.get(offset) ?? null);
   // Have the changed blocks and the start offset stored again. Otherwise records that were removed from the log while the group had no leader, or were
   // lost, would stay unfinished for ever.
-  for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.markChanged(offset);
-  if (end !== progress.end || end < startOffset) deliveries.markStart();
+  for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.markBlockUnreported(offset);
+  if (end !== progress.end || end < startOffset) deliveries.markStartUnreported();
   return deliveries;
 }
 
@@ -51,7 +51,7 @@ export async function initialDeliveries(parts: ShareParts, source: ShareSource, 
   const deliveries = new Deliveries(await firstOffset(parts, source, reset));
   // The start offset must be stored. Otherwise a group that starts at the end of the log would start at a later end after a change of the leader, and miss
   // records.
-  deliveries.markStart();
+  deliveries.markStartUnreported();
   return deliveries;
 }
 

@@ -18,7 +18,7 @@ export class UnreportedChanges {
   }
 
   /** Notes that the group's start offset has to be written. */
-  addStart(): void {
+  addStartOffset(): void {
     this.#mustWriteStart = true;
   }
 

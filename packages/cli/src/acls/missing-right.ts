@@ -24,7 +24,7 @@ export async function missingRight(
 
 /** Call this when a list is empty, to tell "there are none" from "this user may not see any".
  * @throws Error naming the missing right in the second case */
-export async function explainEmptyList(
+export async function throwIfListIsHidden(
   admin: Admin,
   resourceType: "topic" | "group" | "transactionalId",
   signal: AbortSignal,

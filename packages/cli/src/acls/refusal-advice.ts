@@ -1,4 +1,4 @@
-import { accessOperations, aclWords, resourceTypes, WILDCARD } from "@ottla/protocol";
+import { accessOperations, aclAsCommandArguments, resourceTypes, WILDCARD } from "@ottla/protocol";
 
 /** Matches `User:alice may not write topic "orders"`, and captures the principal, the operation, the resource type and the name. */
 const REFUSAL = /(User:.+?) may not (\w+) (\w+) "([^"]*)"/;
@@ -21,7 +21,7 @@ export function refusalAdvice(message: string, command: string | undefined): str
   if (!isNameIn(accessOperations, operation) || !isNameIn(resourceTypes, type)) return "";
   const missing = { principal, host: WILDCARD, prefixed: false, deny: false, resource };
   const needed = operation === "describe" ? (neededBy.get(command) ?? operation) : operation;
-  const right = aclWords({ ...missing, operation: accessOperations[needed], resourceType: resourceTypes[type] });
+  const right = aclAsCommandArguments({ ...missing, operation: accessOperations[needed], resourceType: resourceTypes[type] });
   return `\nA user who may change ACLs can allow it with: ottla acl ${right}`;
 }
 

@@ -111,7 +111,7 @@ async function* readOttla(
     if (record.offset < ends.endOffsetOf(record)) yield record;
     // Past the range: skip the rest of this partition. Pausing it instead would keep the consumer from ever reaching its end.
     else await consumer.seek(record, "end");
-    ends.reached(record, record.offset + 1);
+    ends.finishIfReached(record, record.offset + 1);
     if (ends.finished) return;
   }
 }

@@ -1,5 +1,5 @@
 import type { ClusterDescription, LogDirDescription, QuorumDescription, TopicDescription, TransactionListing } from "@ottla/client";
-import { countTroubles, needsPreferredElection, partitionCount, troubleTexts } from "../output/partition-trouble.ts";
+import { countTroubles, needsPreferredElection, partitionCountTexts, troubleTexts } from "../output/partition-trouble.ts";
 
 export interface BrokerDisk extends LogDirDescription {
   /** The broker refuses records while less than this is free. */
@@ -75,7 +75,7 @@ export function summarizeCluster({ cluster, topics, quorum, directories, transac
   const texts = [
     ...(quorum === null && seesNodes ? ["no controller leads, or none answers"] : []),
     ...troubleTexts(troubles),
-    ...partitionCount(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
+    ...partitionCountTexts(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
     ...(lowOnSpace.length > 0 ? [`${nodesAre("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
     ...(fenced.length > 0 ? [`${nodesAre("broker", fenced)} fenced`] : []),
     ...(silent.length > 0 ? [`${nodesAre("broker", silent)} not answering`] : []),

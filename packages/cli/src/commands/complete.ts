@@ -1,6 +1,6 @@
 import { Argument, Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { offeredAfter, type Subject } from "./offered-words.ts";
+import { completionsAfter, type NameKind } from "./offered-words.ts";
 
 /** Short, because the user waits for the completion after pressing Tab. */
 const TIMEOUT_MS = 2_000;
@@ -16,7 +16,7 @@ export function completeCommand(context: CommandContext, program: Command): Comm
     .allowUnknownOption()
     .addArgument(new Argument("<subject>").choices(["topic", "group", "line"]))
     .argument("[typed...]")
-    .action(async (subject: Subject | "line", typed: string[], options: ClusterFlags) => {
+    .action(async (subject: NameKind | "line", typed: string[], options: ClusterFlags) => {
       // For `line`, PowerShell passes two arguments: the cursor position, then the whole command line.
       if (subject === "line") return completeLine(typed[1] ?? "", Number(typed[0]), program, context);
       await print(await namesOf(subject, options, context), context);
@@ -28,7 +28,7 @@ async function completeLine(line: string, position: number, program: Command, co
   const typed = line.slice(0, position).padEnd(position).split(/\s+/).slice(1);
   const prefix = typed.pop() ?? "";
   // `words` are the fixed completions. `nameKind` says whether names of topics or of groups are offered too.
-  const { words, names: nameKind } = offeredAfter(program, typed);
+  const { words, names: nameKind } = completionsAfter(program, typed);
   const matching = (all: readonly string[]): string[] => all.filter((word) => word.startsWith(prefix));
   await print(matching(words), context);
   if (nameKind === null || prefix.startsWith("-")) return;
@@ -37,7 +37,7 @@ async function completeLine(line: string, position: number, program: Command, co
   await print(matching(await namesOf(nameKind, flags.opts<ClusterFlags>(), context)), context);
 }
 
-function namesOf(subject: Subject, options: ClusterFlags, context: CommandContext): Promise<string[]> {
+function namesOf(subject: NameKind, options: ClusterFlags, context: CommandContext): Promise<string[]> {
   return withClient({ ...clusterOptions(options, context), timeoutMs: TIMEOUT_MS }, async (ottla) => {
     const admin = ottla.admin();
     const { signal } = context;

@@ -1,6 +1,6 @@
 import { Argument, Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
-import { type CompletionWords, namedByOption, offeredByCommand, type Subject } from "./offered-words.ts";
+import { type CompletionWords, nameKindByOption, completionsByCommand, type NameKind } from "./offered-words.ts";
 
 /** The script for PowerShell. It gets every completion from `ottla complete line`; the other scripts run `ottla complete` only for topic and group names. */
 const POWERSHELL = `Register-ArgumentCompleter -Native -CommandName ottla -ScriptBlock {
@@ -18,7 +18,7 @@ export function completionCommand({ terminal }: CommandContext, program: Command
     .addArgument(new Argument("<shell>").choices(["bash", "zsh", "fish", "powershell"]))
     .action(async (shell: "bash" | "zsh" | "fish" | "powershell") => {
       // For each command path, such as "topic create": the fixed `words` to offer, and in `names` whether to offer names of topics or of groups too.
-      const offered = offeredByCommand(program);
+      const offered = completionsByCommand(program);
       await terminal.write(shell === "powershell" ? POWERSHELL : shell === "fish" ? fish(offered) : bash(offered, shell === "zsh"));
     });
 }
@@ -42,7 +42,7 @@ ${[...offered]
   .join("\n")}
       esac ;;
   esac
-  case "$word" in ${[...namedByOption].map(([option, kind]) => `${option}) words="" names=${kind} ;;`).join(" ")} esac
+  case "$word" in ${[...nameKindByOption].map(([option, kind]) => `${option}) words="" names=${kind} ;;`).join(" ")} esac
   case "$names:\${COMP_WORDS[COMP_CWORD]}" in
     :* | *:-*) ;;
     *) words="$words $(ottla complete "$names" "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}" 2>/dev/null)" ;;
@@ -56,7 +56,7 @@ complete -o default -F _ottla ottla
 /** The script for fish: one `complete` line for each word of each command path, and one that offers names of topics or groups if the command takes them. */
 function fish(offered: ReadonlyMap<string, CompletionWords>): string {
   const lines = ["complete -c ottla -f"];
-  const namesOf = (kind: Subject): string => `-a '(ottla complete ${kind} (commandline -opc)[2..] 2>/dev/null)'`;
+  const namesOf = (kind: NameKind): string => `-a '(ottla complete ${kind} (commandline -opc)[2..] 2>/dev/null)'`;
   for (const [path, { words, names }] of offered) {
     const condition =
       path === ""
@@ -67,7 +67,7 @@ function fish(offered: ReadonlyMap<string, CompletionWords>): string {
             .join("; and ");
     const nonOptions = words.filter((word) => !word.startsWith("--"));
     for (const word of words) {
-      const kind = namedByOption.get(word);
+      const kind = nameKindByOption.get(word);
       const option = `-l ${word.slice(2)}${kind === undefined ? "" : ` -x ${namesOf(kind)}`}`;
       lines.push(
         word.startsWith("--")

@@ -161,7 +161,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
         wanted.reduce((bytes, { value }) => bytes + (value?.length ?? 0), 0),
       );
       const last = batch.records.at(-1);
-      if (last) ends?.reached(batch, last.offset + 1);
+      if (last) ends?.finishIfReached(batch, last.offset + 1);
       if (isDone()) {
         const lastPrinted = wanted.at(-1);
         // Records that were fetched but not printed are left to the next run.
@@ -268,7 +268,7 @@ async function finishEmptyPartitions(
 ): Promise<number | null> {
   if (isMember) {
     // Reaching offset 0 finishes exactly those partitions whose end offset is 0.
-    for (const partition of partitions) ends.reached(partition, 0);
+    for (const partition of partitions) ends.finishIfReached(partition, 0);
     return null;
   }
   let ahead = 0;

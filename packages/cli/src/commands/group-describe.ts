@@ -1,6 +1,6 @@
 import type { GroupDescription, GroupMember, PartitionLag, ShareProgress, TopicPartition } from "@ottla/client";
 import { Command } from "commander";
-import { explainEmptyList } from "../acls/missing-right.ts";
+import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { show, showJson } from "../output/show.ts";
 import { formatAge, formatCount } from "../output/size.ts";
@@ -32,7 +32,7 @@ export function describeCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         const groups = named.length > 0 ? named : (await admin.listGroups({ signal: context.signal })).map(({ group }) => group).toSorted();
-        if (groups.length === 0) await explainEmptyList(admin, "group", context.signal);
+        if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
         const described = await admin.describeGroups(groups, { signal: context.signal });
         const namesOf = (isShareGroup: boolean): string[] =>
           described.filter(({ type }) => (type === "share") === isShareGroup).map(({ group }) => group);

@@ -1,6 +1,6 @@
 import type { PartitionLag } from "@ottla/client";
 import { Command } from "commander";
-import { explainEmptyList } from "../acls/missing-right.ts";
+import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { show } from "../output/show.ts";
 
@@ -23,7 +23,7 @@ export function listCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         const groups = (await admin.listGroups({ signal: context.signal })).toSorted((one, other) => (one.group < other.group ? -1 : 1));
-        if (groups.length === 0) await explainEmptyList(admin, "group", context.signal);
+        if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
         const withOffsets = groups.filter(({ partitions, type }) => partitions > 0 && type !== "share").map(({ group }) => group);
         const measured = options.behind ? withOffsets : withOffsets.slice(0, GROUPS_AT_ONCE);
         if (measured.length < withOffsets.length)

@@ -110,9 +110,9 @@ function targetOf(options: Options, { terminal }: CommandContext): ResetTarget {
   if (options.toOffset !== undefined) return { offset: wholeNumber("--to-offset", options.toOffset, 0) };
   if (options.shiftBy !== undefined) return { shift: shiftOf(options.shiftBy) };
   if (options.toDatetime !== undefined) {
-    const { timestamp, read } = parseTime("--to-datetime", options.toDatetime);
+    const { timestamp, interpretation } = parseTime("--to-datetime", options.toDatetime);
     // Shows how the time was understood, so that the user can check it.
-    terminal.error(`From ${read}\n`);
+    terminal.error(`From ${interpretation}\n`);
     return { timestamp };
   }
   if (options.byDuration !== undefined) {

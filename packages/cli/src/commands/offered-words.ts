@@ -1,22 +1,22 @@
 import type { Command } from "commander";
 
 /** The kinds of names that shell completion offers besides fixed words: those of the cluster's topics or groups. `ottla complete` prints them. */
-export type Subject = "topic" | "group";
+export type NameKind = "topic" | "group";
 
 export interface CompletionWords {
   readonly words: readonly string[];
   /** The kind of names that is offered in addition to `words`; null for none. */
-  readonly names: Subject | null;
+  readonly names: NameKind | null;
 }
 
 /** Options that take the name of a topic or a group. */
-export const namedByOption: ReadonlyMap<string, Subject> = new Map([
+export const nameKindByOption: ReadonlyMap<string, NameKind> = new Map([
   ["--topic", "topic"],
   ["--group", "group"],
 ]);
 
 /** The words that shell completion offers after each command path: after "" the commands, after "topic" its subcommands, after "topic create" its options. */
-export function offeredByCommand(program: Command): Map<string, CompletionWords> {
+export function completionsByCommand(program: Command): Map<string, CompletionWords> {
   const offered = new Map<string, CompletionWords>();
   const visit = (command: Command, path: string): void => {
     const subcommands = command
@@ -37,7 +37,7 @@ export function offeredByCommand(program: Command): Map<string, CompletionWords>
 
 /** Whether a command's argument is the name of a topic or of a group; null if neither.
  * @param argument its name in the help, such as "topics" */
-function nameKindOf(path: string, argument: string): Subject | null {
+function nameKindOf(path: string, argument: string): NameKind | null {
   const singular = argument.replace(/s$/, "");
   if (singular === "topic" || singular === "group") return singular;
   // In the topic commands an argument called "name" is an existing topic, except in `topic create`.
@@ -46,10 +46,10 @@ function nameKindOf(path: string, argument: string): Subject | null {
 
 /** The completions for the next word of a command line.
  * @param typed the words before it, without `ottla` */
-export function offeredAfter(program: Command, typed: readonly string[]): CompletionWords {
-  const named = namedByOption.get(typed.at(-1) ?? "");
+export function completionsAfter(program: Command, typed: readonly string[]): CompletionWords {
+  const named = nameKindByOption.get(typed.at(-1) ?? "");
   if (named !== undefined) return { words: [], names: named };
-  const offered = offeredByCommand(program);
+  const offered = completionsByCommand(program);
   const commands = typed.filter((word) => !word.startsWith("-"));
   const nothing: CompletionWords = { words: [], names: null };
   return offered.get(commands.slice(0, 2).join(" ")) ?? offered.get(commands[0] ?? "") ?? nothing;

@@ -1,6 +1,6 @@
 import type { SeekTarget } from "@ottla/client";
 import { Command } from "commander";
-import { explainEmptyList } from "../acls/missing-right.ts";
+import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { UsageError } from "../exit-codes.ts";
 import { deleteCommittedOffsets, showCommittedOffsets } from "../groups/committed-offsets.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
@@ -72,7 +72,7 @@ function groupsCommand(context: CommandContext): Command {
     await withClient(cluster, async (ottla) => {
       const admin = ottla.admin();
       const groups = await admin.listGroups({ signal: context.signal });
-      if (groups.length === 0) await explainEmptyList(admin, "group", context.signal);
+      if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
       await show(context.terminal, cluster.json, groups, {
         empty: "No group has committed offsets",
         columns: [{ title: "GROUP" }, { title: "PARTITIONS", align: "right" }, { title: "LAST COMMIT" }],

@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { noteHiddenTopics, explainEmptyList } from "../acls/missing-right.ts";
+import { noteHiddenTopics, throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { needsPreferredElection, describeReassignment, troubleOf } from "../output/partition-trouble.ts";
@@ -24,7 +24,7 @@ export function partitionListCommand(context: CommandContext): Command {
         const admin = ottla.admin();
         const topics = await admin.describeTopics(names.length === 0 ? undefined : names, { signal: context.signal });
         // ACLs may hide topics from this user. If the list is empty for that reason, the command fails; if it may be incomplete, a note says so.
-        if (topics.length === 0) await explainEmptyList(admin, "topic", context.signal);
+        if (topics.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
         else if (names.length === 0) await noteHiddenTopics(admin, context);
         // `trouble` is "offline", "below-min-isr", "under-replicated" or null. `away`: the preferred replica is in sync, but another one leads.
         const rows = topics

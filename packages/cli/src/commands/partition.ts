@@ -27,30 +27,42 @@ function reassignCommand(context: CommandContext): Command {
     .option("--rate <bytes>", "bytes a second that the leader sends to each new replica, such as 20MiB; default: no limit")
     .option("--wait", "wait until the new replicas are in sync and the old ones are removed", false)
     .option("--cancel", "cancel the move and return to the previous replicas", false)
-    .action(async (topic: string, partitionText: string, options: ClusterFlags & { to?: string; rate?: string; wait: boolean; cancel: boolean }) => {
-      const cluster = clusterOptions(options, context);
-      const partition = wholeNumber("PARTITION", partitionText, 0);
-      if (options.cancel === (options.to !== undefined))
-        throw new UsageError("Give either the new replicas with --to 1,2,3 (broker ids, the preferred leader first) or --cancel");
-      const replicas = options.to?.split(",").map((id) => wholeNumber("--to", id.trim(), 0));
-      const { signal, terminal } = context;
-      await withClient(cluster, async (ottla) => {
-        const admin = ottla.admin();
-        if (replicas === undefined) await admin.cancelReassignments([{ topic, partition }], { signal });
-        else {
-          const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
-          await admin.reassignPartitions([{ topic, partition, replicas }], { signal, ...rate });
-        }
-        if (options.wait) await waitUntilMoved(admin, { topic, partition }, context);
-        const [described] = await admin.describeTopics([topic], { signal });
-        const currentState = (described?.partitions ?? []).filter((each) => each.partition === partition);
-        await show(terminal, cluster.json, currentState, {
-          empty: "",
-          columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "REPLICAS" }, { title: "IN SYNC" }, { title: "" }],
-          row: (one) => [topic, one.partition, one.replicas.join(","), one.inSyncReplicas.join(","), describeReassignment(one)],
+    .action(
+      async (
+        topic: string,
+        partitionText: string,
+        options: ClusterFlags & { to?: string; rate?: string; wait: boolean; cancel: boolean },
+      ) => {
+        const cluster = clusterOptions(options, context);
+        const partition = wholeNumber("PARTITION", partitionText, 0);
+        if (options.cancel === (options.to !== undefined))
+          throw new UsageError("Give either the new replicas with --to 1,2,3 (broker ids, the preferred leader first) or --cancel");
+        const replicas = options.to?.split(",").map((id) => wholeNumber("--to", id.trim(), 0));
+        const { signal, terminal } = context;
+        await withClient(cluster, async (ottla) => {
+          const admin = ottla.admin();
+          if (replicas === undefined) await admin.cancelReassignments([{ topic, partition }], { signal });
+          else {
+            const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
+            await admin.reassignPartitions([{ topic, partition, replicas }], { signal, ...rate });
+          }
+          if (options.wait) await waitUntilMoved(admin, { topic, partition }, context);
+          const [described] = await admin.describeTopics([topic], { signal });
+          const currentState = (described?.partitions ?? []).filter((each) => each.partition === partition);
+          await show(terminal, cluster.json, currentState, {
+            empty: "",
+            columns: [
+              { title: "TOPIC" },
+              { title: "PARTITION", align: "right" },
+              { title: "REPLICAS" },
+              { title: "IN SYNC" },
+              { title: "" },
+            ],
+            row: (one) => [topic, one.partition, one.replicas.join(","), one.inSyncReplicas.join(","), describeReassignment(one)],
+          });
         });
-      });
-    });
+      },
+    );
 }
 
 function electCommand(context: CommandContext): Command {
@@ -60,28 +72,37 @@ function electCommand(context: CommandContext): Command {
     .argument("[partition]")
     .option("--all", "every partition whose preferred replica does not lead; with --unclean every partition without a leader", false)
     .option("--unclean", "elect a replica that is not in sync where no other can lead: acknowledged records may be lost", false)
-    .action(async (topic: string | undefined, partitionText: string | undefined, options: ClusterFlags & { all: boolean; unclean: boolean }) => {
-      const cluster = clusterOptions(options, context);
-      if (options.all === (topic !== undefined)) throw new UsageError("Give either TOPIC PARTITION or --all");
-      if (options.unclean && topic !== undefined && partitionText === undefined)
-        throw new UsageError("--unclean may lose records: give TOPIC PARTITION for one partition, or --all for every one without a leader");
-      const { signal, terminal } = context;
-      await withClient(cluster, async (ottla) => {
-        const admin = ottla.admin();
-        // An empty list means all partitions.
-        const wanted = topic === undefined ? [] : await partitionsOf(admin, topic, partitionText, signal);
-        const elected = await admin.electLeaders(wanted, { unclean: options.unclean, signal });
-        await show(terminal, cluster.json, elected, {
-          empty: options.unclean ? "Every partition has a leader" : "Every partition has its preferred leader",
-          columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "" }],
-          row: (one) => [one.topic, one.partition, one.failure ?? (one.changed ? "elected" : "has this leader already")],
+    .action(
+      async (topic: string | undefined, partitionText: string | undefined, options: ClusterFlags & { all: boolean; unclean: boolean }) => {
+        const cluster = clusterOptions(options, context);
+        if (options.all === (topic !== undefined)) throw new UsageError("Give either TOPIC PARTITION or --all");
+        if (options.unclean && topic !== undefined && partitionText === undefined)
+          throw new UsageError(
+            "--unclean may lose records: give TOPIC PARTITION for one partition, or --all for every one without a leader",
+          );
+        const { signal, terminal } = context;
+        await withClient(cluster, async (ottla) => {
+          const admin = ottla.admin();
+          // An empty list means all partitions.
+          const wanted = topic === undefined ? [] : await partitionsOf(admin, topic, partitionText, signal);
+          const elected = await admin.electLeaders(wanted, { unclean: options.unclean, signal });
+          await show(terminal, cluster.json, elected, {
+            empty: options.unclean ? "Every partition has a leader" : "Every partition has its preferred leader",
+            columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "" }],
+            row: (one) => [one.topic, one.partition, one.failure ?? (one.changed ? "elected" : "has this leader already")],
+          });
         });
-      });
-    });
+      },
+    );
 }
 
 /** The partition that the command line names, or all partitions of the topic if it names none. */
-async function partitionsOf(admin: Admin, topic: string, partitionText: string | undefined, signal: AbortSignal): Promise<TopicPartition[]> {
+async function partitionsOf(
+  admin: Admin,
+  topic: string,
+  partitionText: string | undefined,
+  signal: AbortSignal,
+): Promise<TopicPartition[]> {
   if (partitionText !== undefined) return [{ topic, partition: wholeNumber("PARTITION", partitionText, 0) }];
   const [described] = await admin.describeTopics([topic], { signal });
   return (described?.partitions ?? []).map(({ partition }) => ({ topic, partition }));

@@ -1,6 +1,6 @@
 import { loadNodeConfig } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { setVariable } from "../output/shell-variable.ts";
+import { setVariableCommand } from "../output/shell-variable.ts";
 import { nextSteps, runtimeAdvice } from "./start.ts";
 
 test.each(["20.20.2", "20.21.0", "22.22.2", "24.14.1", "24.15.0", "25.0.0"])("Node %s runs without a warning", (version) => {
@@ -40,6 +40,6 @@ test.each([
 });
 
 test("variables are set in PowerShell on Windows", () => {
-  expect(setVariable("OTTLA_PASSWORD_FILE", "C:\\it's here", "win32")).toBe("$env:OTTLA_PASSWORD_FILE = 'C:\\it''s here'");
-  expect(setVariable("OTTLA_PASSWORD_FILE", "/it's here", "linux")).toBe("export OTTLA_PASSWORD_FILE='/it'\\''s here'");
+  expect(setVariableCommand("OTTLA_PASSWORD_FILE", "C:\\it's here", "win32")).toBe("$env:OTTLA_PASSWORD_FILE = 'C:\\it''s here'");
+  expect(setVariableCommand("OTTLA_PASSWORD_FILE", "/it's here", "linux")).toBe("export OTTLA_PASSWORD_FILE='/it'\\''s here'");
 });

@@ -17,7 +17,7 @@ import { fromKafka } from "../from-kafka/from-kafka.ts";
 import { untilAborted } from "../interrupt.ts";
 import type { CommandContext } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";
-import { setVariable } from "../output/shell-variable.ts";
+import { setVariableCommand } from "../output/shell-variable.ts";
 import { checkPortsOf } from "../running-node.ts";
 import { settingFlags } from "../setting-flags.ts";
 
@@ -157,16 +157,16 @@ export function nextSteps(bootstrap: string, config: NodeConfig, environment: Re
     return [
       "Commands in another terminal reach this node as a user with rights:",
       ...(speaksTls(config.grpcSecurityProtocol)
-        ? [`  ${setVariable("OTTLA_TLS_CA", "FILE")}  # the authority that has signed the certificate of this node`]
+        ? [`  ${setVariableCommand("OTTLA_TLS_CA", "FILE")}  # the authority that has signed the certificate of this node`]
         : []),
-      `  ${setVariable("OTTLA_USER", "NAME")}`,
-      `  ${setVariable("OTTLA_PASSWORD_FILE", "FILE")}`,
-      ...(bootstrap === DEFAULT_BOOTSTRAP ? [] : [`  ${setVariable("OTTLA_BOOTSTRAP", bootstrap)}`]),
+      `  ${setVariableCommand("OTTLA_USER", "NAME")}`,
+      `  ${setVariableCommand("OTTLA_PASSWORD_FILE", "FILE")}`,
+      ...(bootstrap === DEFAULT_BOOTSTRAP ? [] : [`  ${setVariableCommand("OTTLA_BOOTSTRAP", bootstrap)}`]),
     ];
   const options = `${bootstrap === DEFAULT_BOOTSTRAP ? "" : ` -b ${bootstrap}`}${flags}`;
   return [
     "Next, in another terminal:",
-    ...Object.entries(environment).map(([name, value]) => `  ${setVariable(name, value)}`),
+    ...Object.entries(environment).map(([name, value]) => `  ${setVariableCommand(name, value)}`),
     `  npx ottla topic create orders --partitions 3${options}`,
     `  echo '{"id":1}' | npx ottla produce orders${options}`,
     `  npx ottla consume orders${options}`,

@@ -26,7 +26,7 @@ test("a program finds the cluster, and its exit code is that of the command", as
 test("with faults it is told how to have the same ones again", async () => {
   const { code, errors } = await ottlaTest(["--faults", "--seed", "7"], "setTimeout(() => process.exit(3), 50)");
   expect(code).toBe(3);
-  expect(errors).toMatch(/^(\[.*\n)*\d+ faults; the same ones again: ottla test --faults --seed 7 -- …\n$/);
+  expect(errors).toMatch(/^(\[.*\n)*\d+ faults injected; to repeat them: ottla test --faults --seed 7 -- …\n$/);
 });
 
 test("what is wrong with the command line is said before a cluster starts", async () => {

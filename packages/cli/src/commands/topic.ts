@@ -1,6 +1,6 @@
 import type { Admin, CreatedTopic } from "@ottla/client";
 import { Command } from "commander";
-import { explainEmptyList } from "../acls/missing-right.ts";
+import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { keyValues, collect, wholeNumber } from "../option-values.ts";
 import { show } from "../output/show.ts";
@@ -98,7 +98,7 @@ function listCommand(context: CommandContext): Command {
     await withClient(cluster, async (ottla) => {
       const admin = ottla.admin();
       const names = await admin.listTopics({ signal: context.signal });
-      if (names.length === 0) await explainEmptyList(admin, "topic", context.signal);
+      if (names.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
       const topics = names.length === 0 ? [] : await admin.describeTopics(names.sort(), { signal: context.signal });
       await show(context.terminal, cluster.json, topics, {
         empty: "No topics yet; create one with: ottla topic create NAME",

@@ -1,6 +1,6 @@
 import type { TransactionDescription, TransactionListing } from "@ottla/client";
 import { Command } from "commander";
-import { explainEmptyList } from "../acls/missing-right.ts";
+import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { show, showJson } from "../output/show.ts";
 import { formatAge } from "../output/size.ts";
@@ -29,7 +29,7 @@ function listCommand(context: CommandContext): Command {
         const admin = ottla.admin();
         const all = await admin.listTransactions({ signal: context.signal, unfinished: options.open });
         // Throws an error that names the missing right, if the list is empty because this user may not see any transactional id.
-        if (all.length === 0) await explainEmptyList(admin, "transactionalId", context.signal);
+        if (all.length === 0) await throwIfListIsHidden(admin, "transactionalId", context.signal);
         const open = all
           .filter(({ startedMs }) => startedMs !== null)
           .toSorted((one, other) => (one.startedMs ?? 0) - (other.startedMs ?? 0));
@@ -75,7 +75,7 @@ function describeCommand(context: CommandContext): Command {
             .filter(({ startedMs }) => startedMs !== null)
             .map(({ transactionalId }) => transactionalId);
         const described = await admin.describeTransactions(named.length > 0 ? named : await open(), { signal });
-        if (described.length === 0) await explainEmptyList(admin, "transactionalId", signal);
+        if (described.length === 0) await throwIfListIsHidden(admin, "transactionalId", signal);
         if (cluster.json) return showJson(context.terminal, described);
         if (described.length === 0) context.terminal.error("No transaction is open\n");
         for (const one of described) await context.terminal.write(describe(one));

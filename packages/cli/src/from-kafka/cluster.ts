@@ -9,7 +9,7 @@ import { joinByZookeeper, needsZookeeper, type ZookeeperAnswer } from "./zookeep
  * @returns the port of the listener for other nodes, which other listeners must avoid; null if the variables name no quorum
  * @throws UsageError if the brokers could not find each other, or their connections would be less secure than in Kafka */
 export function configureCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnswer, hostName: string): number | null {
-  // `take` reads a variable and removes it; `setOwn` sets one of Ottla's own variables, unless the user has set it.
+  // `take` reads a variable and removes it; `setOttlaIfUnset` sets one of Ottla's own variables, unless the user has set it.
   const id = kafka.take("broker.id");
   // In Kafka, broker.id=-1 means that the id is generated.
   if (kafka.get("node.id") === undefined && id !== undefined && id !== "-1") kafka.set("node.id", id);
@@ -23,10 +23,10 @@ export function configureCluster(kafka: KafkaVariables, zookeeper: ZookeeperAnsw
   const port = Number(ownVoter?.slice(ownVoter.lastIndexOf(":") + 1));
   // The listener for other nodes has no password authentication. If the Kafka settings are secured, a single node therefore binds it to loopback.
   if (isAlone && (securedInternalListener(kafka) !== null || allClientsNeedSasl(kafka)))
-    kafka.setOwn("OTTLA_NODE_LISTENERS", `127.0.0.1:${port}`);
+    kafka.setOttlaIfUnset("OTTLA_NODE_LISTENERS", `127.0.0.1:${port}`);
   if (!isAlone) throwIfNodesUnsecured(kafka);
   if (ownVoter !== undefined) return port;
-  kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
+  kafka.setOttlaIfUnset("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
   return NODE_PORT;
 }
 

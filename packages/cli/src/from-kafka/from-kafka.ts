@@ -1,6 +1,6 @@
 import type { CommandContext } from "../invocation.ts";
 import { REPLACES_KAFKA } from "../security-flags.ts";
-import { withMountedFile } from "./settings-file.ts";
+import { withMountedSettingsFile } from "./settings-file.ts";
 import { surroundingsOf } from "./surroundings.ts";
 import { translate, type Translated } from "./translate.ts";
 
@@ -9,5 +9,5 @@ import { translate, type Translated } from "./translate.ts";
 export async function fromKafka({ env, signal }: CommandContext): Promise<Translated> {
   if (env[REPLACES_KAFKA] !== "true") return { env, notes: [], topics: [] };
   // The translation also uses a mounted server.properties, and the container's surroundings: its host name, file system and network.
-  return await translate(withMountedFile(env), surroundingsOf(signal));
+  return await translate(withMountedSettingsFile(env), surroundingsOf(signal));
 }

@@ -92,12 +92,12 @@ export class KafkaVariables {
   }
 
   /** Sets an `OTTLA_…` variable, unless the user has set it. */
-  setOwn(variable: `OTTLA_${string}`, value: string): void {
+  setOttlaIfUnset(variable: `OTTLA_${string}`, value: string): void {
     if (!this.isSet(variable)) this.#env[variable] = value;
   }
 
   /** Sets an `OTTLA_…` variable, even if the user has set it. */
-  replaceOwn(variable: `OTTLA_${string}`, value: string): void {
+  overwriteOttla(variable: `OTTLA_${string}`, value: string): void {
     this.#env[variable] = value;
   }
 

@@ -85,13 +85,16 @@ function secureGrpc(kafka: KafkaVariables, listeners: readonly Listener[]): void
   const encrypts =
     usedProtocols.every((protocol) => protocol.endsWith("SSL")) || !usedProtocols.every((protocol) => protocol.startsWith("SASL"));
   const requiresSasl = usedProtocols.some((protocol) => protocol.startsWith("SASL"));
-  kafka.setOwn("OTTLA_GRPC_SECURITY_PROTOCOL", `${requiresSasl ? "SASL_" : ""}${encrypts ? "SSL" : requiresSasl ? "PLAINTEXT" : ""}`);
+  kafka.setOttlaIfUnset(
+    "OTTLA_GRPC_SECURITY_PROTOCOL",
+    `${requiresSasl ? "SASL_" : ""}${encrypts ? "SSL" : requiresSasl ? "PLAINTEXT" : ""}`,
+  );
   if (!encrypts) return;
   const encrypted = names.filter((name) => protocols.get(name)?.endsWith("SSL")).map((name) => tlsSettingsOf(kafka, name));
   // gRPC copies the TLS settings of a listener that does not require client certificates, or else those of the first encrypted one.
   const leastStrict = encrypted.find((tls) => (tls.get("client.auth") ?? kafka.get("ssl.client.auth")) !== "required") ?? encrypted[0];
   for (const [name, value] of leastStrict ?? [])
-    kafka.setOwn(`OTTLA_LISTENER_NAME_GRPC_SSL_${name.toUpperCase().replaceAll(".", "_")}`, value);
+    kafka.setOttlaIfUnset(`OTTLA_LISTENER_NAME_GRPC_SSL_${name.toUpperCase().replaceAll(".", "_")}`, value);
 }
 
 /** The TLS settings that one listener overrides, keyed by what follows `listener.name.NAME.ssl.` in their names. */
@@ -118,7 +121,7 @@ function moveCollidingPorts(kafka: KafkaVariables, taken: readonly number[]): st
     const [, host, port] = /^(.*):(\d+)$/.exec(kafka.env[variable] ?? "") ?? [];
     if (host === undefined || !taken.includes(Number(port))) return [];
     const free = Number(port) + PORT_SHIFT;
-    kafka.replaceOwn(variable, `${host}:${free}`);
+    kafka.overwriteOttla(variable, `${host}:${free}`);
     return `${what} at ${free}`;
   });
   // A controller-only node needs no note: it serves no clients, and nothing scrapes its metrics yet.

@@ -12,7 +12,7 @@ const settingsFilePaths = [
 ];
 
 /** Adds the settings of a server.properties that is mounted into the container, if any, as `KAFKA_…` variables. Existing variables override the file. */
-export function withMountedFile(env: Environment): Environment {
+export function withMountedSettingsFile(env: Environment): Environment {
   const file = settingsFilePaths.find((path) => existsSync(path));
   return file === undefined ? env : { ...variablesIn(file), ...env };
 }

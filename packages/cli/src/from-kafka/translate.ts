@@ -57,5 +57,5 @@ const OVERHEAD_BYTES = 65_536;
 /** Raises grpc.max.message.bytes to fit message.max.bytes, because a configuration written for Kafka does not know that setting. */
 function allowLargeMessages(kafka: KafkaVariables): void {
   const bytes = Number(kafka.get("message.max.bytes") ?? 0);
-  if (bytes > GRPC_MESSAGE_BYTES - OVERHEAD_BYTES) kafka.setOwn("OTTLA_GRPC_MAX_MESSAGE_BYTES", String(bytes + OVERHEAD_BYTES));
+  if (bytes > GRPC_MESSAGE_BYTES - OVERHEAD_BYTES) kafka.setOttlaIfUnset("OTTLA_GRPC_MAX_MESSAGE_BYTES", String(bytes + OVERHEAD_BYTES));
 }

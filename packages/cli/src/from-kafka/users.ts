@@ -28,8 +28,8 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surro
       `The password of user ${unusable[0]} has a comma, which is not allowed for the initial users of a cluster; choose another one`,
     );
   if (users.size > 0) {
-    // `setOwn` sets one of Ottla's variables, unless the user has set it.
-    kafka.setOwn("OTTLA_SASL_INITIAL_USERS", [...users].map(([name, password]) => `${name}=${password}`).join("\n"));
+    // `setOttlaIfUnset` sets one of Ottla's variables, unless the user has set it.
+    kafka.setOttlaIfUnset("OTTLA_SASL_INITIAL_USERS", [...users].map(([name, password]) => `${name}=${password}`).join("\n"));
     return null;
   }
   const listenerEntries = [

@@ -23,12 +23,12 @@ export function needsZookeeper(kafka: KafkaVariables): boolean {
 export function joinByZookeeper(kafka: KafkaVariables, zookeeper: ZookeeperAnswer): number | null {
   const servers = (kafka.get("zookeeper.connect") ?? "").replace(/\/.*$/, "");
   if (zookeeper === "ottla") {
-    // `take` removes the variable of a Kafka setting. `setOwn` sets one of Ottla's own variables, unless the user has set it.
+    // `take` removes the variable of a Kafka setting. `setOttlaIfUnset` sets one of Ottla's own variables, unless the user has set it.
     kafka.take("zookeeper.connect");
     throwIfNodesUnsecured(kafka);
     kafka.set("process.roles", "broker");
     kafka.set("controller.quorum.bootstrap.servers", servers);
-    kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
+    kafka.setOttlaIfUnset("OTTLA_NODE_LISTENERS", `0.0.0.0:${NODE_PORT}`);
     return NODE_PORT;
   }
   const evidence = evidenceOfOtherBrokers(kafka);
@@ -74,6 +74,6 @@ export function replaceZookeeper(kafka: KafkaVariables): boolean {
     );
   kafka.set("process.roles", "controller");
   kafka.set("node.id", String(CONTROLLER_ID_BASE + id));
-  kafka.setOwn("OTTLA_NODE_LISTENERS", `0.0.0.0:${port}`);
+  kafka.setOttlaIfUnset("OTTLA_NODE_LISTENERS", `0.0.0.0:${port}`);
   return true;
 }

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import type { TopicPartitionOffset } from "@ottla/client";
 import { InputError } from "../exit-codes.ts";
-import { markedEncoding } from "@ottla/records";
+import { bomEncoding } from "@ottla/records";
 
 /** The accepted header titles of each column, in order of preference. */
 const headerTitles = {
@@ -64,7 +64,7 @@ export async function readOffsetsFile(path: string, group: string): Promise<Topi
 }
 
 function textOf(bytes: Buffer): string {
-  const marked = markedEncoding(bytes)?.name;
+  const marked = bomEncoding(bytes)?.name;
   // Without a byte-order mark, the text has zero bytes only if it is UTF-16, because the names of topics are ASCII.
   const guessed = bytes[0] === 0 ? "utf-16be" : bytes[1] === 0 ? "utf-16le" : "utf-8";
   return new TextDecoder(marked ?? guessed).decode(bytes);

@@ -18,8 +18,8 @@ test.each([
 });
 
 test("a time without a zone is read as UTC, and says so", () => {
-  expect(parseTime("--to-datetime", "2026-03-01 02:13").read).toMatch(/^2026-03-01T02:13:00.000Z \(read as UTC; .*\+01:00/);
-  expect(parseTime("--to-datetime", "2026-03-01 02:13Z").read).toBe("2026-03-01T02:13:00.000Z");
+  expect(parseTime("--to-datetime", "2026-03-01 02:13").interpretation).toMatch(/^2026-03-01T02:13:00.000Z \(read as UTC; .*\+01:00/);
+  expect(parseTime("--to-datetime", "2026-03-01 02:13Z").interpretation).toBe("2026-03-01T02:13:00.000Z");
 });
 
 test.each(["", "02:13", "01/03/2026", "2026-02-30", "2026-25-03", "2026-03-01 25:00", "2026-03-01 02:61", "yesterday"])(

@@ -3,7 +3,7 @@ import { UsageError } from "../exit-codes.ts";
 export interface ParsedTime {
   readonly timestamp: number;
   /** How the text was interpreted, to show to the user: the time in ISO 8601, with a hint if UTC was assumed. */
-  readonly read: string;
+  readonly interpretation: string;
 }
 
 /** Captures year, month and day; then, optionally, hour, minute, second and its fraction; then, optionally, the zone (Z, UTC, GMT or an offset). */
@@ -19,7 +19,7 @@ export function parseTime(option: string, given: string): ParsedTime {
   const epoch = epochForm.exec(text)?.[1];
   if (epoch !== undefined) {
     const timestamp = Number(epoch.padEnd(13, "0"));
-    return { timestamp, read: new Date(timestamp).toISOString() };
+    return { timestamp, interpretation: new Date(timestamp).toISOString() };
   }
   const [, year, month, day, hour = "0", minute = "0", second = "0", fraction = "", zone] = dateForm.exec(text) ?? [];
   const date = new Date(Date.UTC(Number(year), Number(month) - 1, Number(day), Number(hour), Number(minute), Number(second)));
@@ -35,7 +35,7 @@ export function parseTime(option: string, given: string): ParsedTime {
     );
   const timestamp = date.getTime() + Number(fraction.padEnd(3, "0").slice(0, 3)) - zoneMs(zone);
   const utc = new Date(timestamp).toISOString();
-  return { timestamp, read: zone === undefined ? `${utc} (read as UTC; for another time zone add it, such as +01:00)` : utc };
+  return { timestamp, interpretation: zone === undefined ? `${utc} (read as UTC; for another time zone add it, such as +01:00)` : utc };
 }
 
 function zoneMs(zone = "Z"): number {

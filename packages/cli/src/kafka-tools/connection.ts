@@ -27,7 +27,7 @@ const GRPC_PORTS = [9193, 9093];
 export async function withCluster<T>(options: Options, context: CommandContext, work: (ottla: Ottla) => Promise<T>): Promise<T> {
   const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
   const file = ["command-config", "producer.config", "consumer.config"].flatMap((name) => options.get(name) ?? [])[0];
-  const cluster = await clusterAt(servers, file === undefined ? {} : await securityIn(file), context);
+  const cluster = await clusterAt(servers, file === undefined ? {} : await readSecurityOptions(file), context);
   return await withClient(cluster, work);
 }
 
@@ -65,7 +65,7 @@ async function untilOneAnswers(
 
 /** Reads credentials and TLS options from the .properties file of a Kafka client.
  * @throws UsageError for a truststore that is not a PEM file */
-export async function securityIn(path: string): Promise<SecurityOptions> {
+export async function readSecurityOptions(path: string): Promise<SecurityOptions> {
   const { text } = await readSettingsFile(path);
   const settings = new Map(parseProperties(text).map(({ name, value }) => [name, value]));
   const jaas = settings.get("sasl.jaas.config") ?? "";

@@ -2,7 +2,7 @@ import { produceCommand } from "../commands/produce.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { keyValues } from "../option-values.ts";
-import { clusterAt, connectionOptions, securityIn } from "./connection.ts";
+import { clusterAt, connectionOptions, readSecurityOptions } from "./connection.ts";
 import { Options } from "./options.ts";
 
 /** The options of Kafka's tool. "value" takes one value, "values" may be repeated, and `instead` refuses the option and names an alternative. */
@@ -42,7 +42,7 @@ export async function consoleProducer(args: readonly string[], context: CommandC
   const topic = options.need("topic");
   const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
   const file = options.get("command-config") ?? options.get("producer.config");
-  const security = file === undefined ? {} : await securityIn(file);
+  const security = file === undefined ? {} : await readSecurityOptions(file);
   // `servers` are Kafka listeners. Waits until one responds; `bootstrap` has the gRPC addresses of the same hosts, which `ottla produce` uses.
   const { bootstrap } = await clusterAt(servers, security, context);
   const codec = options.get("compression-codec") ?? producerProperties.get("compression.type");
@@ -61,7 +61,7 @@ export async function consoleProducer(args: readonly string[], context: CommandC
 }
 
 /** The environment variables that pass the credentials and the TLS option to `ottla produce`. */
-function variablesOf({ user, password, tls }: Awaited<ReturnType<typeof securityIn>>): Record<string, string> {
+function variablesOf({ user, password, tls }: Awaited<ReturnType<typeof readSecurityOptions>>): Record<string, string> {
   if (typeof tls === "object")
     throw new UsageError(
       "A truststore is not supported by this tool; use ottla produce --tls-ca FILE to trust your own certificate authority",

@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { UsageError } from "../exit-codes.ts";
-import { isFree } from "../free-port.ts";
+import { isPortFree } from "../free-port.ts";
 
 /** The port of each listener, counted from the first port of its node. `node` is the listener for traffic between nodes. */
 const portOffsets = { kafka: 0, grpc: 1, http: 2, node: 3 } as const;
@@ -87,7 +87,7 @@ export async function checkPortsAreFree(plans: readonly NodePlan[]): Promise<voi
   const free = await Promise.all(
     addresses.map((each) => {
       const { hostname, port } = new URL(`tcp://${each}`);
-      return isFree({ host: hostname, port: Number(port) });
+      return isPortFree({ host: hostname, port: Number(port) });
     }),
   );
   const taken = addresses.filter((_, index) => !free[index]);

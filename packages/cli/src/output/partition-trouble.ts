@@ -23,14 +23,14 @@ export function countTroubles(partitions: readonly PartitionDescription[]): Reco
 /** Describes how many partitions have each trouble, the worst first. */
 export function troubleTexts(counts: Readonly<Record<Trouble, number>>): string[] {
   return [
-    ...partitionCount(counts.offline, "has no leader", "have no leader"),
-    ...partitionCount(counts["below-min-isr"], "is below min.insync.replicas", "are below min.insync.replicas"),
-    ...partitionCount(counts["under-replicated"], "is under-replicated", "are under-replicated"),
+    ...partitionCountTexts(counts.offline, "has no leader", "have no leader"),
+    ...partitionCountTexts(counts["below-min-isr"], "is below min.insync.replicas", "are below min.insync.replicas"),
+    ...partitionCountTexts(counts["under-replicated"], "is under-replicated", "are under-replicated"),
   ];
 }
 
 /** @returns the count as a text, with the words for one or for several partitions; nothing if it is 0 */
-export function partitionCount(count: number, one: string, several: string): string[] {
+export function partitionCountTexts(count: number, one: string, several: string): string[] {
   return count === 0 ? [] : [count === 1 ? `1 partition ${one}` : `${count} partitions ${several}`];
 }
 

@@ -101,10 +101,10 @@ class ReadMonitor {
         offsetsAt(this.#admin, open, "latest", { signal }),
       ]);
       // A partition is finished once its log start offset, the consumer's position or the group's committed offset has reached its end.
-      for (const start of starts) ends.reached(start, start.offset);
-      if (this.#group === undefined) for (const one of open) ends.reached(one, await this.#position(one));
+      for (const start of starts) ends.finishIfReached(start, start.offset);
+      if (this.#group === undefined) for (const one of open) ends.finishIfReached(one, await this.#position(one));
       const committed = this.#group === undefined ? [] : await this.#admin.fetchGroupOffsets(this.#group, open, { signal });
-      for (const one of committed) ends.reached(one, one.offset);
+      for (const one of committed) ends.finishIfReached(one, one.offset);
       for (const end of latest) throwIfTruncated(end, ends.endOffsetOf(end));
       return !ends.finished;
     } catch (error) {

@@ -73,7 +73,12 @@ export function decodeRecords(partition: Partition, records: readonly RawRecord[
   return decoded;
 }
 
-async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch, compression: Codecs, isLazy: boolean): Promise<RawRecord[]> {
+async function decodeBatch(
+  partition: Partition,
+  { header, bytes }: FetchedBatch,
+  compression: Codecs,
+  isLazy: boolean,
+): Promise<RawRecord[]> {
   try {
     const opened = openBatch(bytes, 0, compression);
     const recordCursor = opened instanceof Promise ? await opened : opened;
@@ -86,7 +91,11 @@ async function decodeBatch(partition: Partition, { header, bytes }: FetchedBatch
 }
 
 /** Creates the records of a batch that are to be delivered: the batch may begin before the partition's position, and extend beyond its end offset. */
-function toRecords({ topic, partition, codecs, position, endOffset }: Partition, leaderEpoch: number, recordCursor: RecordCursor): RawRecord[] {
+function toRecords(
+  { topic, partition, codecs, position, endOffset }: Partition,
+  leaderEpoch: number,
+  recordCursor: RecordCursor,
+): RawRecord[] {
   const records: RawRecord[] = [];
   // Codecs get a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
   const makeView = codecs === null ? bufferView : view;

@@ -1,10 +1,10 @@
 import { messageOf } from "@ottla/host";
 import type { BatchHeader, RecordCursor } from "@ottla/protocol";
 import { ConsumeError } from "../errors.ts";
-import { BatchText } from "./batch-text.ts";
+import { KeyValueDecoder } from "./key-value-decoder.ts";
 import type { Partition } from "./partition.ts";
 import { bufferView } from "./record.ts";
-import { type Origin, UnreadRecord } from "./unread-record.ts";
+import { type SharedBatchFields, UnreadRecord } from "./unread-record.ts";
 
 /** A lazily decoded batch: {@link next} creates one record at a time. Until then the records are bytes, which the garbage collector need not visit. For
  * @ottla/streams. */
@@ -20,7 +20,7 @@ export class UnreadBatch {
   /** The consumer's position: records before this offset are skipped. */
   readonly #from: number;
   /** The fields that all records of the batch share. */
-  readonly #origin: Origin;
+  readonly #origin: SharedBatchFields;
 
   constructor(partition: Partition, header: BatchHeader, recordCursor: RecordCursor) {
     const { bytes } = recordCursor;
@@ -35,7 +35,7 @@ export class UnreadBatch {
       topic: partition.topic.name,
       partition: partition.partition,
       leaderEpoch: header.leaderEpoch,
-      text: new BatchText(bufferView(bytes, 0, bytes.length), header.recordCount),
+      decoder: new KeyValueDecoder(bufferView(bytes, 0, bytes.length), header.recordCount),
     };
   }
 

@@ -1,16 +1,16 @@
 import type { RecordCursor } from "@ottla/protocol";
 import type { Codec } from "../topic/codec.ts";
 import type { ReceivedRecord } from "./api.ts";
-import type { BatchText } from "./batch-text.ts";
+import type { KeyValueDecoder } from "./key-value-decoder.ts";
 import { bufferView, headerBuffers } from "./record.ts";
 
 /** The fields that all records of a batch share. */
-export interface Origin {
+export interface SharedBatchFields {
   readonly topic: string;
   readonly partition: number;
   readonly leaderEpoch: number;
   /** Holds the bytes of the batch, and decodes keys and values from them. */
-  readonly text: BatchText;
+  readonly decoder: KeyValueDecoder;
 }
 
 /** A record whose key and value stay in the bytes of their batch. Decoding them from there with {@link decodeKey} and {@link decodeValue} is faster
@@ -19,14 +19,14 @@ export class UnreadRecord implements ReceivedRecord {
   readonly offset: number;
   readonly timestamp: number;
   readonly headers: ReceivedRecord["headers"];
-  readonly #origin: Origin;
+  readonly #origin: SharedBatchFields;
   /** The positions of the key and the value in the bytes of the batch. A negative start means null. */
   readonly #keyFrom: number;
   readonly #keyUntil: number;
   readonly #valueFrom: number;
   readonly #valueUntil: number;
 
-  constructor(origin: Origin, cursor: RecordCursor) {
+  constructor(origin: SharedBatchFields, cursor: RecordCursor) {
     this.offset = cursor.offset;
     this.timestamp = cursor.timestamp;
     this.headers = headerBuffers(cursor.headers);
@@ -50,11 +50,11 @@ export class UnreadRecord implements ReceivedRecord {
   }
 
   get key(): Buffer | null {
-    return this.#keyFrom < 0 ? null : bufferView(this.#origin.text.bytes, this.#keyFrom, this.#keyUntil);
+    return this.#keyFrom < 0 ? null : bufferView(this.#origin.decoder.bytes, this.#keyFrom, this.#keyUntil);
   }
 
   get value(): Buffer | null {
-    return this.isTombstone ? null : bufferView(this.#origin.text.bytes, this.#valueFrom, this.#valueUntil);
+    return this.isTombstone ? null : bufferView(this.#origin.decoder.bytes, this.#valueFrom, this.#valueUntil);
   }
 
   header(name: string): Buffer | null | undefined {
@@ -66,10 +66,10 @@ export class UnreadRecord implements ReceivedRecord {
   }
 
   decodeKey<K>(codec: Codec<K>): K | null {
-    return this.#keyFrom < 0 ? null : this.#origin.text.decode(codec, this.#keyFrom, this.#keyUntil);
+    return this.#keyFrom < 0 ? null : this.#origin.decoder.decode(codec, this.#keyFrom, this.#keyUntil);
   }
 
   decodeValue<V>(codec: Codec<V>): V | null {
-    return this.isTombstone ? null : this.#origin.text.decode(codec, this.#valueFrom, this.#valueUntil);
+    return this.isTombstone ? null : this.#origin.decoder.decode(codec, this.#valueFrom, this.#valueUntil);
   }
 }

@@ -98,7 +98,7 @@ export class PartitionQueue {
     this.#sealed.push(this.open);
     this.lastBatchBytes = this.open.bytes;
     this.open = null;
-    this.#partitioner.sealed(this.partition);
+    this.#partitioner.onBatchSealed(this.partition);
   }
 
   /** Returns the next batch to send, or to encode first; null if none may be sent now.

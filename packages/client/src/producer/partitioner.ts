@@ -38,7 +38,7 @@ export class TopicPartitioner {
   }
 
   /** Called when a batch is sealed (closed to further records). If its partition is the sticky one, the next partition becomes sticky. */
-  sealed(partition: number): void {
+  onBatchSealed(partition: number): void {
     if (partition === this.#sticky) this.#sticky++;
   }
 

@@ -8,7 +8,7 @@ import type { OutgoingRecord, ProducerOptions, RecordMetadata, SendOptions, Tran
 import { toOutgoing } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import {
-  abortedWith,
+  transactionAborted,
   outsideTransaction,
   producerClosed,
   unknownTopicReason,
@@ -217,7 +217,7 @@ export class Producer implements AsyncDisposable {
       sendAll: (topic, records, options) => this.#sendAll(topic, records, options),
       flush: () => this.flush(),
       discard: (reason) => {
-        const error = abortedWith(reason);
+        const error = transactionAborted(reason);
         for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => unusableTopic(topicQueue.name, error));
         for (const queue of this.#topicQueues.partitionQueues()) this.#pipeline.fail(queue, error);
       },

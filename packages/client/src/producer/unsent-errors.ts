@@ -33,7 +33,7 @@ export function outsideTransaction(topic: string, transactionalId: string): Opti
 }
 
 /** The error of records that are dropped because something else in their transaction has failed. */
-export function abortedWith(cause: unknown): ProtocolError {
+export function transactionAborted(cause: unknown): ProtocolError {
   return new ProtocolError("TRANSACTION_ABORTABLE", `the transaction is aborted: ${messageOf(cause)}`, { notAppended: true, cause });
 }
 

@@ -3,7 +3,7 @@ import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protoc
 import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
-import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type WorkSettings } from "./options.ts";
+import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
 
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
 const JOIN_EPOCH = 0;
@@ -21,7 +21,7 @@ export class Membership {
   readonly #initialConfigs: pb.ConfigEntry[];
   #epoch = JOIN_EPOCH;
 
-  constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, attempts }: WorkSettings) {
+  constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, attempts }: ShareRunSettings) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.id = uuidToText(uuidFromBytes(cluster.host.random.uuid()));

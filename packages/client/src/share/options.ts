@@ -54,7 +54,7 @@ export interface ShareSettings {
 }
 
 /** {@link ShareRunOptions} after validation, with the defaults filled in. */
-export interface WorkSettings {
+export interface ShareRunSettings {
   readonly callback: (record: unknown, delivery: Delivery) => void | Promise<void>;
   readonly concurrency: number;
   readonly keepsOrder: boolean;
@@ -91,7 +91,7 @@ export function shareSettings(options: ShareConsumerOptions<string | Topic<unkno
 }
 
 /** @throws OptionError */
-export function workSettings<R>(options: ShareRunOptions<R>): WorkSettings {
+export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettings {
   rejectUnknownOptions("run", options, ["eachRecord", "concurrency", "order", "retry", "deadLetterTopic", "signal"]);
   const { eachRecord, retry, deadLetterTopic } = options;
   if (typeof eachRecord !== "function")

@@ -7,7 +7,7 @@ import { DeadLetters } from "../consumer/run/dead-letters.ts";
 import { RecordDecodeError } from "../errors.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { Locks } from "./locks.ts";
-import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type WorkSettings } from "./options.ts";
+import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
 
 const { ACCEPT, REJECT, RELEASE } = pb.ShareOutcome_Kind;
 const MAX_BACKOFF_MS = 60_000;
@@ -16,7 +16,7 @@ export interface RecordProcessorOptions {
   readonly cluster: Cluster;
   readonly subscription: ShareSettings;
   /** The application's callback, and how its failures are retried. */
-  readonly work: WorkSettings;
+  readonly work: ShareRunSettings;
   /** Renews the locks of the acquired records, and sends their acknowledgements. */
   readonly locks: Locks;
   /** Called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement. */
@@ -27,7 +27,7 @@ export interface RecordProcessorOptions {
 export class RecordProcessor {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
-  readonly #work: WorkSettings;
+  readonly #work: ShareRunSettings;
   readonly #locks: Locks;
   readonly #onDone: (record: RawRecord) => void;
   readonly #deadLetters: DeadLetters | null;

@@ -3,7 +3,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import type { Topic } from "../topic/topic.ts";
-import { type ShareConsumerOptions, type ShareRunOptions, shareSettings, type ShareSettings, workSettings } from "./options.ts";
+import { type ShareConsumerOptions, type ShareRunOptions, shareSettings, type ShareSettings, shareRunSettings } from "./options.ts";
 import { ShareRun } from "./share-run.ts";
 
 /** A member of a share group: each record of its topics, from any partition, is delivered to one member at a time until a member acknowledges it. Created by
@@ -43,7 +43,7 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
    * ```
    * @throws GroupError when the cluster refuses to let the consumer join the group */
   run(options: ShareRunOptions<R>): Promise<void> {
-    const settings = workSettings(options);
+    const settings = shareRunSettings(options);
     const { deadLetterTopic } = settings;
     if (deadLetterTopic !== null && this.#settings.names.includes(deadLetterTopic))
       throw new OptionError(

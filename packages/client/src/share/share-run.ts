@@ -10,7 +10,7 @@ import type { HeldRecord } from "./held-record.ts";
 import { lockThread } from "./lock-thread.ts";
 import { Locks } from "./locks.ts";
 import { Membership } from "./membership.ts";
-import type { ShareSettings, WorkSettings } from "./options.ts";
+import type { ShareSettings, ShareRunSettings } from "./options.ts";
 import { Acknowledger } from "./outcomes.ts";
 import { RecordProcessor } from "./processing.ts";
 
@@ -45,7 +45,7 @@ export class ShareRun {
   #averageCallbackMs = FAST_CALLBACK_MS;
 
   /** @param onDone called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement */
-  constructor(cluster: Cluster, subscription: ShareSettings, work: WorkSettings, onDone: (record: RawRecord) => void) {
+  constructor(cluster: Cluster, subscription: ShareSettings, work: ShareRunSettings, onDone: (record: RawRecord) => void) {
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;

@@ -1,6 +1,6 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import { LEVEL_OF_ACCESS } from "@ottla/metadata";
-import { requireLevel } from "../cluster/metadata-version.ts";
+import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { checkAcl } from "./check-acl.ts";
@@ -15,7 +15,7 @@ export function createAcls(context: Context, { acls, force, withIneffective }: p
   // `draft` is the log entry that the controller is building; its `state` includes the records written so far.
   const { draft } = context;
   // LEVEL_OF_ACCESS is the first metadata.version with ACLs. The text begins the error message for a cluster that runs an older one.
-  requireLevel(draft.state, LEVEL_OF_ACCESS, "ACLs are supported");
+  requireMetadataVersion(draft.state, LEVEL_OF_ACCESS, "ACLs are supported");
   // `write` throws for a change that would leave no principal that may alter ACLs. `outcomeOf` turns a ProtocolError into the result for that one ACL.
   const write = writerWithoutLockout(context, force);
   return {

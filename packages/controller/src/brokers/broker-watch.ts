@@ -102,7 +102,7 @@ export class BrokerWatch {
 
   /** Called when a broker's session has closed. Checks whether its process is still there. */
   onSessionClosed(session: BrokerSession): void {
-    const lost = this.#liveness.closed(session);
+    const lost = this.#liveness.sessionClosed(session);
     if (lost) this.#probe(lost.nodeId, lost.brokerEpoch);
   }
 

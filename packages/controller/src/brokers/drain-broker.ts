@@ -2,7 +2,7 @@ import { ProtocolError, type pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 import { unknownBroker } from "./remove-broker.ts";
 import type { Environment, Context } from "../commands/context.ts";
-import { nameOf, writeEvent } from "../cluster/events.ts";
+import { partitionName, writeEvent } from "../cluster/events.ts";
 import { failure } from "../commands/outcome.ts";
 import type { PartitionChange } from "../partitions/partition-change.ts";
 import { placeOneMore } from "../topics/placement.ts";
@@ -97,7 +97,7 @@ function requireLiveDestinations(draft: Draft, partition: pb.PartitionRecord): v
     if (draft.state.brokers.isActive(nodeId)) continue;
     throw new ProtocolError(
       "REPLICA_NOT_AVAILABLE",
-      `${nameOf(draft, partition)} is moving to broker ${nodeId}, which is not live: start it, or cancel this move so that the drain chooses another broker`,
+      `${partitionName(draft, partition)} is moving to broker ${nodeId}, which is not live: start it, or cancel this move so that the drain chooses another broker`,
     );
   }
 }

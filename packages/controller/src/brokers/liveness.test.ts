@@ -18,8 +18,8 @@ test("a broker counts as silent when its session timeout has passed since its la
 test("a broker whose session has ended may return within the rest of its session timeout", () => {
   const liveness = new Liveness<string>(1000, 100, 0);
   liveness.recordHeartbeat(1, 5, "s1", 0);
-  expect(liveness.closed("s1")).toEqual({ nodeId: 1, brokerEpoch: 5 });
-  expect(liveness.closed("s1")).toBeNull();
+  expect(liveness.sessionClosed("s1")).toEqual({ nodeId: 1, brokerEpoch: 5 });
+  expect(liveness.sessionClosed("s1")).toBeNull();
   for (let nowMs = 100; nowMs < 900; nowMs += 100) silent(liveness, nowMs);
   liveness.recordHeartbeat(1, 5, "s2", 850);
   expect(silent(liveness, 1000)).toEqual([]);

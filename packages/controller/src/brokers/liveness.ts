@@ -37,7 +37,7 @@ export class Liveness<Session> {
 
   /** Forgets the session, but not the deadline: the broker may open another session until then.
    * @returns the broker that the session belonged to */
-  closed(session: Session): { nodeId: number; brokerEpoch: number } | null {
+  sessionClosed(session: Session): { nodeId: number; brokerEpoch: number } | null {
     for (const [nodeId, watched] of this.#brokers) {
       if (watched.session !== session) continue;
       this.#brokers.set(nodeId, { ...watched, session: null });

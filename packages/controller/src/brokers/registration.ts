@@ -91,7 +91,9 @@ export function beforeRegistration(
     const chunk = affected.slice(at - PARTITIONS_PER_DECISION, at);
     decisions.push((draft) => {
       if (draft.state.brokers.get(nodeId) !== former || formerStatus() !== "gone") return;
-      const present = chunk.flatMap(({ topicId, partition }) => draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition] ?? []);
+      const present = chunk.flatMap(
+        ({ topicId, partition }) => draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition] ?? [],
+      );
       removeFromIsr(
         draft,
         environment,

@@ -4,7 +4,7 @@ import type { Disk, Host, Store, StoreOperation } from "@ottla/host";
 import { encodeFact } from "../state/facts.ts";
 import { encodeHeader, HEADER_KEY, type Header } from "./header.ts";
 import { load, readHeader, type Loaded } from "./load.ts";
-import { sealValue } from "./value.ts";
+import { wrapValue } from "./value.ts";
 
 /** The number of keys after which encoding pauses, so that other work can run. */
 const KEYS_PER_TURN = 1000;
@@ -125,7 +125,7 @@ export class CheckpointDirectory {
     const operations: StoreOperation[] = [];
     for (const [key, fact] of facts) {
       const keyBytes = encoder.encode(key);
-      if (fact) operations.push({ type: "put", key: keyBytes, value: sealValue(keyBytes, encodeFact(fact)) });
+      if (fact) operations.push({ type: "put", key: keyBytes, value: wrapValue(keyBytes, encodeFact(fact)) });
       else operations.push({ type: "delete", key: keyBytes });
       if (operations.length % KEYS_PER_TURN === 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
     }
@@ -134,7 +134,7 @@ export class CheckpointDirectory {
 }
 
 function putHeader(committed: Header): StoreOperation {
-  return { type: "put", key: HEADER_KEY, value: sealValue(HEADER_KEY, encodeHeader(committed)) };
+  return { type: "put", key: HEADER_KEY, value: wrapValue(HEADER_KEY, encodeHeader(committed)) };
 }
 
 const READ_BYTES = 1 << 20;

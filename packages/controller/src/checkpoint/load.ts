@@ -3,7 +3,7 @@ import { digestText, sameDigest } from "../state/digest.ts";
 import { decodeFact, factKey } from "../state/facts.ts";
 import { State } from "../state/state.ts";
 import { decodeHeader, HEADER_KEY, type Header } from "./header.ts";
-import { openValue } from "./value.ts";
+import { unwrapValue } from "./value.ts";
 
 const utf8 = new TextDecoder();
 
@@ -18,7 +18,7 @@ export async function readHeader(store: Store): Promise<Header> {
   const checksummed = await store.get(HEADER_KEY);
   if (!checksummed) throw new Error("it has no header");
   // Each value is stored with its key and a checksum. `unwrapValue` verifies both, and returns the content.
-  return decodeHeader(openValue(HEADER_KEY, checksummed));
+  return decodeHeader(unwrapValue(HEADER_KEY, checksummed));
 }
 
 /** Reads the controller's state from a checkpoint, fact by fact (a fact is one key-value entry). Verifies each value and the digest of the whole state.
@@ -32,7 +32,7 @@ export async function load(store: Store): Promise<Loaded> {
   for await (const [keyBytes, checksummed] of store.scan()) {
     const key = utf8.decode(keyBytes);
     if (key === headerKey) continue;
-    const encoded = openValue(keyBytes, checksummed);
+    const encoded = unwrapValue(keyBytes, checksummed);
     const fact = decodeFact(encoded);
     if (factKey(fact) !== key) throw new Error(`key "${key}" holds the value of "${factKey(fact)}"`);
     state.restore(fact, encoded);

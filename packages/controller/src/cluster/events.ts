@@ -67,12 +67,12 @@ export function writePartitionEvents(draft: Draft, kind: EventKind, events: read
 
 /** Describes partitions by their number and the first names: "7 partitions (a-0, a-1, a-2, b-0, b-1, …)". */
 export function describePartitions(draft: Draft, partitions: readonly pb.PartitionRecord[]): string {
-  const names = partitions.slice(0, MAX_NAMED).map((partition) => nameOf(draft, partition));
+  const names = partitions.slice(0, MAX_NAMED).map((partition) => partitionName(draft, partition));
   const more = partitions.length > MAX_NAMED ? ", …" : "";
   return `${partitions.length} ${partitions.length === 1 ? "partition" : "partitions"} (${names.join(", ")}${more})`;
 }
 
-export function nameOf(draft: Draft, partition: pb.PartitionRecord): string {
+export function partitionName(draft: Draft, partition: pb.PartitionRecord): string {
   return `${draft.state.topics.of(partition).name}-${partition.partition}`;
 }
 

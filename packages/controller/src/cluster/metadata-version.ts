@@ -13,7 +13,7 @@ export function metadataVersionOf({ features }: State): number {
 /** Refuses a request whose records some nodes of the cluster may not know yet.
  * @param what the start of the error message, such as "Group membership is supported"
  * @throws ProtocolError UNSUPPORTED_VERSION, or `error`, while the cluster runs a lower level */
-export function requireLevel(state: State, level: number, what: string, error: ErrorName = "UNSUPPORTED_VERSION"): void {
+export function requireMetadataVersion(state: State, level: number, what: string, error: ErrorName = "UNSUPPORTED_VERSION"): void {
   const currentLevel = metadataVersionOf(state);
   if (currentLevel >= level) return;
   throw new ProtocolError(
@@ -24,13 +24,13 @@ export function requireLevel(state: State, level: number, what: string, error: E
 
 /** Checks a record before it is replayed.
  * @throws Error when it raises metadata.version to a level that this node does not support and could misread */
-export function checkFeature({ record }: pb.MetadataRecord, supported: MetadataVersions): void {
+export function checkMetadataVersionOfRecord({ record }: pb.MetadataRecord, supported: MetadataVersions): void {
   if (record.case === "feature" && record.value.name === METADATA_VERSION) checkLevel(record.value.level, supported);
 }
 
 /** Checks a restored state.
  * @throws Error when its metadata.version is a level that this node does not support */
-export function checkState({ features }: State, supported: MetadataVersions): void {
+export function checkMetadataVersionOfState({ features }: State, supported: MetadataVersions): void {
   const level = features.get(METADATA_VERSION);
   if (level !== undefined) checkLevel(level, supported);
 }

@@ -40,7 +40,7 @@ export class VoterReplacement {
     const { proposer, quorum, state } = this.#replica;
     if (!proposer.leading || this.#confirming) return;
     // One removal or one addition: `record` is the voters after it, and `text` describes it for the log.
-    const nextStep = quorum.replacement(state.votersRecord);
+    const nextStep = quorum.nextVoterReplacement(state.votersRecord);
     if (nextStep === null) return;
     const leaving = state.voters.find(({ nodeId }) => !nextStep.record.voters.some((voter) => voter.nodeId === nodeId));
     // A voter can be added at once. Before one is removed, the leader must know that the remaining voters have a live majority.
@@ -58,7 +58,7 @@ export class VoterReplacement {
     if (!proposer.leading || this.#closed) return;
     // `decide` queues the function, which then writes its records to `draft`, the log entry being built. The voters may have changed by then.
     proposer.decide((draft) => {
-      const nextStep = quorum.replacement(draft.state.votersRecord);
+      const nextStep = quorum.nextVoterReplacement(draft.state.votersRecord);
       if (nextStep === null) return;
       this.#logger.warn({ voters: nextStep.record.voters.map(({ nodeId }) => nodeId) }, nextStep.text);
       writeVoters(draft, quorum, nextStep.record, nextStep.text);

@@ -19,12 +19,12 @@ export class Answers {
   #reads: Reads[] = [];
 
   /** Holds the answer to a command that writes, until the entry at `index` is committed. Calls come in order of index. */
-  write(index: number, deliver: () => void): void {
+  holdWrite(index: number, deliver: () => void): void {
     this.#writes.push({ index, deliver });
   }
 
   /** Holds the answers to commands that only read, until the entry at `index` is committed and the caller has set `confirmed` in the returned object. */
-  read(index: number, deliver: readonly (() => void)[]): Reads {
+  holdReads(index: number, deliver: readonly (() => void)[]): Reads {
     const reads: Reads = { index, deliver, confirmed: false };
     this.#reads.push(reads);
     return reads;

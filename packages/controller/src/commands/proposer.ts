@@ -140,7 +140,7 @@ export class Proposer {
     const reads: (() => void)[] = [];
     while (this.#queue.length > 0 && !this.#isBlocked() && this.#leadership) this.#decideEntry(reads);
     if (reads.length > 0 && leadership) {
-      const waiting = this.#answers.read(this.#lastIndex, reads);
+      const waiting = this.#answers.holdReads(this.#lastIndex, reads);
       this.#confirmations.confirm(leadership.signal, () => {
         waiting.confirmed = true;
         this.#answers.deliver(this.#committedIndex);
@@ -178,7 +178,7 @@ export class Proposer {
       // The reads may have seen records that are undone now, so they are decided again.
       return this.#queue.putBack(readers.map(({ task }) => task));
     }
-    for (const { deliver } of writers) this.#answers.write(draft.index, deliver);
+    for (const { deliver } of writers) this.#answers.holdWrite(draft.index, deliver);
     for (const { deliver } of readers) reads.push(deliver);
   }
 

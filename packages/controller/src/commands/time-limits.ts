@@ -65,7 +65,7 @@ export class TimeLimits {
   }
 
   /** The time until the earliest limit may expire. */
-  get untilFirstEndMs(): number {
+  get untilNextExpiryMs(): number {
     return Math.max(0, this.#nextExpiryMs - this.#nowMs());
   }
 

@@ -29,13 +29,13 @@ class WaitingCommand {
       waiting: true,
       reply: { case: undefined },
     });
-    if (this.#ready) this.session.ready(this.#sequence);
+    if (this.#ready) this.session.requestResend(this.#sequence);
   }
 
   /** Tells the broker to resend the command, though never before the answer `waiting` has been sent. */
   markReady(): void {
     this.#ready = true;
-    if (this.#answered) this.session.ready(this.#sequence);
+    if (this.#answered) this.session.requestResend(this.#sequence);
   }
 }
 

@@ -110,7 +110,7 @@ export class GroupWatch implements MemberWatch {
     this.#nextTimeout?.cancel();
     this.#timeLimits.tick();
     // Rounded up, because a timer with a fraction of a millisecond fires too early.
-    const delayMs = Math.ceil(this.#timeLimits.untilFirstEndMs);
+    const delayMs = Math.ceil(this.#timeLimits.untilNextExpiryMs);
     this.#nextTimeout = delayMs > 0 && delayMs < TICK_MS ? this.#clock.after(delayMs, () => this.#enforceTimeouts()) : null;
   }
 

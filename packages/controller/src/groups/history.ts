@@ -1,6 +1,6 @@
 import { LEVEL_OF_CONSUMER_GROUPS } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
-import { metadataVersionOf, requireLevel } from "../cluster/metadata-version.ts";
+import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { unknownGroup } from "./delete-groups.ts";
@@ -83,7 +83,7 @@ export function inSeconds(ms: number): string {
 /** Returns the events in a group's history.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION */
 export function groupHistory({ draft: { state } }: Context, { group: id }: pb.GroupHistoryCall): pb.GroupHistoryAnswer {
-  requireLevel(state, LEVEL_OF_CONSUMER_GROUPS, "Group history is supported");
+  requireMetadataVersion(state, LEVEL_OF_CONSUMER_GROUPS, "Group history is supported");
   const group = state.groups.get(id);
   if (!group && !state.offsets.ofGroup(id)) throw unknownGroup(id);
   return { events: [...(group?.history.after(0) ?? [])] };

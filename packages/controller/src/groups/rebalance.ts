@@ -35,7 +35,12 @@ export function completeJoin(draft: Draft, group: Group): void {
   const [first] = joined;
   if (first === undefined) return becomeEmptyOrWait(draft, group);
   const leader = joined.find(({ memberId }) => memberId === group.record.leader) ?? first;
-  updateGroup(draft, group, { phase: COMPLETING, generation, protocol: chosenProtocol([...group.members.values()]), leader: leader.memberId });
+  updateGroup(draft, group, {
+    phase: COMPLETING,
+    generation,
+    protocol: chosenProtocol([...group.members.values()]),
+    leader: leader.memberId,
+  });
 }
 
 /** Starts a rebalance after a member was removed, so that the others take over its partitions. */

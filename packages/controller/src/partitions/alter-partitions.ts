@@ -3,7 +3,14 @@ import { ProtocolError, type pb } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
 import type { Context } from "../commands/context.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
-import { describePartitions, formatNodeIds, nameOf, writeEvent, writePartitionEvents, type PartitionEvent } from "../cluster/events.ts";
+import {
+  describePartitions,
+  formatNodeIds,
+  partitionName,
+  writeEvent,
+  writePartitionEvents,
+  type PartitionEvent,
+} from "../cluster/events.ts";
 import { failure, success } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { changePartition, type PartitionChange } from "./partition-change.ts";
@@ -27,7 +34,7 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
         events.push({
           nodeId: change.after.leader,
           partition: change.after,
-          text: () => eventText(nameOf(draft, before), change, request.reason),
+          text: () => eventText(partitionName(draft, before), change, request.reason),
         });
       }
       return { topicId, partition, ...success, partitionEpoch: (change?.after ?? before).partitionEpoch };
@@ -63,7 +70,7 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
  * @returns the new in-sync replicas */
 function checkedIsr({ draft, nodeId }: Context, before: pb.PartitionRecord, request: pb.AlterPartition): number[] {
   const { state } = draft;
-  const name = nameOf(draft, before);
+  const name = partitionName(draft, before);
   const brokerEpoch = state.brokers.get(nodeId)?.brokerEpoch;
   // `leaderBrokerEpoch` is the leader's broker epoch at its election: a broker that has restarted since then no longer leads.
   if (before.leader !== nodeId || before.leaderBrokerEpoch !== brokerEpoch)

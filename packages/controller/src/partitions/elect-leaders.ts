@@ -1,7 +1,7 @@
 import { errors, ProtocolError, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
-import { nameOf } from "../cluster/events.ts";
+import { partitionName } from "../cluster/events.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { changePartition, hasLeader, type PartitionChange } from "./partition-change.ts";
@@ -49,7 +49,7 @@ function limitOutcomes(outcomes: readonly pb.PartitionOutcome[]): pb.PartitionOu
 function electPreferred(context: Context, before: pb.PartitionRecord): PartitionChange {
   const { draft } = context;
   const [preferred = -1] = before.replicas;
-  const name = nameOf(draft, before);
+  const name = partitionName(draft, before);
   if (before.leader === preferred) throw new ProtocolError("ELECTION_NOT_NEEDED", `Broker ${preferred} leads ${name} already`);
   if (!before.isr.includes(preferred))
     throw new ProtocolError(
@@ -70,7 +70,7 @@ function electPreferred(context: Context, before: pb.PartitionRecord): Partition
 
 function electAny(context: Context, before: pb.PartitionRecord): void {
   const { draft } = context;
-  const name = nameOf(draft, before);
+  const name = partitionName(draft, before);
   if (hasLeader(draft.state, before))
     throw new ProtocolError("ELECTION_NOT_NEEDED", `${name} is led by broker ${before.leader}, so no unclean election is needed`);
   if (!electUnclean(draft, context, before, "an operator asked for an unclean election"))

@@ -1,5 +1,5 @@
 import type { pb } from "@ottla/protocol";
-import { describePartitions, formatNodeIds, nameOf, writeEvent, writePartitionEvents } from "../cluster/events.ts";
+import { describePartitions, formatNodeIds, partitionName, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import type { Draft } from "../state/draft.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
@@ -14,7 +14,7 @@ export function writeLeaderEvents(draft: Draft, changes: readonly PartitionChang
     nodeId: after.leader,
     partition: after,
     text: () =>
-      `Broker ${after.leader} leads ${nameOf(draft, after)}${formerLeaderText(before, after)} in leader epoch ${after.leaderEpoch}: ${why}`,
+      `Broker ${after.leader} leads ${partitionName(draft, after)}${formerLeaderText(before, after)} in leader epoch ${after.leaderEpoch}: ${why}`,
   }));
   // Writes one event for each partition. If there are too many, the callback writes a summary instead.
   writePartitionEvents(draft, "elected", events, () => {
@@ -23,7 +23,7 @@ export function writeLeaderEvents(draft: Draft, changes: readonly PartitionChang
   });
   const leaderlessEvents = leaderless.map(({ after }) => ({
     partition: after,
-    text: () => `${nameOf(draft, after)} has no leader until one of brokers ${formatNodeIds(after.lastEligible)} is back: ${why}`,
+    text: () => `${partitionName(draft, after)} has no leader until one of brokers ${formatNodeIds(after.lastEligible)} is back: ${why}`,
   }));
   writePartitionEvents(draft, "elected", leaderlessEvents, () => {
     const partitionList = describePartitions(

@@ -102,7 +102,9 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
   const reports = wanted.byLeader || wanted.forced !== undefined ? [] : [...(wanted.reports ?? []), ...before.reports];
   // For each replica that is neither in sync nor eligible, only its newest report is kept.
   const isInSyncOrEligible = (nodeId: number): boolean => next.isr.includes(nodeId) || next.elr.includes(nodeId);
-  next.reports = next.replicas.flatMap((nodeId) => (isInSyncOrEligible(nodeId) ? [] : (reports.find((report) => report.nodeId === nodeId) ?? [])));
+  next.reports = next.replicas.flatMap((nodeId) =>
+    isInSyncOrEligible(nodeId) ? [] : (reports.find((report) => report.nodeId === nodeId) ?? []),
+  );
   return next;
 }
 

@@ -1,7 +1,7 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 import type { Environment, Context } from "../commands/context.ts";
-import { describePartitions, formatNodeIds, nameOf, writeEvent, writePartitionEvents } from "../cluster/events.ts";
+import { describePartitions, formatNodeIds, partitionName, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
@@ -73,8 +73,8 @@ export function writeMoveEvents(draft: Draft, changes: readonly PartitionChange[
     const inProgress = adding.length > 0 || removing.length > 0;
     const text = (): string =>
       inProgress
-        ? `${nameOf(draft, after)} moves to brokers ${formatNodeIds(targetReplicas(after))}, adding ${formatNodeIds(adding)}, then removing ${formatNodeIds(removing)}: ${why}`
-        : `${nameOf(draft, after)} now has replicas on brokers ${formatNodeIds(replicas)}: ${why}`;
+        ? `${partitionName(draft, after)} moves to brokers ${formatNodeIds(targetReplicas(after))}, adding ${formatNodeIds(adding)}, then removing ${formatNodeIds(removing)}: ${why}`
+        : `${partitionName(draft, after)} now has replicas on brokers ${formatNodeIds(replicas)}: ${why}`;
     return { partition: after, text };
   });
   // If there are too many partitions for one event each, the callback writes a summary instead.
@@ -90,7 +90,7 @@ export function writeMoveEvents(draft: Draft, changes: readonly PartitionChange[
 
 function checkedCancel(context: Context, before: pb.PartitionRecord, replicas: readonly number[]): PartitionChange | null {
   const { draft } = context;
-  const name = nameOf(draft, before);
+  const name = partitionName(draft, before);
   if (replicas.length > 0)
     throw new ProtocolError(
       "INVALID_REQUEST",
@@ -106,9 +106,12 @@ function checkedCancel(context: Context, before: pb.PartitionRecord, replicas: r
 
 function checkedTarget({ draft }: Context, before: pb.PartitionRecord, target: readonly number[]): readonly number[] {
   const { state } = draft;
-  checkReplicaCount(state, `move ${nameOf(draft, before)}`, target);
+  checkReplicaCount(state, `move ${partitionName(draft, before)}`, target);
   const refuse = (why: string): never => {
-    throw new ProtocolError("INVALID_REPLICA_ASSIGNMENT", `Cannot move ${nameOf(draft, before)} to ${formatNodeIds(target)}: ${why}`);
+    throw new ProtocolError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `Cannot move ${partitionName(draft, before)} to ${formatNodeIds(target)}: ${why}`,
+    );
   };
   if (target.length === 0) refuse("it needs at least one replica");
   const duplicate = target.find((nodeId, at) => target.indexOf(nodeId) !== at);
@@ -132,12 +135,12 @@ function checkRemoved(draft: Draft, environment: Environment, before: pb.Partiti
   if (removedEligible.length > 0)
     throw new ProtocolError(
       "NOT_ENOUGH_REPLICAS",
-      `Cannot remove replicas ${formatNodeIds(removedEligible)} from ${nameOf(draft, before)}: too few replicas are in sync, and acknowledged records may exist nowhere else; start ${formatNodeIds(removedEligible)} again and wait until more are in sync`,
+      `Cannot remove replicas ${formatNodeIds(removedEligible)} from ${partitionName(draft, before)}: too few replicas are in sync, and acknowledged records may exist nowhere else; start ${formatNodeIds(removedEligible)} again and wait until more are in sync`,
     );
   const remainingIsr = isr.filter((nodeId) => replicas.includes(nodeId));
   if (remainingIsr.length === isr.length) return;
   const min = minInSyncOf(draft.state, environment, before);
-  const name = nameOf(draft, before);
+  const name = partitionName(draft, before);
   if (remainingIsr.length < min || remainingIsr.length === 0)
     throw new ProtocolError(
       "NOT_ENOUGH_REPLICAS",
@@ -150,7 +153,7 @@ export function reassignmentObstacle(draft: Draft, partition: pb.PartitionRecord
   if (hasLeader(draft.state, partition)) return null;
   return new ProtocolError(
     "LEADER_NOT_AVAILABLE",
-    `${nameOf(draft, partition)} has no leader to copy from: it waits for one of brokers ${formatNodeIds(partition.lastEligible)}`,
+    `${partitionName(draft, partition)} has no leader to copy from: it waits for one of brokers ${formatNodeIds(partition.lastEligible)}`,
   );
 }
 

@@ -1,6 +1,6 @@
 import { uuidFromBytes, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
-import { describePartitions, nameOf, writeEvent, writePartitionEvents, type PartitionEvent } from "../cluster/events.ts";
+import { describePartitions, partitionName, writeEvent, writePartitionEvents, type PartitionEvent } from "../cluster/events.ts";
 
 /** Writes a cluster event for each log that a follower truncated because it diverged from the leader's.
  * `draft` is the entry of the metadata log that the controller is building, and `nodeId` is the follower's broker. */
@@ -9,7 +9,7 @@ export function reportTruncations({ draft, nodeId }: Context, command: pb.Report
     const partitionRecord = draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
     if (!partitionRecord) return [];
     const text = (): string =>
-      `Broker ${nodeId} cut its log of ${nameOf(draft, partitionRecord)} from offset ${fromEnd} to ${toEnd}, where it differed from its leader's in epoch ${leaderEpoch}`;
+      `Broker ${nodeId} cut its log of ${partitionName(draft, partitionRecord)} from offset ${fromEnd} to ${toEnd}, where it differed from its leader's in epoch ${leaderEpoch}`;
     return [{ nodeId, partition: partitionRecord, text }];
   });
   // If there are too many events, the callback writes one summary instead.

@@ -2,7 +2,7 @@ import { mergeTopicSettings, topicSettings, type pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";
-import { nameOf, writeEvent } from "../cluster/events.ts";
+import { partitionName, writeEvent } from "../cluster/events.ts";
 import { changePartition, minInSyncOf, type PartitionChange } from "./partition-change.ts";
 
 /** A leaderless partition waits for its candidates (`lastEligible`): the replicas that were last known to have all committed records. A candidate that
@@ -96,6 +96,6 @@ function writeLossEvent(draft: Draft, { before, after }: PartitionChange, why: s
     draft,
     "unclean",
     { nodeId: after.leader, partition: after },
-    `Broker ${after.leader} leads ${nameOf(draft, after)} in leader epoch ${after.leaderEpoch}: ${why}${logEndText}. Acknowledged records that it lacks may be lost; candidates were [${candidates.join(", ")}]`,
+    `Broker ${after.leader} leads ${partitionName(draft, after)} in leader epoch ${after.leaderEpoch}: ${why}${logEndText}. Acknowledged records that it lacks may be lost; candidates were [${candidates.join(", ")}]`,
   );
 }

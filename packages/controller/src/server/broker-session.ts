@@ -76,7 +76,7 @@ export class BrokerSession {
   }
 
   /** Tells the broker to resend a command that was answered with `waiting`, because the controller may now be able to decide it. */
-  ready(sequence: number): void {
+  requestResend(sequence: number): void {
     if (!this.#open) return;
     this.#toResend.push(sequence);
     this.#sendSoon();

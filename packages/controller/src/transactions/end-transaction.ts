@@ -1,7 +1,7 @@
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
-import { awaitEnd, checkTransactionalId, isEnding, transactionOf } from "./find.ts";
+import { throwStillEnding, checkTransactionalId, isEnding, transactionOf } from "./find.ts";
 import { identityOf, isFormerIdentity, nextIdentity } from "./identity.ts";
 import { completePendingOffsets } from "./pending-offsets.ts";
 
@@ -29,7 +29,7 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
   if (raiseEpoch && !isRepeated && !commit) return abortEmptyTransaction(context, record);
   if (record.state === (commit ? COMMITTING : ABORTING)) {
     // `mayWait` is false once the command has waited long enough; the reply then says `ending`.
-    if (context.mayWait) awaitEnd(context, record);
+    if (context.mayWait) throwStillEnding(context, record);
     return { ending: true, ...identityOf(record) };
   }
   if (record.state === (commit ? COMMITTED : ABORTED)) return { ending: false, ...identityOf(record) };
@@ -43,7 +43,7 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
  * @throws RetryLaterError */
 function abortEmptyTransaction(context: Context, record: pb.TransactionRecord): pb.EndTransactionReply {
   const { draft } = context;
-  if (isEnding(record)) awaitEnd(context, record);
+  if (isEnding(record)) throwStillEnding(context, record);
   const { producerId: formerProducerId, producerEpoch: formerProducerEpoch } = record;
   // `number` counts the transactions within one producer epoch.
   const next = { ...nextIdentity(draft, record), number: 0, formerProducerId, formerProducerEpoch };

@@ -1,6 +1,6 @@
 import { LEVEL_OF_TRANSACTIONS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
-import { requireLevel } from "../cluster/metadata-version.ts";
+import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../commands/context.ts";
 import type { State } from "../state/state.ts";
 
@@ -9,7 +9,7 @@ const MAX_ID_LENGTH = 1000;
 
 /** @throws ProtocolError INVALID_REQUEST, UNSUPPORTED_VERSION */
 export function checkTransactionalId(state: State, id: string): void {
-  requireLevel(state, LEVEL_OF_TRANSACTIONS, "Transactions are supported");
+  requireMetadataVersion(state, LEVEL_OF_TRANSACTIONS, "Transactions are supported");
   if (id === "") throw new ProtocolError("INVALID_REQUEST", "A transactional id must not be empty");
   if (id.length > MAX_ID_LENGTH)
     throw new ProtocolError(
@@ -45,7 +45,7 @@ export function isEnding({ state }: pb.TransactionRecord): boolean {
 
 /** Makes the command wait until all partitions have confirmed the marker of the producer's last transaction.
  * @throws RetryLaterError to have the command retried later; ProtocolError CONCURRENT_TRANSACTIONS once the command has waited long enough */
-export function awaitEnd({ mayWait }: Pick<Context, "mayWait">, { transactionalId }: pb.TransactionRecord): never {
+export function throwStillEnding({ mayWait }: Pick<Context, "mayWait">, { transactionalId }: pb.TransactionRecord): never {
   if (mayWait) throw new RetryLaterError(transactionEndKey(transactionalId));
   throw new ProtocolError(
     "CONCURRENT_TRANSACTIONS",

@@ -2,7 +2,7 @@ import { pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { endTransactionOf } from "./end-transaction.ts";
-import { awaitEnd, checkTransactionalId, isEnding } from "./find.ts";
+import { throwStillEnding, checkTransactionalId, isEnding } from "./find.ts";
 import { identityOf, isFormerIdentity, newProducerId, nextIdentity } from "./identity.ts";
 
 /** Handles InitProducerId: gives the producer the next epoch of its transactional id, which fences all earlier producers. A transaction that they left open
@@ -35,7 +35,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
   if (existing?.state === pb.TransactionState.ONGOING)
     return { ending: true, ...identityOf(endTransactionOf(draft, existing, { commit: false, raiseEpoch: true })) };
   // A transaction is ending while it is decided, but not all partitions have confirmed its marker.
-  if (existing && isEnding(existing)) awaitEnd(context, existing);
+  if (existing && isEnding(existing)) throwStillEnding(context, existing);
   const next = existing ? nextIdentity(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
   const record: pb.TransactionRecord = {
     transactionalId,

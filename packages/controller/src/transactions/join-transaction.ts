@@ -4,7 +4,7 @@ import type { Context } from "../commands/context.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import { findPartition } from "../topics/find.ts";
-import { awaitEnd, isEnding, transactionOf } from "./find.ts";
+import { throwStillEnding, isEnding, transactionOf } from "./find.ts";
 
 /** Adds partitions and a group to a producer's transaction (Kafka's AddPartitionsToTxn and AddOffsetsToTxn). The first addition begins the transaction.
  * @throws RetryLaterError while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and the errors of
@@ -16,7 +16,7 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot add to a transaction: the request names no producer");
   // The stored state of the transactional id, with its current or last transaction.
   const record = transactionOf(context, producer);
-  if (isEnding(record)) awaitEnd(context, record);
+  if (isEnding(record)) throwStillEnding(context, record);
   const isOpen = record.state === pb.TransactionState.ONGOING;
   const joined = PartitionSet.of(isOpen ? record.partitions : []);
   const { size: sizeBefore } = joined;

@@ -11,7 +11,7 @@ export interface BatchRecords {
 /** Decompresses the records of a batch. Returns null if they are corrupt: brokers accept batches without decompressing them, so a faulty producer can cause
  * that.
  * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the package of the codec is not installed */
-export function recordsOf({ header, bytes }: SourceBatch, codecs: Codecs): BatchRecords | Promise<BatchRecords | null> {
+export function decompressRecords({ header, bytes }: SourceBatch, codecs: Codecs): BatchRecords | Promise<BatchRecords | null> {
   if (header.codec === "none") return { bytes, start: BATCH_HEADER_BYTES };
   return decompress(header.codec, bytes.subarray(BATCH_HEADER_BYTES), codecs, MAX_DECOMPRESSED_BYTES).then(
     (records) => ({ bytes: records, start: 0 }),

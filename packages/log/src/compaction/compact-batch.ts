@@ -1,6 +1,6 @@
 import type { Codecs } from "@ottla/host";
 import { BATCH_HEADER_BYTES, type BatchHeader, compactedBatch, compress, RecordScanner } from "@ottla/protocol";
-import { type BatchRecords, recordsOf, nullIfCorrupt } from "./batch-records.ts";
+import { type BatchRecords, decompressRecords, nullIfCorrupt } from "./batch-records.ts";
 import type { LatestOffsets } from "./latest-offsets.ts";
 import type { Pace } from "./pace.ts";
 import type { SourceBatch } from "./segment-source.ts";
@@ -46,7 +46,7 @@ export async function compactBatch(batch: SourceBatch, rules: CompactionRules): 
   const isSuperseded = rules.latest.superseded.hasAll(baseOffset, lastOffset, recordCount);
   if (recordCount === 0 || isSuperseded || (header.isTransactional && producers.isAborted(header))) return emptied();
   // The result is null if the records are corrupt. The records of an uncompressed batch come without a promise.
-  const read = recordsOf(batch, codecs);
+  const read = decompressRecords(batch, codecs);
   const records = read instanceof Promise ? await read : read;
   const kept = records === null ? null : await findKept(header, records, rules);
   // Nothing is removed, or the records are corrupt. A committed batch is still rewritten without its transactional flag, so that its transaction

@@ -1,6 +1,6 @@
 import type { Codecs } from "@ottla/host";
 import { type BatchHeader, RecordScanner } from "@ottla/protocol";
-import { type BatchRecords, recordsOf, nullIfCorrupt } from "./batch-records.ts";
+import { type BatchRecords, decompressRecords, nullIfCorrupt } from "./batch-records.ts";
 import type { Producers } from "./compact-batch.ts";
 import { KEYS_AT_ONCE, type OffsetMap } from "./offset-map.ts";
 import type { Pace } from "./pace.ts";
@@ -35,7 +35,7 @@ export async function collectLatestOffsets(
     }
     const { header } = batch;
     if (header.isControl || header.recordCount === 0 || (header.isTransactional && producers.isAborted(header))) continue;
-    const read = recordsOf(batch, codecs);
+    const read = decompressRecords(batch, codecs);
     const records = read instanceof Promise ? await read : read;
     if (records !== null && !(await addBatchKeys(header, records, latest, pace))) return header.baseOffset;
   }

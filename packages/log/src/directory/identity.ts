@@ -17,7 +17,7 @@ export function hasIdentity(disk: Disk, directory: string): Promise<boolean> {
 
 /** Reads the id of the directory, or creates one. A damaged id is replaced by a new one, so that other nodes do not assume that the logs are intact.
  * @throws NewerFormatError */
-export async function readIdentity(disk: Disk, directory: string, random: Random, logger: Logger): Promise<Uuid> {
+export async function readOrCreateDirectoryId(disk: Disk, directory: string, random: Random, logger: Logger): Promise<Uuid> {
   const path = `${directory}/${IDENTITY_FILE}`;
   const bytes = await readWhole(disk, path);
   const payload = bytes === null ? null : decodeFile(bytes, identityFormat, path);

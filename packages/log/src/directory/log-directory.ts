@@ -5,7 +5,7 @@ import { Log } from "../log/log.ts";
 import { openContent } from "../log/open-content.ts";
 import type { LogSettings } from "../settings.ts";
 import type { Space } from "./free-space.ts";
-import { hasIdentity, writeCleanMarker, readIdentity, consumeCleanMarker } from "./identity.ts";
+import { hasIdentity, writeCleanMarker, readOrCreateDirectoryId, consumeCleanMarker } from "./identity.ts";
 import { Incarnations } from "./incarnations.ts";
 import { makeDurableDirectory } from "./make-durable.ts";
 import { MAX_NAME_BYTES } from "./mark.ts";
@@ -57,7 +57,7 @@ export class LogDirectory implements AsyncDisposable {
   static async open(options: LogDirectoryOptions): Promise<LogDirectory> {
     const { disk, directory, logger } = options;
     if (!(await hasIdentity(disk, directory))) await makeDurableDirectory(disk, directory);
-    const id = await readIdentity(disk, directory, options.random, logger);
+    const id = await readOrCreateDirectoryId(disk, directory, options.random, logger);
     const { shared, found, removed, hasFailed } = await openShared(options);
     const opened = new LogDirectory(shared, id, await consumeCleanMarker(disk, directory), found, hasFailed);
     for (const entry of removed) opened.#removeSoon(`${directory}/${entry}`);

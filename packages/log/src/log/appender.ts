@@ -1,7 +1,7 @@
 import { assert, batchCrcMatches, type BatchHeader, ProtocolError, readBatchHeader, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
 import { MAX_OFFSETS_OF_SEGMENT, type Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
-import { sealIndex } from "./indexing.ts";
+import { storeIndexInBackground } from "./indexing.ts";
 import { Writer } from "./writer.ts";
 
 /** Adds batches at the end of the log and starts new segments. */
@@ -99,7 +99,7 @@ export class Appender {
 
   /** Called when a full segment is completely written. It is synced under every flush policy, so that recovery need not scan it. */
   #onSegmentFinished(segment: Segment): void {
-    sealIndex(this.#core, segment);
+    storeIndexInBackground(this.#core, segment);
     this.writer.syncer.requestSync(segment.endOffset);
   }
 }

@@ -26,7 +26,7 @@ export async function indexOf(core: LogCore, segment: Segment): Promise<SegmentI
 }
 
 /** Writes the index of a full segment in the background, so that its memory can be freed. */
-export function sealIndex(core: LogCore, segment: Segment): void {
+export function storeIndexInBackground(core: LogCore, segment: Segment): void {
   core.inBackground("write the index of a segment", storeIndex(core, segment));
 }
 

@@ -1,5 +1,5 @@
 import { withPemLines } from "@ottla/host";
-import { conversions } from "@ottla/protocol";
+import { keyConversionCommands } from "@ottla/protocol";
 
 /** Decodes a PEM file, whichever tool wrote it: editors on Windows add a byte-order mark, and PowerShell joins files as UTF-16. */
 export function pemOf(bytes: Uint8Array): string {
@@ -21,7 +21,7 @@ export function whyNoCertificate(store: "keystore" | "truststore", bytes: Uint8A
   // Whether the file begins with these bytes; null matches any byte.
   const begins = (...wanted: readonly (number | null)[]): boolean => wanted.every((byte, at) => byte === null || bytes[at] === byte);
   // The shell commands that convert each format.
-  const { jksToPkcs12, pkcs12ToPem, derToPem } = conversions;
+  const { jksToPkcs12, pkcs12ToPem, derToPem } = keyConversionCommands;
   // The magic number of a Java keystore.
   if (begins(0xfe, 0xed, 0xfe, 0xed))
     return `it is a JKS file; convert it with ${jksToPkcs12}${store === "keystore" ? ", and set ssl.keystore.type=PKCS12" : `, then convert the result with ${pkcs12ToPem}`}`;

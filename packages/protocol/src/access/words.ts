@@ -43,21 +43,21 @@ export function principalWord(principal: string): string {
 }
 
 /** An ACL as arguments of `ottla acl`, ready to be copied into a shell: deny alice write topic:orders --from 10.0.0.0/8. */
-export function aclWords(acl: Acl): string {
+export function aclAsCommandArguments(acl: Acl): string {
   const words = [acl.deny ? "deny" : "allow", principalWord(acl.principal), operationWord(acl.operation), resourceWord(acl)];
   if (acl.host !== WILDCARD) words.push("--from", acl.host);
   return words.map(shellWord).join(" ");
 }
 
 /** Escapes control characters: clients may send them as part of a name, and a terminal would interpret them. */
-export function visible(text: string): string {
+export function escapeControlCharacters(text: string): string {
   return text.replace(/\p{C}/gu, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);
 }
 
 /** Quotes a word for a shell, if it needs that. */
 export function shellWord(word: string): string {
   if (/^[\w.@%+:=/-]+$/.test(word)) return word;
-  return `'${visible(word).replaceAll("'", `'\\''`)}'`;
+  return `'${escapeControlCharacters(word).replaceAll("'", `'\\''`)}'`;
 }
 
 function hyphenated(name: string): string {

@@ -1,6 +1,6 @@
 import { majority, votersOf, type Core } from "./core.ts";
 import type { Progress } from "./progress.ts";
-import { isSame } from "./voter-sets.ts";
+import { isSameVoter } from "./voter-sets.ts";
 
 /** Advances the leader's commit index to the last entry that a majority has on disk, but only to an entry of the leader's own term: an older one can
  * still be overwritten (Raft §5.4.2, figure 8). The leader's own disk counts like any other and need not be part of the majority.
@@ -22,8 +22,8 @@ export function reachedByMajority(core: Core, own: number, valueOf: (progress: P
   const values: number[] = [];
   for (const voter of votersOf(core)) {
     const progress = core.leadership?.followers.get(voter.nodeId);
-    if (isSame(core.self, voter)) values.push(own);
-    else if (progress !== undefined && isSame(progress.peer, voter)) values.push(valueOf(progress));
+    if (isSameVoter(core.self, voter)) values.push(own);
+    else if (progress !== undefined && isSameVoter(progress.peer, voter)) values.push(valueOf(progress));
   }
   values.sort((a, b) => b - a);
   return values[majority(core) - 1] ?? Number.NEGATIVE_INFINITY;

@@ -2,7 +2,7 @@ import { assert } from "./assert.ts";
 import { isVoter, majority, mayCampaign, sendWithTerm, votersOf, type Core } from "./core.ts";
 import { becomeLeader, stepDown } from "./leadership.ts";
 import type { LogPosition, NodeId, VoteReply, VoteRequest, Voter } from "./types.ts";
-import { isSame } from "./voter-sets.ts";
+import { isSameVoter } from "./voter-sets.ts";
 
 // `Core` is the Raft state of this node. Its `outbox` collects what the caller has to do: `outbox.vote` asks it to persist the term and the vote.
 // `sendWithTerm` holds a message back until the current term and vote are on disk.
@@ -85,7 +85,7 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
   }
   // A node that knows the leader of this term gives no new vote in it, even if it has not voted.
   const free = core.votedFor === null && core.leader === null;
-  const granted = request.term === core.term && upToDate && (free || isSame(core.votedFor, from));
+  const granted = request.term === core.term && upToDate && (free || isSameVoter(core.votedFor, from));
   if (granted && core.votedFor === null) {
     becomeFollower(core, core.term, null);
     core.votedFor = from;

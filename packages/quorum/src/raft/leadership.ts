@@ -5,7 +5,7 @@ import { newProgress } from "./progress.ts";
 import { answerConfirmedReads } from "./read-index.ts";
 import { replicate } from "./sending.ts";
 import type { NodeId, Proposal, Voter } from "./types.ts";
-import { isSame } from "./voter-sets.ts";
+import { isSameVoter } from "./voter-sets.ts";
 import { voterChangeProblem } from "./voter-change.ts";
 
 const NO_DATA = new Uint8Array(0);
@@ -15,7 +15,7 @@ const NO_DATA = new Uint8Array(0);
 export function becomeLeader(core: Core): void {
   const { entries } = core;
   assert(
-    isSame(core.votedFor, core.self),
+    isSameVoter(core.votedFor, core.self),
     () => `node ${core.self.nodeId} leads term ${core.term}, but voted for ${core.votedFor?.nodeId}`,
   );
   core.role = "leader";
@@ -75,7 +75,7 @@ export function updateFollowers(core: Core, silentTicks: number): void {
   const wanted = new Map<NodeId, Voter>();
   for (const peer of [...votersOf(core), ...core.learners])
     if (peer.nodeId !== core.self.nodeId && !suspended.has(peer.directoryId)) wanted.set(peer.nodeId, peer);
-  for (const [nodeId, { peer }] of followers) if (!isSame(wanted.get(nodeId) ?? null, peer)) followers.delete(nodeId);
+  for (const [nodeId, { peer }] of followers) if (!isSameVoter(wanted.get(nodeId) ?? null, peer)) followers.delete(nodeId);
   for (const [nodeId, peer] of wanted)
     if (!followers.has(nodeId)) followers.set(nodeId, newProgress(peer, leadershipOf(core).firstIndex, silentTicks));
 }

@@ -16,7 +16,7 @@ export class Outbox {
   #loads: Load[] = [];
   #snapshots: Voter[] = [];
   #reads: ReadAnswer[] = [];
-  #transferUndone = false;
+  #transferFailed = false;
   #suspended: Suspension | null = null;
   #lost: number | null = null;
 
@@ -61,8 +61,8 @@ export class Outbox {
   }
 
   /** Reports that a leadership transfer has failed, so that this node accepts proposals again. */
-  transferUndone(): void {
-    this.#transferUndone = true;
+  transferFailed(): void {
+    this.#transferFailed = true;
   }
 
   /** Reports a voter that no longer counts, because it lacks entries that it had acknowledged. */
@@ -114,7 +114,7 @@ export class Outbox {
       committed,
       leading,
       reads: this.#reads,
-      transferUndone: this.#transferUndone,
+      transferFailed: this.#transferFailed,
       suspended: this.#suspended,
     };
     if (effects.persist !== null) {
@@ -129,7 +129,7 @@ export class Outbox {
     this.#loads = [];
     this.#snapshots = [];
     this.#reads = [];
-    this.#transferUndone = false;
+    this.#transferFailed = false;
     this.#suspended = null;
     this.#lost = null;
     return effects;

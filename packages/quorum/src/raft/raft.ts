@@ -6,7 +6,7 @@ import { startFounding } from "./founding.ts";
 import { proposeEntries, hasQuorum, isRemoved, updateFollowers } from "./leadership.ts";
 import { onRead, answerConfirmedReads } from "./read-index.ts";
 import { receive } from "./receive.ts";
-import { brokenConnection, onLoaded, reachedFollower, replicationTick } from "./replication.ts";
+import { onConnectionBroken, onEntriesLoaded, onFollowerConnected, replicationTick } from "./replication.ts";
 import { restore } from "./restore.ts";
 import { sendCommitIndex } from "./sending.ts";
 import { needsSnapshot, snapshotEnded } from "./snapshot.ts";
@@ -148,16 +148,16 @@ export class Raft {
         return this.#persisted(input.id);
       // The connection to the peer broke, so the last messages may be lost.
       case "broken":
-        return brokenConnection(core, input.peer);
+        return onConnectionBroken(core, input.peer);
       // The connection broke, and the first attempt to reconnect failed too.
       case "lost":
         return lostPeer(core, input.peer);
       // A connection to the peer works, for the first time or again.
       case "reached":
-        return core.role === "leader" ? reachedFollower(core, input.peer) : reachedPeer(core, input.peer);
+        return core.role === "leader" ? onFollowerConnected(core, input.peer) : reachedPeer(core, input.peer);
       // The caller has read entries from disk that a slow follower needs and that were no longer in memory.
       case "loaded":
-        return onLoaded(core, input.peer, input.entries);
+        return onEntriesLoaded(core, input.peer, input.entries);
       case "read":
         return onRead(core, input.id);
       // "To found": bootstrap a new cluster, with `data` as its first entry.

@@ -3,11 +3,11 @@ import { advanceCommit } from "./commit.ts";
 import { leadershipOf, type Core } from "./core.ts";
 import { onAppendAcknowledged, awaitSnapshot, startProbing, onAppendRefused } from "./progress.ts";
 import { answerConfirmedReads } from "./read-index.ts";
-import { hasLostEntries, notifySuspended } from "./suspension.ts";
+import { suspendIfEntriesLost, notifySuspended } from "./suspension.ts";
 import { positionBefore, heartbeat, replicate, sendCommitIndex, sendEntries } from "./sending.ts";
 import { continueTransfer, transferTick } from "./transfer.ts";
 import type { AppendReply, Entry, NodeId, Voter } from "./types.ts";
-import { isSame } from "./voter-sets.ts";
+import { isSameVoter } from "./voter-sets.ts";
 
 /** Runs on the leader at every tick: sends the heartbeats that are due, and probes a follower again if its appends have stalled for an election timeout.
  * @param core the Raft state of this node */
@@ -28,7 +28,7 @@ export function replicationTick(core: Core): void {
 }
 
 /** Called when the connection to a follower broke, so that appends in flight may be lost. The next heartbeat finds out what the follower has. */
-export function brokenConnection(core: Core, peer: NodeId): void {
+export function onConnectionBroken(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined) return;
   startProbing(progress, progress.matchIndex + 1);
@@ -36,13 +36,13 @@ export function brokenConnection(core: Core, peer: NodeId): void {
 }
 
 /** Sends a heartbeat to a follower that has just connected, so that it learns at once who leads. */
-export function reachedFollower(core: Core, peer: NodeId): void {
+export function onFollowerConnected(core: Core, peer: NodeId): void {
   const progress = leadershipOf(core).followers.get(peer);
   if (progress !== undefined) heartbeat(core, progress);
 }
 
 /** Sends entries that the caller has read from disk for a follower, unless the follower needs others by now or the log was truncated meanwhile. */
-export function onLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): void {
+export function onEntriesLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined || !progress.loading) return;
   progress.loading = false;
@@ -65,7 +65,7 @@ export function onLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): vo
 /** Handles a follower's reply to an append or a heartbeat: updates its progress, commits what a majority now has, and sends it what comes next. */
 export function onAppendReply(core: Core, from: Voter, answer: AppendReply): void {
   const progress = leadershipOf(core).followers.get(from.nodeId);
-  if (progress === undefined || !isSame(progress.peer, from)) return;
+  if (progress === undefined || !isSameVoter(progress.peer, from)) return;
   progress.silentTicks = 0;
   // Heartbeats are numbered in rounds. A read is confirmed once a majority has answered its round (ReadIndex).
   progress.round = Math.max(progress.round, answer.round);
@@ -81,8 +81,8 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
     if (progress.state === "probe" && progress.matchIndex >= progress.nextIndex - 1) progress.state = "replicate";
     if (advanceCommit(core)) for (const other of leadershipOf(core).followers.values()) sendCommitIndex(core, other);
     continueTransfer(core, progress);
-  } else if (hasLostEntries(core, progress, answer)) return;
-  // A refusal below the acknowledged index moves nothing back: it is either a delayed message or a loss that `hasLostEntries` is still checking.
+  } else if (suspendIfEntriesLost(core, progress, answer)) return;
+  // A refusal below the acknowledged index moves nothing back: it is either a delayed message or a loss that `suspendIfEntriesLost` is still checking.
   else if (answer.matchIndex >= progress.matchIndex && progress.state !== "snapshot") {
     if (answer.matchIndex + 1 < core.entries.firstSendableIndex) {
       awaitSnapshot(progress);

@@ -10,7 +10,7 @@ import { includes } from "./voter-sets.ts";
  * entries and does not count towards a majority as long as it has this directory id.
  * @param core the Raft state of this node, which is the leader
  * @returns whether the follower was suspended by this call */
-export function hasLostEntries(core: Core, progress: Progress, { matchIndex, round }: AppendReply): boolean {
+export function suspendIfEntriesLost(core: Core, progress: Progress, { matchIndex, round }: AppendReply): boolean {
   const leadership = leadershipOf(core);
   // `doubt` is the check in progress: the heartbeat round that was started for it, and the index that the follower had acknowledged at that time.
   const { doubt, peer } = progress;

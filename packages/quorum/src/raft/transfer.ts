@@ -1,7 +1,7 @@
 import { leadershipOf, mayCampaign, sendWithTerm, votersOf, type Core } from "./core.ts";
 import { campaign } from "./election.ts";
 import type { Progress } from "./progress.ts";
-import { isSame } from "./voter-sets.ts";
+import { isSameVoter } from "./voter-sets.ts";
 import type { NodeId, TimeoutNow } from "./types.ts";
 
 /** Hands over leadership: the leader accepts no more proposals, sends the successor the rest of the log and then asks it to campaign at once (Raft
@@ -11,7 +11,7 @@ export function beginTransfer(core: Core, to: NodeId | null): void {
   const { leadership } = core;
   if (leadership === null || leadership.transfer !== null) return;
   const successor = chooseSuccessor(core, to);
-  if (successor === null) return core.outbox.transferUndone();
+  if (successor === null) return core.outbox.transferFailed();
   leadership.transfer = { to: successor.peer.nodeId, ticks: 0, asked: false };
   continueTransfer(core, successor);
 }
@@ -24,7 +24,7 @@ export function transferTick(core: Core): void {
   const successor = leadership.followers.get(transfer.to);
   if (successor === undefined || transfer.ticks >= core.limits.electionTicks) {
     leadership.transfer = null;
-    core.outbox.transferUndone();
+    core.outbox.transferFailed();
   } else if (leadership.ticksToHeartbeat === core.limits.heartbeatTicks) {
     // A heartbeat was sent in this tick. The request to campaign is repeated with each one, because it may have been lost.
     transfer.asked = false;
@@ -62,7 +62,7 @@ function chooseSuccessor(core: Core, to: NodeId | null): Progress | null {
   let best: Progress | null = null;
   for (const voter of votersOf(core)) {
     const progress = leadershipOf(core).followers.get(voter.nodeId);
-    if (progress === undefined || !isSame(progress.peer, voter) || (to !== null && voter.nodeId !== to)) continue;
+    if (progress === undefined || !isSameVoter(progress.peer, voter) || (to !== null && voter.nodeId !== to)) continue;
     if (progress.silentTicks < core.limits.electionTicks && progress.matchIndex > (best?.matchIndex ?? -1)) best = progress;
   }
   return best;

@@ -166,7 +166,7 @@ export interface Effects {
   readonly leading: number | null;
   readonly reads: readonly ReadAnswer[];
   /** Whether handing over leadership has failed. This node still leads and accepts proposals again. */
-  readonly transferUndone: boolean;
+  readonly transferFailed: boolean;
   /** Reports a voter that lacks entries which it had acknowledged. On the leader, that voter no longer counts in this term. On the voter itself, the
    * node is silent from now on; the caller must restart it with an empty directory, as a new voter. */
   readonly suspended: Suspension | null;

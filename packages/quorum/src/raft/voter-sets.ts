@@ -36,12 +36,12 @@ export class VoterSets {
   }
 }
 
-export function isSame(a: Voter | null, b: Voter): boolean {
+export function isSameVoter(a: Voter | null, b: Voter): boolean {
   return a !== null && a.nodeId === b.nodeId && a.directoryId === b.directoryId;
 }
 
 export function includes(voters: Voters, who: Voter): boolean {
-  return voters.some((voter) => isSame(voter, who));
+  return voters.some((voter) => isSameVoter(voter, who));
 }
 
 /** Counts added and removed voters. After a single change any two majorities of the old and the new set share a voter (Raft dissertation §4.1). A

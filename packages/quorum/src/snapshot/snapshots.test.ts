@@ -115,10 +115,10 @@ test("a broken connection or the loss of leadership ends the transfer, and chunk
   const { clock, leader, follower, o } = pair();
   o.meddle = () => null;
   leader.send(two);
-  leader.broken(2);
+  leader.connectionBroke(2);
   await clock.runUntil(() => o.ended === 1, 5000);
   leader.send(two);
-  leader.lost();
+  leader.onLeadershipLost();
   await clock.runUntil(() => o.ended === 2, 5000);
   const value = pb.SnapshotChunk.create({ lastIndex: 40, lastTerm: 3, position: 0, data: digest, done: true });
   follower.receive(one, { case: "snapshotChunk", value }, false);

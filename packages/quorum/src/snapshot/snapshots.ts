@@ -108,17 +108,17 @@ export class Snapshots {
   }
 
   /** Ends the transfer to a controller whose connection broke. */
-  broken(nodeId: number): void {
+  connectionBroke(nodeId: number): void {
     this.#sending.get(nodeId)?.end("the connection broke");
   }
 
   /** Called when this node loses the leadership. Ends all transfers, because only a leader sends snapshots. */
-  lost(): void {
+  onLeadershipLost(): void {
     for (const sending of this.#sending.values()) sending.end("this node no longer leads");
   }
 
   async stop(): Promise<void> {
-    this.lost();
+    this.onLeadershipLost();
     for (const timer of this.#retries.values()) timer.cancel();
     await this.#receiving.stop();
   }

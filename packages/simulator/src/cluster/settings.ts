@@ -1,6 +1,6 @@
 import type { Settings } from "@ottla/node";
 import { RACK_AWARE_SELECTOR } from "@ottla/protocol";
-import { DATA } from "../machine/machine.ts";
+import { DATA_DIRECTORY } from "../machine/machine.ts";
 
 export const GRPC_PORT = 9093;
 const KAFKA_PORT = 9092;
@@ -35,7 +35,7 @@ export function nodeSettings(
   const isVoter = voters.includes(nodeId);
   return {
     "node.id": nodeId,
-    "data.dir": DATA,
+    "data.dir": DATA_DIRECTORY,
     listeners: `${host}:${KAFKA_PORT}`,
     "grpc.listeners": `${host}:${GRPC_PORT}`,
     "http.listeners": "",

@@ -48,7 +48,7 @@ export class CompactedFiles {
   }
 
   /** The batches of the files in a directory. */
-  in(directory: string): (readonly WrittenBatch[])[] {
+  batchesIn(directory: string): (readonly WrittenBatch[])[] {
     return [...this.#files].filter(([path]) => path.startsWith(`${directory}/`)).map(([, { batches }]) => batches);
   }
 

@@ -119,7 +119,7 @@ export class ReplicaLogs implements DiskObserver {
         const path = `${directory}/${name}/${file}`;
         const continuesLog = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
         // The power may have failed after former segments were removed, and before the compacted one was renamed.
-        if (!continuesLog()) for (const batches of this.#compacted.in(`${directory}/${name}`)) log.replace(batches);
+        if (!continuesLog()) for (const batches of this.#compacted.batchesIn(`${directory}/${name}`)) log.replace(batches);
         if (!continuesLog()) break;
         // A failed write may have left bytes at the end of a segment. They do not end the log if the next segment continues it.
         log.read(path, await contentOf(disk, path), former.get(name));
@@ -153,7 +153,7 @@ export class ReplicaLogs implements DiskObserver {
   #isCompacted(path: string): boolean {
     const base = baseOf(path);
     return this.#compacted
-      .in(path.slice(0, path.lastIndexOf("/")))
+      .batchesIn(path.slice(0, path.lastIndexOf("/")))
       .some((batches) => (batches[0]?.baseOffset ?? base) < base && base <= (batches.at(-1)?.lastOffset ?? -1));
   }
 

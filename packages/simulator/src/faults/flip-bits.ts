@@ -1,5 +1,5 @@
 import { DiskError, type MemoryHost, type SeededRandom } from "@ottla/host";
-import { DATA } from "../machine/machine.ts";
+import { DATA_DIRECTORY } from "../machine/machine.ts";
 
 interface StoredData {
   readonly files: { readonly path: string; readonly size: number }[];
@@ -7,11 +7,11 @@ interface StoredData {
   readonly stores: string[];
 }
 
-/** Flips one or two random bits under `DATA`, the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store. */
+/** Flips one or two random bits under the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store. */
 export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom): Promise<void> {
-  if (!(await disk.exists(DATA))) return;
+  if (!(await disk.exists(DATA_DIRECTORY))) return;
   const found: StoredData = { files: [], stores: [] };
-  await collect(disk, DATA, found);
+  await collect(disk, DATA_DIRECTORY, found);
   for (let count = 1 + random.below(2); count > 0; count -= 1) {
     const store = found.stores[random.below(Math.max(1, found.stores.length))];
     if (store !== undefined && random.below(4) === 0) {

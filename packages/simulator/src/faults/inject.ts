@@ -1,6 +1,6 @@
 import { delay, DiskError, type MemoryHost, type SeededRandom } from "@ottla/host";
 import { normalLatency } from "../cluster/cluster.ts";
-import { DATA } from "../machine/machine.ts";
+import { DATA_DIRECTORY } from "../machine/machine.ts";
 import { flipBits } from "./flip-bits.ts";
 import { staleDisk } from "./stale-disk.ts";
 import { networkFaults } from "./network.ts";
@@ -134,7 +134,7 @@ const injections: Record<FaultKind, Injection> = {
 
 /** Removes the node's data directory, as if the disk were replaced by an empty one. */
 export async function emptyDisk({ disk }: MemoryHost): Promise<void> {
-  await disk.removeDirectory(DATA);
+  await disk.removeDirectory(DATA_DIRECTORY);
   await disk.syncDirectory("/");
 }
 

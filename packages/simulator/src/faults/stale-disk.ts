@@ -1,6 +1,6 @@
 import { delay } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
-import { DATA } from "../machine/machine.ts";
+import { DATA_DIRECTORY } from "../machine/machine.ts";
 import type { Fault, FaultContext } from "./fault.ts";
 
 const POLL_EVERY_MS = 20;
@@ -45,7 +45,7 @@ export async function staleDisk(fault: Fault, context: FaultContext): Promise<vo
     disk.restoreSnapshot(snapshot);
     machine.restoredFromCopy = true;
     machine.logs.clear();
-    await machine.logs.read(disk, `${DATA}/log`, logs);
+    await machine.logs.read(disk, `${DATA_DIRECTORY}/log`, logs);
   });
 }
 

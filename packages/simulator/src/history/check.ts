@@ -3,7 +3,7 @@ import { endAnomalies } from "./ends.ts";
 import type { Anomaly, Commit, Drain, Dump, Event } from "./history.ts";
 import { metadataAnomalies } from "./metadata.ts";
 import { gaps, skipped } from "./reads.ts";
-import { diverged } from "./replicas.ts";
+import { replicaAnomalies } from "./replicas.ts";
 import { doubled, inconsistent, lost, neverSent, reordered } from "./sends.ts";
 
 /** Finds anomalies in a history of idempotent producers; an empty list means that there are none. A send with unknown outcome may have been appended
@@ -32,6 +32,6 @@ export function check(events: readonly Event[], drains: readonly Drain[], dumps:
     ...commitAnomalies(commits),
     ...metadataAnomalies(metadata),
     // Replicas whose logs differ below the high watermark.
-    ...diverged(dumps),
+    ...replicaAnomalies(dumps),
   ];
 }

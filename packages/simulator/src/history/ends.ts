@@ -26,11 +26,7 @@ export function endAnomalies(answers: readonly Latest[], sends: readonly Send[])
         before = byCompletion[(answerIndex += 1)]
       )
         raise(ends, before.leaderEpoch, before.offset);
-      for (
-        let send = acknowledged[sendIndex];
-        send !== undefined && send.completedMs < invokedMs;
-        send = acknowledged[(sendIndex += 1)]
-      ) {
+      for (let send = acknowledged[sendIndex]; send !== undefined && send.completedMs < invokedMs; send = acknowledged[(sendIndex += 1)]) {
         if (send.leaderEpoch !== undefined) raise(acknowledgedOffsets, send.leaderEpoch, send.offset);
       }
       const earlierEnd = ends.get(leaderEpoch) ?? -1;

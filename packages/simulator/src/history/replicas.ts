@@ -2,7 +2,7 @@ import type { Anomaly, Dump } from "./history.ts";
 
 /** Checks that all replicas have the same batches below the lowest of their high watermarks, from the highest start offset on.
  * @param dumps the content of each replica's log at the end of the run */
-export function diverged(dumps: readonly Dump[]): Anomaly[] {
+export function replicaAnomalies(dumps: readonly Dump[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const byPartition = new Map<number, Dump[]>();
   for (const dump of dumps) byPartition.set(dump.partition, [...(byPartition.get(dump.partition) ?? []), dump]);

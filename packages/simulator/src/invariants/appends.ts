@@ -92,7 +92,7 @@ export class Appends {
   /** Called when a replica is the leader. It must know the start offset of its epoch, which is where its log ended before the epoch began (P12). That is
    * checked once for each epoch.
    * @throws Violation */
-  leads(nodeId: number, replica: ReplicaInspection): void {
+  checkLeader(nodeId: number, replica: ReplicaInspection): void {
     if (this.#lastLedEpoch.get(replica) === replica.leaderEpoch) return;
     this.#lastLedEpoch.set(replica, replica.leaderEpoch);
     const start = replica.epochStart(replica.leaderEpoch);

@@ -30,7 +30,7 @@ export class Decisions {
   /** The names of the topics, by topic id. */
   readonly topics = new Map<string, string>();
   /** The index of the entry that last set each config value, by `name=value`. */
-  readonly changes = new Map<string, number>();
+  readonly configIndexes = new Map<string, number>();
   /** Checks that each partition has one owner at a time in the simulated consumer group. */
   readonly groups = new GroupOwnership();
   /** Checks the deliveries and acknowledgements of the simulated share group. */
@@ -99,7 +99,7 @@ export class Decisions {
         return;
       }
       case "config":
-        this.changes.set(`${record.value.name}=${record.value.value}`, this.index);
+        this.configIndexes.set(`${record.value.name}=${record.value.value}`, this.index);
         return;
       case "partition":
         this.#checkPartition(record.value, recordedLoss);

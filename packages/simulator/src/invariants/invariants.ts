@@ -116,7 +116,7 @@ export class Invariants {
 
   /** Called when a broker has confirmed the acknowledgement of a member of the share group (J2). */
   shareAcknowledgementConfirmed(log: string, offset: number): void {
-    this.#ledger.runCheck(() => this.decisions.shared.answered(log, offset));
+    this.#ledger.runCheck(() => this.decisions.shared.ackConfirmed(log, offset));
   }
 
   /** Returns the observer for the record locks of the share group at one leader of a partition (J4). */
@@ -234,7 +234,7 @@ export class Invariants {
         "P18",
         `${committed.name} starts at ${replica.startOffset} at node ${nodeId}, its high watermark is ${replica.highWatermark}`,
       );
-    if (replica.role === "leader") this.#appends.leads(nodeId, replica);
+    if (replica.role === "leader") this.#appends.checkLeader(nodeId, replica);
     if (replica.highWatermark <= committed.highWatermark) return;
     // The replica does not know yet of a later election that lost records.
     if (replica.leaderEpoch < committed.lastLossEpoch) return;

@@ -19,7 +19,7 @@ export class RecordLocks implements LockObserver {
   }
 
   /** Called by the partition's leader when a member acquires the offset ranges in `taken`, which are then locked until `untilMs`. */
-  given(member: string, taken: readonly pb.TakenRecords[], untilMs: number): void {
+  acquired(member: string, taken: readonly pb.TakenRecords[], untilMs: number): void {
     for (const { firstOffset, lastOffset } of taken)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const lock = this.#locks.get(offset);

@@ -2,7 +2,7 @@ import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { Violation } from "./violation.ts";
 
 /** The share group of the simulated workers. */
-export const SHARERS = "sharers";
+export const SHARE_GROUP = "sharers";
 /** The number of offsets that one `shareBlock` metadata record covers, as specified in docs/formats/controller-log.md. */
 const OFFSETS_PER_BLOCK = 1024;
 
@@ -29,7 +29,7 @@ export class SharedRecords {
   replay({ record }: pb.MetadataRecord): void {
     if (record.case !== "shareProgress" && record.case !== "shareBlock" && record.case !== "removeShareProgress") return;
     const { group, topicId, partition } = record.value;
-    if (group !== SHARERS) return;
+    if (group !== SHARE_GROUP) return;
     const log = `${uuidFromBytes(topicId)}-${partition}`;
     if (record.case === "removeShareProgress") return void this.#progress.delete(log);
     const known = this.#progress.get(log) ?? { end: 0, formerEnd: 0, unfinished: new Set() };
@@ -42,7 +42,7 @@ export class SharedRecords {
   }
 
   /** Called when a broker has confirmed a worker's acknowledgement of a record. */
-  answered(log: string, offset: number): void {
+  ackConfirmed(log: string, offset: number): void {
     if (!this.#isFinished(log, offset))
       throw new Violation(
         "J2",
@@ -68,7 +68,7 @@ export class SharedRecords {
   }
 
   /** Called when a worker has processed a record. */
-  worked(log: string, offset: number): void {
+  processed(log: string, offset: number): void {
     const done = this.#processed.get(log) ?? new Set();
     done.add(offset);
     this.#processed.set(log, done);

@@ -57,11 +57,11 @@ export function programsOf({ cluster, random, invariants, liveness, healing, ...
         // `decisions` is the metadata that the controllers have committed.
         epochOf: (partition) => invariants.decisions.partitions.get(logOf(partition))?.record.leaderEpoch ?? -1,
         // The index of the entry in the controllers' log that last set this config value, given as `name=value`.
-        indexOf: (setting) => invariants.decisions.changes.get(setting),
+        indexOf: (setting) => invariants.decisions.configIndexes.get(setting),
         onRead: (partition, offset) => {
           const log = logOf(partition);
           invariants.delivered(log, offset);
-          healing.read(log, offset);
+          healing.onRecordRead(log, offset);
         },
       }),
   );
@@ -131,9 +131,9 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
         if (scenario.sharersKeepOrder) invariants.begunInOrder(logOf(place), place.offset, key);
       },
       // The member has processed the record.
-      onWorked: (place) => invariants.decisions.shared.worked(logOf(place), place.offset),
+      onWorked: (place) => invariants.decisions.shared.processed(logOf(place), place.offset),
       // The broker has confirmed the member's acknowledgement.
-      onAnswered: (place) => invariants.shareAcknowledgementConfirmed(logOf(place), place.offset),
+      onAckConfirmed: (place) => invariants.shareAcknowledgementConfirmed(logOf(place), place.offset),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
     sharer.start();

@@ -67,7 +67,7 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
   }
 
   /** Counts an error and waits a moment. */
-  protected async failed(error: unknown): Promise<void> {
+  protected async countErrorAndPause(error: unknown): Promise<void> {
     const text = `${this.#task}: ${error instanceof Error ? error.message : String(error)}`;
     this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
     await delay(this.options.host.clock, 200);
@@ -88,7 +88,7 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
       try {
         await this.connect(clientId, (ottla) => this.work(ottla, clientId, host.clock.monotonicMs() + 3_000 + random.below(20_000)));
       } catch (error) {
-        await this.failed(error);
+        await this.countErrorAndPause(error);
       }
     }
   }

@@ -1,6 +1,6 @@
 import type { Ottla } from "@ottla/client";
 import { delay } from "@ottla/host";
-import { SHARERS } from "../invariants/shared-records.ts";
+import { SHARE_GROUP } from "../invariants/shared-records.ts";
 import { JOBS } from "./job-sender.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 import { TABLE } from "./table.ts";
@@ -20,7 +20,7 @@ export interface SharerOptions extends RestartingProgramOptions {
   /** Called when the program has processed a record. */
   onWorked(place: Place): void;
   /** Called when the broker has confirmed the acknowledgement of a record. */
-  onAnswered(place: Place): void;
+  onAckConfirmed(place: Place): void;
 }
 
 /** A simulated share consumer that reads the main topic, the topic `JOBS` and the compacted topic `TABLE`. At times it fails, takes longer than its
@@ -31,14 +31,14 @@ export class Sharer extends RestartingProgram<SharerOptions> {
   }
 
   protected async work(ottla: Ottla, _clientId: string, leavesAtMs: number): Promise<void> {
-    const { host, random, topic, keepsOrder, onJob, onWorked, onAnswered } = this.options;
+    const { host, random, topic, keepsOrder, onJob, onWorked, onAckConfirmed } = this.options;
     const leaving = new AbortController();
     await using consumer = ottla.consumer({
-      shareGroup: SHARERS,
+      shareGroup: SHARE_GROUP,
       topics: [topic, JOBS, TABLE],
       signal: AbortSignal.any([this.stopping, leaving.signal]),
     });
-    consumer.onDone = onAnswered;
+    consumer.onDone = onAckConfirmed;
     await consumer.run({
       concurrency: 3,
       ...(keepsOrder ? { order: "key" } : {}),

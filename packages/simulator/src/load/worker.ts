@@ -26,7 +26,7 @@ export class Worker extends RestartingProgram<WorkerOptions> {
     try {
       await this.#consume(ottla, clientId, leavesAtMs);
     } catch (error) {
-      await this.failed(error); // the client stays connected meanwhile
+      await this.countErrorAndPause(error); // the client stays connected meanwhile
     }
   }
 

@@ -7,7 +7,7 @@ import type { Trace } from "../trace.ts";
 import { NodeProcess, type OnCommitted } from "./node-process.ts";
 
 /** The data directory of every simulated node. */
-export const DATA = "/ottla";
+export const DATA_DIRECTORY = "/ottla";
 
 export interface MachineOptions {
   readonly nodeId: number;
@@ -113,11 +113,11 @@ export class Machine {
     const host = this.#host;
     const nodeProcess = this.#createProcess(host);
     // After a power failure `logs` is rebuilt from the disk. That happens before `prepare` may flip bits, so that damaged batches still count as written.
-    if (this.#powerLost) await this.logs.read(host.disk, `${DATA}/log`);
+    if (this.#powerLost) await this.logs.read(host.disk, `${DATA_DIRECTORY}/log`);
     else this.logs.killed();
     await prepare(host);
     // Without a data directory, the disk is new or `prepare` has emptied it.
-    if (!(await host.disk.exists(DATA))) {
+    if (!(await host.disk.exists(DATA_DIRECTORY))) {
       this.logs.clear();
       this.damaged = false;
       this.restoredFromCopy = false;

@@ -21,7 +21,7 @@ export interface Sources {
   readonly users: Table<User>;
 }
 
-export function sourcesOf(): Sources {
+export function inputSources(): Sources {
   return {
     clicks: { text: "clicks", stream: stream(clicks), rows: (input) => input.clicks },
     purchases: { text: "purchases", stream: stream(purchases), rows: (input) => input.purchases },

@@ -9,7 +9,7 @@ import { clicks, type Input, InputWriter, purchases, readings, readInput, users 
 import { type Values, valuesOf } from "./plain-loop.ts";
 import { ProgramProcess } from "./program-process.ts";
 import { drawResults, type Result } from "./results.ts";
-import { sourcesOf } from "./sources.ts";
+import { inputSources } from "./sources.ts";
 
 /** The time limit for correct results after the input has ended. Within it the session of a dead process has to time out, its state must be restored, and the
  * remaining input processed. */
@@ -43,7 +43,7 @@ export class StreamsLoad {
   constructor(options: StreamsLoadOptions) {
     this.#options = options;
     const { cluster, clock, random, trace } = options;
-    this.#results = drawResults(sourcesOf(), random);
+    this.#results = drawResults(inputSources(), random);
     for (const { topic, text } of this.#results) trace.note(`${topic} is ${text}`);
     this.#writer = new InputWriter(connect(cluster, trace, "writer"), clock, random.fork());
   }

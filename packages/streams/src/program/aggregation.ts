@@ -4,7 +4,7 @@ import { stateCodec } from "./codecs.ts";
 import type { StreamRecord } from "./record.ts";
 import type { Step, StepContext, TopicUse } from "./step.ts";
 import { synchronous } from "./synchronous.ts";
-import { warnOfUnknown } from "./unknown-options.ts";
+import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 export interface ResultOptions<A = unknown> {
   /** The name of the state store, from which the names of its topics are derived. The default combines the method and the topic, such as `count-orders`. A
@@ -85,7 +85,7 @@ export function resultOf<A, V, K, G extends object>(
   options: ResultOptions<A>,
   aggregation: G,
 ): ResultParts<A, K> & G {
-  warnOfUnknown(kind, options, ["name", "codec"]);
+  warnOfUnknownOptions(kind, options, ["name", "codec"]);
   const { name = `${kind}-${source}`, codec = stateCodec<A>() } = options;
   return { kind, name, input: repartition(name), keys, values: codec, ...aggregation };
 }

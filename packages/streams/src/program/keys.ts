@@ -9,7 +9,7 @@ interface Keyed {
 
 /** Checks that the two inputs of a join use the same key codec. Otherwise equal keys would have different bytes and land in different partitions.
  * @throws OptionError */
-export function checkKeys(one: Keyed, other: Keyed): void {
+export function checkSameKeyCodec(one: Keyed, other: Keyed): void {
   if (one.keys.name === other.keys.name) return;
   throw new OptionError(
     "key",

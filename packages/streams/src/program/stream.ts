@@ -7,12 +7,12 @@ import { globalTableJoin, streamTableJoin } from "../steps/stream-table-join.ts"
 import { type Duration, toMs } from "./duration.ts";
 import { GlobalTable } from "./global-table.ts";
 import { Grouped } from "./grouped.ts";
-import { checkKeys, checkedKey } from "./keys.ts";
+import { checkSameKeyCodec, checkedKey } from "./keys.ts";
 import { type Change, type StreamRecord, withValue } from "./record.ts";
 import { unchanged, Step, type StepContext, type Worker, writeTo } from "./step.ts";
 import { checkedIterable, synchronous } from "./synchronous.ts";
 import { Table } from "./table.ts";
-import { warnOfUnknown } from "./unknown-options.ts";
+import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 export interface StreamOptions<V, K> {
   /** The codec of the keys. Text by default. */
@@ -93,7 +93,7 @@ export class Stream<V, K = string> {
     change: (value: V, record: StreamRecord<V, K>, signal: AbortSignal) => Promise<W>,
     { concurrency = 100, timeout = "5s", codec = json(), ...others }: AsyncMapOptions<W> = {},
   ): Stream<W, K> {
-    warnOfUnknown("mapAsync", others, ["concurrency", "timeout", "codec"]);
+    warnOfUnknownOptions("mapAsync", others, ["concurrency", "timeout", "codec"]);
     if (!Number.isInteger(concurrency) || concurrency < 1)
       throw new OptionError("concurrency", `Cannot use concurrency: ${concurrency}: it must be a whole number, at least 1`);
     const timeoutMs = toMs("timeout", timeout, 1);
@@ -113,7 +113,7 @@ export class Stream<V, K = string> {
 
   /** The records of both streams. */
   merge(other: Stream<V, K>): Stream<V, K> {
-    checkKeys(this.parts, other.parts);
+    checkSameKeyCodec(this.parts, other.parts);
     const step = new Step({
       kind: "merge",
       inputs: [this.parts.step, other.parts.step],
@@ -211,7 +211,7 @@ export class Stream<V, K = string> {
   /** The overload for a custom step whose output values have the type of its input values. */
   process<S>(options: OwnStepOptions<V, S, V, K>): Stream<V, K>;
   process<S, W>(options: OwnStepOptions<V, S, W, K>): Stream<W, K> {
-    warnOfUnknown("process", options, ["name", "state", "codec", "each", "wake"]);
+    warnOfUnknownOptions("process", options, ["name", "state", "codec", "each", "wake"]);
     const { parts } = this.#repartitioned(`${options.name}-input`);
     return new Stream({ ...parts, step: processStep(parts.step, parts.keys, parts.values, options), values: options.codec ?? json<W>() });
   }
@@ -242,7 +242,7 @@ export class Stream<V, K = string> {
     // The arguments are (pair) or (key, pair), so `pair` is always the last one.
     const [pair, key] = options.toReversed() as [Pair, KeyOf | undefined];
     const keyed = key === undefined ? (this as Stream<V, unknown>) : this.keyBy(key, table.keys);
-    checkKeys(keyed.parts, table);
+    checkSameKeyCodec(keyed.parts, table);
     const { parts } = keyed.#repartitioned(`${this.parts.name}-by-${table.name}`);
     // `needsKey`: a record without a key counts as dropped, unless the key comes from the user's function, which may return null on purpose.
     const step = streamTableJoin({ kind, input: parts.step, table, isOuter, needsKey: key === undefined, pair });
@@ -261,9 +261,9 @@ export class Stream<V, K = string> {
         "within",
         `Cannot join "${this.parts.name}" with the stream "${other.parts.name}" without the option within: specify how far apart in time two records may be, as in join(other, pair, { within: "5s" })`,
       );
-    warnOfUnknown(kind, options, ["within", "grace", "name"]);
+    warnOfUnknownOptions(kind, options, ["within", "grace", "name"]);
     const { name = `${this.parts.name}-with-${other.parts.name}`, within, grace = 0 } = options;
-    checkKeys(this.parts, other.parts);
+    checkSameKeyCodec(this.parts, other.parts);
     const [left, right] = [this.#repartitioned(`${name}-left-input`).parts, other.#repartitioned(`${name}-right-input`).parts];
     const step = streamJoin({
       kind,
@@ -324,7 +324,7 @@ export function stream(
   const isNamed = typeof from === "string";
   const options = (isNamed ? third : (second as StreamOptions<unknown, unknown>)) ?? {};
   const topic = isNamed ? topicOf(from, second as Codec<unknown>, { key: options.key ?? (string() as Codec<unknown>) }) : from;
-  warnOfUnknown("stream", options, isNamed ? ["key", "time"] : ["time"]);
+  warnOfUnknownOptions("stream", options, isNamed ? ["key", "time"] : ["time"]);
   const { time } = options;
   const timeOf = time && ((record: StreamRecord): number => synchronous(time(record.value, record), "stream"));
   const step = new Step({ kind: "stream", reads: { ...topic, isInternal: false }, timeOf, convert: unchanged, open: passValues });

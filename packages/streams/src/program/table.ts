@@ -10,7 +10,7 @@ import { GroupedTable } from "./grouped-table.ts";
 import type { Change, StreamRecord } from "./record.ts";
 import { unchanged, type Step, type Stores, writeTo } from "./step.ts";
 import { synchronous } from "./synchronous.ts";
-import { warnOfUnknown } from "./unknown-options.ts";
+import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 /** Reads the present value of a key in one task. */
 export interface Lookup<V, K> {
@@ -184,7 +184,7 @@ export function table(
 ): Table<unknown, unknown> {
   const isTopicName = typeof from === "string";
   const options = (isTopicName ? third : (second as TopicTableOptions<unknown>)) ?? {};
-  warnOfUnknown("table", options, isTopicName ? ["key", "read"] : ["read"]);
+  warnOfUnknownOptions("table", options, isTopicName ? ["key", "read"] : ["read"]);
   const { key = string(), read = "first" } = options;
   const { name, ...codecs } = isTopicName ? topicOf(from, second as Codec<unknown>, { key }) : from;
   const stored = storedTable({

@@ -5,7 +5,12 @@ import { editDistance } from "@ottla/protocol";
  * start.
  * @param what the function that gets the options, such as `run`
  * @param logger the program's logger, if there is one yet. The default prints a process warning */
-export function warnOfUnknown(what: string, options: object | undefined, known: readonly string[], logger: Logger = errorLogger): void {
+export function warnOfUnknownOptions(
+  what: string,
+  options: object | undefined,
+  known: readonly string[],
+  logger: Logger = errorLogger,
+): void {
   const unknown = Object.keys(options ?? {}).filter((name) => !known.includes(name));
   if (unknown.length === 0) return;
   const text = `${what} has no option ${unknown.map((name) => withNearest(name, known)).join(", and no option ")}; it has no effect`;

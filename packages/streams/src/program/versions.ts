@@ -13,7 +13,7 @@ export interface ProgramNames {
   readonly remembers: readonly string[];
 }
 
-export function namesOf({ stages }: Plan): ProgramNames {
+export function programNamesOf({ stages }: Plan): ProgramNames {
   const steps = stages.flatMap((stage) => stage.steps);
   // `meaning` describes the content of a store. Left out are tables read from topics, their former values, and stores of stream time.
   const ownStores = stages.flatMap(({ stores }) =>

@@ -1,7 +1,7 @@
 import { OptionError } from "@ottla/client";
 import { Calendar, type CalendarUnit } from "./calendar.ts";
 import { type Duration, toMs } from "./duration.ts";
-import { warnOfUnknown } from "./unknown-options.ts";
+import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 export interface WindowOptions {
   /** How long after its end a window still accepts late records. 0 by default. */
@@ -104,6 +104,6 @@ function settingsOf(
   { grace = 0, emit = "on-update", lateTopic, ...others }: WindowOptions,
   extraOptionNames: readonly string[] = [],
 ): AnyWindows {
-  warnOfUnknown("A window", others, ["grace", "emit", "lateTopic", ...extraOptionNames]);
+  warnOfUnknownOptions("A window", others, ["grace", "emit", "lateTopic", ...extraOptionNames]);
   return { graceMs: toMs("grace", grace), onClose: emit === "on-close", lateTopic: lateTopic ?? null };
 }

@@ -33,7 +33,9 @@ export async function* readHere(table: NamedTable, query: TableQuery, local: Loc
   if (isFound || query.key === null) return;
   // The key was not found here. That proves its absence only if this process has every partition in which the key can be.
   const topics = local.topicsOf(table.stage);
-  const otherCandidates = isPartitionedByKey(table, topics) ? [] : Array.from({ length: partitionCount(topics) }, (_, partition) => partition);
+  const otherCandidates = isPartitionedByKey(table, topics)
+    ? []
+    : Array.from({ length: partitionCount(topics) }, (_, partition) => partition);
   const missing = [partitionOf(query.key, topics), ...otherCandidates].find((partition) => !stores.has(partition));
   if (missing !== undefined) throw new ElsewhereError(table.name, missing);
 }

@@ -1,7 +1,7 @@
 import type { Plan, Stage } from "../program/plan.ts";
 import type { Step } from "../program/step.ts";
 import type { Table } from "../program/table.ts";
-import { contentOf } from "../state/store.ts";
+import { describeContent } from "../state/store.ts";
 
 export type AnyTable = Table<unknown, unknown>;
 
@@ -35,5 +35,5 @@ export function tablesOf({ stages }: Plan): ReadonlyMap<string, NamedTable> {
 
 /** Describes a step's table: by what its store holds and in which codecs, or, without a store, by the kind of the step and its inputs. */
 function meaningOf({ kind, inputs, stores: [store] }: Step): string {
-  return store === undefined ? `${kind} of (${inputs.map(meaningOf).join(", ")})` : contentOf(store);
+  return store === undefined ? `${kind} of (${inputs.map(meaningOf).join(", ")})` : describeContent(store);
 }

@@ -18,7 +18,7 @@ import { findLostTopic, type Layout, prepareTopics } from "./layout.ts";
 import { warnUser } from "./warnings.ts";
 import type { RunSettings } from "./options.ts";
 import { isNameTaken, isRecoverable, isTopicError } from "./recoverable.ts";
-import { programEnded } from "./same-id.ts";
+import { markProgramEnded } from "./same-id.ts";
 import { Session } from "./session.ts";
 import { StepCounts } from "./step-counts.ts";
 import { WorkStatistics } from "./work-statistics.ts";
@@ -257,7 +257,7 @@ export class App implements AsyncDisposable {
     await this.finished.catch(() => {}); // callers that await `finished` get the error
     if (this.#state !== "failed") this.#state = "closed";
     // Tells the check for programs with the same id that this program no longer runs.
-    programEnded(settings.instanceId ?? state.name);
+    markProgramEnded(settings.instanceId ?? state.name);
     await ottla.close();
     await state[Symbol.asyncDispose]();
     if (ownsHost) await host.network.close();

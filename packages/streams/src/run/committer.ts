@@ -157,7 +157,7 @@ export class Committer {
 
   /** Sends the output of the tasks. Waits if too many calls are in flight. */
   async #send(send: Send): Promise<void> {
-    if (this.#options.outbox.length > 0) await this.#options.delivery.confirm();
+    if (this.#options.outbox.length > 0) await this.#options.delivery.confirmMembership();
     if (this.failure !== null) throw this.failure.error;
     const [internal, external] = [new Map<string, Output[]>(), new Map<string, Output[]>()];
     for (const output of this.#options.outbox.take()) {

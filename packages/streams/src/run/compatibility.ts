@@ -1,7 +1,7 @@
 import { OptionError, type Ottla } from "@ottla/client";
 import type { Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
-import { contentOf, type StoreDefinition } from "../state/store.ts";
+import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "./errors.ts";
 import type { Layout } from "./layout.ts";
 import { checkOffsets } from "./lost-offsets.ts";
@@ -42,7 +42,7 @@ export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layou
   warnOfChangedSteps(recorded, plan, id, logger);
 
   const current = new Map([
-    ...stores.map((store) => [store.name, contentOf(store)] as const),
+    ...stores.map((store) => [store.name, describeContent(store)] as const),
     [FORMAT_KEY, FORMAT],
     ...Array.from(layout.ownTopics, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const),
     ...Array.from(layout.readTopics, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
@@ -63,7 +63,7 @@ function checkStores(stores: readonly StoreDefinition[], recorded: ReadonlyMap<s
       `Cannot continue program "${id}": a newer version of @ottla/streams wrote its state (format ${format}); run that version`,
     );
   const changed = stores.flatMap((store) => {
-    const [former, present] = [recorded.get(store.name), contentOf(store)];
+    const [former, present] = [recorded.get(store.name), describeContent(store)];
     return former === undefined || former === present ? [] : [`"${store.name}" was "${former}" and is now "${present}"`];
   });
   if (changed.length > 0)

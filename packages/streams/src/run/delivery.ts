@@ -18,7 +18,7 @@ export interface Delivery extends AsyncDisposable {
   /** Confirms that this process is still a member of the group. Called before sending output that cannot be aborted.
    * @throws GroupError if the group may have reassigned this process's partitions. Stale results from this process could otherwise follow the new owner's
    * results */
-  confirm(): Promise<void>;
+  confirmMembership(): Promise<void>;
   /** Runs `work`. Resolves once everything that `work` has sent is acknowledged, and the offsets that it returns are committed. */
   commit(work: Work): Promise<void>;
 }
@@ -41,7 +41,7 @@ export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: Deli
   return {
     isAtomic: true,
     transactionalId,
-    confirm: () => Promise.resolve(), // not needed: the transaction of a process that has lost its partitions fails, with its output
+    confirmMembership: () => Promise.resolve(), // not needed: the transaction of a process that has lost its partitions fails, with its output
     commit: (work) =>
       producer.transaction(async (tx) => {
         const offsets = await work(
@@ -74,7 +74,7 @@ export function atLeastOnce({ ottla, consumer, transactionalId, commitMs }: Deli
   return {
     isAtomic: false,
     transactionalId,
-    confirm: () => consumer.confirmMembership(),
+    confirmMembership: () => consumer.confirmMembership(),
     async commit(work) {
       if (changesProducer !== null)
         return await changesProducer.transaction(async (tx) => {

@@ -22,12 +22,12 @@ export async function restore(options: {
   await copy.begin(end?.offset ?? 0);
   while (copy.offset < copy.end) {
     await using consumer = ottla.consumer({ assign: [{ ...source, offset: copy.offset }], until: "end", signal });
-    await forEachPipelined(consumer.batches(), ({ records }) => copy.take(records, (records.at(-1)?.offset ?? copy.offset) + 1));
+    await forEachPipelined(consumer.batches(), ({ records }) => copy.applyRecords(records, (records.at(-1)?.offset ?? copy.offset) + 1));
     signal.throwIfAborted();
     copy.offset = await consumer.position(source);
     if (copy.offset < copy.end) await delay(clock, RETRY_MS, signal);
   }
-  await copy.take([], copy.offset); // stores the final position
+  await copy.applyRecords([], copy.offset); // stores the final position
 }
 
 /** Calls `apply` for each batch in order, while the next batch is already being fetched and decoded. */

@@ -1,7 +1,7 @@
 import { Ottla } from "@ottla/client";
 import { errorLogger, type Host, nodeHost, silentLogger } from "@ottla/host";
 import { planOf, type Program } from "../program/plan.ts";
-import { warnOfUnknown } from "../program/unknown-options.ts";
+import { warnOfUnknownOptions } from "../program/unknown-options.ts";
 import { clientIdOf } from "../queries/address.ts";
 import { Listener } from "../queries/listener.ts";
 import { openDefaultState } from "../state/default-state.ts";
@@ -13,7 +13,7 @@ import { GlobalTables } from "./global-tables.ts";
 import { prepareTopics } from "./layout.ts";
 import { warnUser, warnOfLoops, warnOfRemovedRecords } from "./warnings.ts";
 import { type RunOptions, runOptionNames, runSettings } from "./options.ts";
-import { checkSameId, programEnded } from "./same-id.ts";
+import { checkSameId, markProgramEnded } from "./same-id.ts";
 
 /** Runs a program. Processes with the same id share its partitions; the promise resolves once this process has its share.
  *
@@ -29,7 +29,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   const { bootstrap, tls, user, password, token } = options;
   const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
   const { id, listen, requestTimeoutMs } = settings;
-  warnOfUnknown("run", options, runOptionNames, logger);
+  warnOfUnknownOptions("run", options, runOptionNames, logger);
   let [listener, ottla, state]: [Listener | null, Ottla | null, LevelState | null] = [null, null, null];
   try {
     // The listener answers the queries of the program's other processes. They learn its address from the client id, by describing the consumer group.
@@ -50,7 +50,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     await app.begin(options.signal);
     return app;
   } catch (error) {
-    if (state !== null) programEnded(settings.instanceId ?? state.name);
+    if (state !== null) markProgramEnded(settings.instanceId ?? state.name);
     await listener?.close();
     await ottla?.close();
     await state?.[Symbol.asyncDispose]();

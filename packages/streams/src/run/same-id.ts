@@ -2,7 +2,7 @@ import { OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { type ListedStep, listSteps } from "../program/step-list.ts";
-import { areVersions, namesOf, type ProgramNames } from "../program/versions.ts";
+import { areVersions, programNamesOf, type ProgramNames } from "../program/versions.ts";
 import { membersOf } from "./members.ts";
 import { warnUser } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "./program-topic.ts";
@@ -52,7 +52,7 @@ interface Note {
  * @throws OptionError */
 export async function checkSameId(options: SameIdOptions): Promise<void> {
   const { id, name, logger, plan, clock } = options;
-  const own = namesOf(plan);
+  const own = programNamesOf(plan);
   const notes = await exchangeNotes(options, own);
   // `areVersions` tells whether two programs are versions of one program: "yes" if they write to a common topic, "perhaps" if they share only a store name.
   const others = notes.filter(({ program }) => areVersions(own, program) === "no");
@@ -100,7 +100,7 @@ async function waitForEnd(options: SameIdOptions, own: ProgramNames, others: rea
 
 /** Call this when a program that was started in this Node.js process has ended.
  * @param name its name in the group */
-export function programEnded(name: string): void {
+export function markProgramEnded(name: string): void {
   startedHere.set(name, false);
 }
 

@@ -116,7 +116,7 @@ export class Session implements AsyncDisposable {
       state,
       name,
       isOwn: (task) => this.#tasks.has(task),
-      onPrepared: () => this.#reportTasksToGroup(),
+      onReadyChanged: () => this.#reportTasksToGroup(),
     });
     this.#reportTasksToGroup();
 
@@ -304,7 +304,7 @@ export class Session implements AsyncDisposable {
       const count = Math.max(0, ...stageInputs.map(([, { partitions }]) => partitions));
       // With standbys, the group moves a task only to a process that is prepared for it. A stateless task needs no copy, so all processes are prepared for it.
       const isStateless = settings.standbys > 0 && stage.stores.length === 0;
-      const prepared = isStateless ? Array.from({ length: count }, (_, partition) => partition) : this.#standbys.preparedOf(stage);
+      const prepared = isStateless ? Array.from({ length: count }, (_, partition) => partition) : this.#standbys.readyPartitionsOf(stage);
       return { topics: stageInputs.map(([name]) => name), prepared };
     });
     this.#consumer.setTasks({ stages, keepsCopies: settings.standbys > 0 });

@@ -27,7 +27,7 @@ export interface StandbysOptions {
   /** Whether the task is assigned to this process. */
   isOwn(task: TaskId): boolean;
   /** Called when the set of ready standbys changes, that is, the tasks that this process could take over at once. */
-  onPrepared(): void;
+  onReadyChanged(): void;
 }
 
 /** The standby copy of the state of a task that runs in another process. */
@@ -65,7 +65,7 @@ export class Standbys implements AsyncDisposable {
   }
 
   /** The partitions of a stage (a sub-topology, in Kafka Streams) whose tasks this process could take over at once. */
-  preparedOf(stage: TaskId["stage"]): number[] {
+  readyPartitionsOf(stage: TaskId["stage"]): number[] {
     return this.#all.flatMap((each) => (each.stage === stage && each.isReady ? [each.partition] : []));
   }
 
@@ -115,12 +115,10 @@ export class Standbys implements AsyncDisposable {
     });
     await this.#measureLag();
     // A task is named here by its first store and its partition.
-    const ready = this.#all
-      .flatMap(({ stage, partition, isReady }) => (isReady ? [`${stage.stores[0]?.name}-${partition}`] : []))
-      .join();
+    const ready = this.#all.flatMap(({ stage, partition, isReady }) => (isReady ? [`${stage.stores[0]?.name}-${partition}`] : [])).join();
     if (ready === this.#reported) return;
     this.#reported = ready;
-    this.#options.onPrepared();
+    this.#options.onReadyChanged();
   }
 
   #find({ stage, partition }: TaskId): Standby | undefined {
@@ -164,13 +162,13 @@ export class Standbys implements AsyncDisposable {
   async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreCopy[]): Promise<void> {
     const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
     await forEachPipelined(reader.batches(), async (batch) => {
-      await bySource.get(partitionName(batch))?.take(batch.records, (batch.records.at(-1)?.offset ?? 0) + 1);
+      await bySource.get(partitionName(batch))?.applyRecords(batch.records, (batch.records.at(-1)?.offset ?? 0) + 1);
     });
     // Store the positions again with the current time. Otherwise `StoreCopy.begin` would discard a copy as outdated just because its last change is some days
     // old.
     for (const copy of copies) {
       const offset = await reader.position(copy.source).catch(() => -1);
-      await copy.take([], Math.max(offset, copy.offset));
+      await copy.applyRecords([], Math.max(offset, copy.offset));
     }
   }
 

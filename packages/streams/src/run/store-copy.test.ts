@@ -14,8 +14,8 @@ test("a copy of a revoked partition does not overwrite the state after the parti
   const [first, second] = [copy(), copy()];
   await first.begin(2);
   await second.begin(2);
-  await second.take([{ key, value: newer }], 2);
-  await expect(first.take([{ key, value: older }], 1)).rejects.toMatchObject({ error: "UNKNOWN_MEMBER_ID" });
+  await second.applyRecords([{ key, value: newer }], 2);
+  await expect(first.applyRecords([{ key, value: older }], 1)).rejects.toMatchObject({ error: "UNKNOWN_MEMBER_ID" });
   expect(state.committedEntries(part).get(key)).toEqual(newer);
 });
 
@@ -37,7 +37,7 @@ for (let seed = 1; seed <= 20; seed++)
     let faults = 4;
     for (let at = 0; at < changelog.length;) {
       const until = Math.min(changelog.length, at + 1 + random.below(20));
-      await copy.take(changelog.slice(at, until), until * step);
+      await copy.applyRecords(changelog.slice(at, until), until * step);
       at = until;
       if (faults === 0 || random.below(8) > 0) continue;
       faults--;
@@ -70,7 +70,7 @@ test("a large copy continues after the process was killed, and an earlier versio
     return { copy, state };
   };
   const { copy } = await copyOf();
-  for (let at = 1; at <= 70; at++) await copy.take([{ key: Buffer.from([at]), value }], at * 100);
+  for (let at = 1; at <= 70; at++) await copy.applyRecords([{ key: Buffer.from([at]), value }], at * 100);
   host.kill();
   host = host.restart();
   const store = await host.stores.openCache("/state/1");
@@ -78,7 +78,7 @@ test("a large copy continues after the process was killed, and an earlier versio
   await store.close();
   const { copy: next, state } = await copyOf();
   expect(next.offset).toBe(6_400);
-  await next.take([{ key: Buffer.from([65]), value: null }], 20_000);
+  await next.applyRecords([{ key: Buffer.from([65]), value: null }], 20_000);
   const { get } = state.committedEntries(part);
   expect([1, 64].map((at) => Buffer.compare(get(Buffer.from([at])) ?? Buffer.alloc(0), value))).toEqual([0, 0]);
 });

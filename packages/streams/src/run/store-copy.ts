@@ -51,12 +51,15 @@ export class StoreCopy {
     this.offset = isUsable ? localPosition.offset : 0;
     this.end = end;
     // Only announces that the empty partition will be restored up to `end`. The records follow through `applyRecords`.
-    if (!isUsable) await this.#state.restoreFrom(this.part, this.#positionAt(0), end);
+    if (!isUsable) await this.#state.prepareRestore(this.part, this.#positionAt(0), end);
   }
 
   /** Applies records of the changelog. `until` is the offset after them.
    * @throws ProtocolError UNKNOWN_MEMBER_ID if a newer copy of the same store partition has begun */
-  async take(records: readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[], until: number): Promise<void> {
+  async applyRecords(
+    records: readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[],
+    until: number,
+  ): Promise<void> {
     if (latestCopies.get(this.#state)?.get(idOf(this.part)) !== this)
       throw new ProtocolError(
         "UNKNOWN_MEMBER_ID",

@@ -1,7 +1,7 @@
 import type { Ottla } from "@ottla/client";
 import { errorLogger, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
-import { namesOf } from "../program/versions.ts";
+import { programNamesOf } from "../program/versions.ts";
 import type { Layout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
 
@@ -63,7 +63,7 @@ export function warnOfChangedSteps(recorded: ReadonlyMap<string, string>, plan: 
   const stores = new Set([...former, ...present]);
   // `remembers` lists the stores with computed state, such as aggregates.
   const added = stepsOf(
-    namesOf(plan).remembers.filter((name) => !recorded.has(name)),
+    programNamesOf(plan).remembers.filter((name) => !recorded.has(name)),
     stores,
   );
   if (former.length === 0 || added.length === 0) return;

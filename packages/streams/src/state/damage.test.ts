@@ -34,7 +34,7 @@ async function writeState(directory: string): Promise<void> {
     [1_200, CHANGELOG],
   ] as const) {
     await using state = await LevelState.open(host, directory, "one");
-    if (from === 0) await state.restoreFrom(part, position(0), RESTORED);
+    if (from === 0) await state.prepareRestore(part, position(0), RESTORED);
     for (let offset = from; offset < until; offset += 100)
       await state.write([{ ...part, writes: changes(offset, offset + 100), position: position(offset + 100) }]);
   }

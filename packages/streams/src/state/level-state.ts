@@ -141,7 +141,7 @@ export class LevelState implements State {
   }
 
   /** Prepares the restore of an empty partition, from `position` up to the changelog offset `until`. The entries come later, through {@link write}. */
-  async restoreFrom(part: StorePartition, position: Position, until: number): Promise<void> {
+  async prepareRestore(part: StorePartition, position: Position, until: number): Promise<void> {
     const id = idOf(part);
     if (until >= MIN_END_OFFSET_FOR_VALUE_FILE)
       this.#valueFiles.set(id, await this.#explainFailure(RestoredValues.create(this.#host, this.#directory.path, until)));

@@ -33,7 +33,7 @@ export class MemoryState implements State {
   }
 
   /** Called before an empty partition is restored from its changelog. It only stores the position at which the restore begins. */
-  restoreFrom(part: StorePartition, position: Position): Promise<void> {
+  prepareRestore(part: StorePartition, position: Position): Promise<void> {
     return this.write([{ ...part, writes: [], position }]);
   }
 

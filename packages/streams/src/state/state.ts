@@ -37,7 +37,7 @@ export interface State extends AsyncDisposable {
   /** null if there is no local copy of this partition. */
   positionOf(part: StorePartition): Position | null;
   /** Called before an empty partition is restored from its changelog, from `position` to the offset `until`. The entries follow through {@link write}. */
-  restoreFrom(part: StorePartition, position: Position, until: number): Promise<void>;
+  prepareRestore(part: StorePartition, position: Position, until: number): Promise<void>;
   /** Applies committed changes and stores the new positions. */
   write(parts: readonly StorePartitionWrites[]): Promise<void>;
   clear(part: StorePartition): Promise<void>;

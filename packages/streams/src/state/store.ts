@@ -15,7 +15,7 @@ export interface StoreDefinition<V = unknown, K = unknown> {
 }
 
 /** Describes the meaning and the codecs of a store's entries. Other processes and later runs of a program compare this text before they use the entries. */
-export function contentOf({ meaning, key, value }: StoreDefinition): string {
+export function describeContent({ meaning, key, value }: StoreDefinition): string {
   return `${meaning}, keys as ${key.name}, values as ${value.name}`;
 }
 

@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import { checkKeys } from "../program/keys.ts";
+import { checkSameKeyCodec } from "../program/keys.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type Stores, upstreamTopics } from "../program/step.ts";
 import { synchronous } from "../program/synchronous.ts";
@@ -17,7 +17,7 @@ export function joinTables<V, W, R, K>(
   right: TableParts<W, K>,
   pairOf: (value: V | null, other: W | null) => R | null,
 ): TableParts<R, K> {
-  checkKeys(left, right);
+  checkSameKeyCodec(left, right);
   retainForEachOther(left.windowed ?? [], right.windowed ?? []);
   const { name, keys, topicKeys = keys } = left;
   // `synchronous` throws if the user's function returns a promise.

@@ -176,7 +176,9 @@ export class SharedTime implements AsyncDisposable {
     const sourceStages = [...stageProgress].filter(([{ reads }]) => ![...reads.keys()].some((topic) => this.heldTopics.has(topic)));
     this.#headStart.update(
       new Map(
-        [...this.#ownNotes].flatMap(([task, { timeMs }]) => (sourceStages.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [])),
+        [...this.#ownNotes].flatMap(([task, { timeMs }]) =>
+          sourceStages.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [],
+        ),
       ),
       Math.min(...sourceStages.map(([, { isDone, untilMs }]) => (isDone ? Infinity : untilMs))),
     );

@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
 import type { Admin, OutgoingRecord } from "@ottla/client";
 import { partitionOfKey } from "@ottla/protocol";
-import { type InputFormat, inputRecords, LineRanges, markedEncoding } from "@ottla/records";
+import { type InputFormat, inputRecords, LineRanges, bomEncoding } from "@ottla/records";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 
 /** How a capture file is parsed: one JSON record per line. */
@@ -76,7 +76,7 @@ export class Loader {
 async function readText(path: string): Promise<string> {
   const bytes = await readFile(path);
   try {
-    return new TextDecoder(markedEncoding(bytes)?.name, { fatal: true }).decode(bytes);
+    return new TextDecoder(bomEncoding(bytes)?.name, { fatal: true }).decode(bytes);
   } catch (cause) {
     throw new Error(`${path} is not valid UTF-8; save it as UTF-8`, { cause });
   }

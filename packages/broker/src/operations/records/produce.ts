@@ -4,7 +4,7 @@ import type { Appended } from "../../partition/environment.ts";
 import { refusalOf, topicRefusals } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
-import { withCheapErrors } from "../bulk.ts";
+import { withoutStackTracesIfMany } from "../bulk.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
 
 export interface ProduceRequest {
@@ -96,7 +96,7 @@ export function produce(
         timeoutMs,
         nowMs,
         // Looks up whether an earlier batch of the same producer was refused and must be appended first.
-        refusedBefore: refusedBatches.before(topic, index),
+        refusedBefore: refusedBatches.lookupFor(topic, index),
         transaction,
       });
       refusedBatches.accepted(topic, index, records);
@@ -113,7 +113,7 @@ export function produce(
       return { error, outcome, leader: isNotLeaderError(error) ? leaderHint(parts, topicId, index) : undefined };
     }
   };
-  const outcomes = withCheapErrors(request.partitions.length, () => request.partitions.map(produceOne));
+  const outcomes = withoutStackTracesIfMany(request.partitions.length, () => request.partitions.map(produceOne));
   return outcomes.every(isResolved) ? outcomes : Promise.all(outcomes.map((outcome) => Promise.resolve(outcome)));
 }
 

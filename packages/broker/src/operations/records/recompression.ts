@@ -8,7 +8,7 @@ import {
   validateBatch,
 } from "@ottla/protocol";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
-import { keylessRecord } from "../../partition/errors.ts";
+import { missingKeyError } from "../../partition/errors.ts";
 import type { Partition } from "../../partition/partition.ts";
 import { Slots } from "../../slots.ts";
 import type { BrokerParts } from "../context.ts";
@@ -66,7 +66,7 @@ export class Recompression {
       validateBatch(batch, { maxBytes: partition.settings.maxMessageBytes });
       const keyless = checksKeys ? await keylessRecords(batch, this.#parts.codecs) : [];
       if (keyless.length > 0)
-        return { records: batch, refusal: keylessRecord(`partition ${partition.index} of topic ${partition.topicName}`, keyless) };
+        return { records: batch, refusal: missingKeyError(`partition ${partition.index} of topic ${partition.topicName}`, keyless) };
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       return { records: batch, refusal: error };

@@ -16,7 +16,7 @@ import { mayList, refusalOf, topicRefusals } from "../../access/checks.ts";
 import { endpointsOf } from "../cluster/addresses.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { knownLeader } from "../find-partition.ts";
-import { withCheapErrors, mapInTurns } from "../bulk.ts";
+import { withoutStackTracesIfMany, mapInTurns } from "../bulk.ts";
 import { createTopics } from "./topics.ts";
 
 /** Limit on the missing topics that one request auto-creates. Creating a hundred thousand would keep the controllers from serving any other request. */
@@ -37,7 +37,7 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
   const missing = names.filter((name) => image.topicByName(name) === undefined);
   const creationErrors =
     call.allowAutoCreation && config.autoCreateTopicsEnable && missing.length > 0
-      ? await withCheapErrors(missing.length, () => autoCreate(parts, context, missing))
+      ? await withoutStackTracesIfMany(missing.length, () => autoCreate(parts, context, missing))
       : new Map<string, ProtocolError>();
   // A missing topic may have been created through another broker just now, so this broker first applies everything that the controllers have committed.
   const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;

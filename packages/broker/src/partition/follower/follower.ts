@@ -157,7 +157,8 @@ export class Follower {
 
   /** Tells the leader when the disk has become full, or has space again. Must be called regularly. */
   review(): void {
-    if (this.#stage === "attached" && this.replica.refusesWrites !== this.#reportedRefusal) this.replica.environment.peers.progressed(this);
+    if (this.#stage === "attached" && this.replica.refusesWrites !== this.#reportedRefusal)
+      this.replica.environment.peers.reportProgress(this);
   }
 
   /** Bytes that were received and not yet written to the operating system. */
@@ -183,7 +184,7 @@ export class Follower {
     this.#stage = "attached";
     if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
     // The log may have been synced since the request. Tell the leader at once: it may be rejecting writes until this replica is in sync.
-    this.replica.environment.peers.progressed(this);
+    this.replica.environment.peers.reportProgress(this);
     this.#attachAgainIfDamaged();
     this.updateWatermarks(answer.highWatermark, answer.logStartOffset);
   }
@@ -255,10 +256,10 @@ export class Follower {
       this.#logFailed();
       // Flow control stops the data of all partitions of the session while too many bytes are unwritten. The failed log has dropped its unwritten bytes, so
       // report that they no longer count.
-      this.replica.environment.peers.progressed(this);
+      this.replica.environment.peers.reportProgress(this);
     } else if (this.#stage === "detached") {
       if (!this.#retry.waiting) this.#attachAgain();
-    } else this.replica.environment.peers.progressed(this);
+    } else this.replica.environment.peers.reportProgress(this);
     this.#attachAgainIfDamaged();
   }
 
@@ -313,13 +314,13 @@ export class Follower {
   /** Drops what the leader has sent, and attaches again later. */
   #refuse(why: string): void {
     this.pause(new Error(why));
-    this.replica.environment.peers.progressed(this);
+    this.replica.environment.peers.reportProgress(this);
   }
 
   #attachAgain(): void {
     this.#stage = "detached";
     this.#retry.cancel();
-    if (!this.#ended) this.replica.environment.peers.attachAgain(this);
+    if (!this.#ended) this.replica.environment.peers.sendAttachRequest(this);
   }
 
   /** Runs a job that truncates or resets the log, or skips a gap in it. Attaches again afterwards. */

@@ -60,10 +60,10 @@ export class InSyncRules {
     if (nodeId === environment.nodeId) {
       // The leader leaves only when another replica can lead.
       if (record.isr.length === 1) return null;
-      if (log.isDamaged) return { nodeId, damaged: true, why: damagedLog(nodeId) };
+      if (log.isDamaged) return { nodeId, damaged: true, why: damagedLogReason(nodeId) };
       return this.#replica.refusesWrites && enoughWritable ? { nodeId, damaged: true, why: refusesWritesReason(nodeId) } : null;
     }
-    if (remote?.reported.damaged === true) return { nodeId, damaged: true, why: damagedLog(nodeId) };
+    if (remote?.reported.damaged === true) return { nodeId, damaged: true, why: damagedLogReason(nodeId) };
     // A follower that has not reported in this epoch counts as lagging since the epoch began.
     const lagMs = remote === undefined ? nowMs - this.#startedMs : remote.lagMs(nowMs);
     if (remote !== undefined && remote.endOffset < highWatermark)
@@ -93,7 +93,7 @@ export class InSyncRules {
   }
 }
 
-export function damagedLog(nodeId: number): string {
+export function damagedLogReason(nodeId: number): string {
   return `the log of broker ${nodeId} is damaged`;
 }
 

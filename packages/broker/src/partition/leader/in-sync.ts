@@ -1,5 +1,5 @@
 import type { pb, ProtocolError } from "@ottla/protocol";
-import { damagedLog, InSyncRules } from "./in-sync-rules.ts";
+import { damagedLogReason, InSyncRules } from "./in-sync-rules.ts";
 import type { Replica } from "../replica.ts";
 import { type ReportedLog, RemoteReplica } from "./remote-replica.ts";
 
@@ -124,7 +124,7 @@ export class InSync {
   }
 
   /** Whether one of the replicas of {@link replicasWithRecordsBefore} is attached. */
-  someAttachedStartsBefore(offset: number): boolean {
+  connectedFollowerHasRecordsBefore(offset: number): boolean {
     return this.replicasWithRecordsBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.attached === true);
   }
 
@@ -141,7 +141,7 @@ export class InSync {
     remote.attached = true;
     remote.sentOffset = reported.endOffset;
     const { highWatermark } = this.#replica;
-    this.progressed(remote, reported);
+    this.applyProgress(remote, reported);
     if (this.#record.isr.includes(nodeId) && remote.endOffset < highWatermark) {
       environment.logger.error(
         { partition: name, broker: nodeId, endOffset: remote.endOffset, highWatermark },
@@ -153,7 +153,7 @@ export class InSync {
   }
 
   /** Applies a follower's progress report. The high watermark may be able to advance after this. */
-  progressed(remote: RemoteReplica, reported: ReportedLog): void {
+  applyProgress(remote: RemoteReplica, reported: ReportedLog): void {
     const before = remote.reported;
     const hasGotWorse = (reported.damaged && !before.damaged) || (reported.refusesWrites && !before.refusesWrites);
     remote.reported = reported;
@@ -199,7 +199,7 @@ export class InSync {
     });
     const reasons = [
       ...leaving.map(({ why }) => why),
-      ...damagedEligible.map(damagedLog),
+      ...damagedEligible.map(damagedLogReason),
       ...joining.map((nodeId) => `broker ${nodeId} has caught up`),
     ];
     const damaged = [...damagedEligible, ...leaving.flatMap(({ nodeId, damaged }) => (damaged ? nodeId : []))];

@@ -15,7 +15,7 @@ import { InSync } from "./in-sync.ts";
 import { committedOffset } from "./in-sync-rules.ts";
 import { InheritedTransactions } from "../producers/inherited-transactions.ts";
 import { isCompacted } from "../cleanup/compaction.ts";
-import { keylessRecord, lostBatch, lowSpace, leadershipUncertain, logNotWritable, tooFewAfterAppend, tooFewInSync } from "../errors.ts";
+import { missingKeyError, lostBatch, lowSpace, leadershipUncertain, logNotWritable, tooFewAfterAppend, tooFewInSync } from "../errors.ts";
 import type { ReportedLog, RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
 import type { Appended, ProduceOptions } from "../environment.ts";
@@ -81,7 +81,7 @@ export class Leader {
     );
     // If this fails, the log has failed and reports that itself.
     replica.log.recordEpochStart(record.leaderEpoch).catch(() => {});
-    this.progressed();
+    this.replicaChanged();
   }
 
   get record(): pb.PartitionRecord {
@@ -108,7 +108,7 @@ export class Leader {
     this.replica.traffic.inSyncChanged(this.#record.isr.length, record.isr.length);
     this.#record = record;
     this.inSync.update(record);
-    this.progressed();
+    this.replicaChanged();
     this.review();
   }
 
@@ -139,7 +139,7 @@ export class Leader {
     const { settings, log, producers, traffic, name } = this.replica;
     const { header, times } = validateBatch(batch, { maxBytes: settings.maxMessageBytes });
     if (times.keyless && isCompacted(settings))
-      throw keylessRecord(
+      throw missingKeyError(
         name,
         recordsWhere(batch, ({ keyLength }) => keyLength < 0),
       );
@@ -183,7 +183,7 @@ export class Leader {
   }
 
   /** Call this when this replica's log or its settings have changed. */
-  progressed(): void {
+  replicaChanged(): void {
     const { log, heldOffset } = this.replica;
     // Below `heldOffset` this replica has stored its log as durably as the flush policy requires, which acknowledges the acks=1 batches there.
     this.#acknowledgements.held(heldOffset);
@@ -196,18 +196,18 @@ export class Leader {
       this.#announcedStart = log.startOffset;
       this.#announceWatermarks();
     }
-    this.advance();
+    this.advanceHighWatermark();
   }
 
   /** Call this when a follower reports the state of its log. */
   followerProgressed(remote: RemoteReplica, reported: ReportedLog): void {
-    this.inSync.progressed(remote, reported);
+    this.inSync.applyProgress(remote, reported);
     this.deletions.review();
-    this.advance();
+    this.advanceHighWatermark();
   }
 
   /** Invariant P7: raises the high watermark to the offset that all members of the maximal in-sync set (KIP-497) have stored. */
-  advance(): void {
+  advanceHighWatermark(): void {
     const { replica } = this;
     const newHighWatermark = committedOffset(this.inSync, this.minInSync, this.inSync.heldOffset);
     if (newHighWatermark === null || !replica.raiseHighWatermark(newHighWatermark)) return;

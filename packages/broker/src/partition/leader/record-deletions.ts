@@ -42,7 +42,7 @@ export class RecordDeletions {
       this.#announce();
     }
     await this.#waitUntil(
-      () => !this.#inSync.someAttachedStartsBefore(offset),
+      () => !this.#inSync.connectedFollowerHasRecordsBefore(offset),
       FOLLOWER_DELETE_TIMEOUT_MS,
       () => null,
     );

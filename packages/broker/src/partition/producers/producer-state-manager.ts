@@ -87,8 +87,8 @@ export class ProducerStateManager {
   }
 
   /** Forgets the transactions whose end markers are below the high watermark: see {@link Transactions.pruneDecided}. */
-  committed(highWatermark: number): void {
-    this.#producers.transactions.tidy(highWatermark);
+  onHighWatermarkRaised(highWatermark: number): void {
+    this.#producers.transactions.pruneDecided(highWatermark);
   }
 
   /** The last stable offset: see {@link Transactions.stableOffset}. */
@@ -178,7 +178,7 @@ export class ProducerStateManager {
 
   /** The snapshot for a follower whose log is reset to begin at `offset`. Replaying the batches from there on gives the complete state. */
   snapshotAt(offset: number): Uint8Array {
-    return encodeProducerSnapshot(offset, this.#producers.below(offset));
+    return encodeProducerSnapshot(offset, this.#producers.stateBelow(offset));
   }
 
   /** Saves a snapshot that the leader has sent, durably. It is used once the log begins at `offset`.

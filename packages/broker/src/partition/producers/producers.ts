@@ -71,7 +71,7 @@ export class Producers {
 
   /** The state that results from the batches below `offset`, for a replica whose log begins there and therefore cannot rebuild it. Open transactions are
    * left out: on that replica each begins with its first record in the replica's log. */
-  below(offset: number): Producers {
+  stateBelow(offset: number): Producers {
     const earlier = new Producers(this.#limit);
     for (const [producerId, { epoch, lastActiveMs, batches, ended }] of this.#states) {
       const kept = batches.filter(({ lastOffset }) => lastOffset < offset);

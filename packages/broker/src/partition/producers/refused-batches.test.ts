@@ -9,7 +9,7 @@ const batch = (producerId: number, sequence: number, epoch = 0): Uint8Array => b
 
 /** Whether this batch has to wait for one that was refused. */
 function waits(refused: RefusedBatches, bytes: Uint8Array, topic = "orders"): boolean {
-  return refused.before(topic, 0)(readBatchHeader(bytes)) !== null;
+  return refused.lookupFor(topic, 0)(readBatchHeader(bytes)) !== null;
 }
 
 test("only the earliest refused batch may be appended first", () => {

@@ -41,7 +41,7 @@ export class RefusedBatches {
   }
 
   /** Returns the lookup of refused batches for one partition. */
-  before(topic: string, partition: number): RefusedBefore {
+  lookupFor(topic: string, partition: number): RefusedBefore {
     return (batch) => {
       const first = this.#topics.get(topic)?.get(keyOf(partition, batch.producerId));
       return first !== undefined && precedes(first, batch) ? first : null;

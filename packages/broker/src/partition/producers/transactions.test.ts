@@ -8,7 +8,7 @@ test("a replica without readers forgets transactions whose end markers are commi
   for (let offset = 1; offset < 100_000; offset += 2) {
     transactions.begin(2, offset);
     transactions.end(2, offset + 1, true);
-    transactions.tidy(offset + 1);
+    transactions.pruneDecided(offset + 1);
   }
   expect(transactions.undecided.length).toBeLessThan(200);
   expect(transactions.stableOffset(100_001)).toBe(0);

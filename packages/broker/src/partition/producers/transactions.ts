@@ -67,7 +67,7 @@ export class Transactions {
 
   /** Forgets transactions whose end markers are committed. Call this when the high watermark rises. {@link stableOffset} forgets them too, but it is called
    * only for reads, and a follower may have no consumers. */
-  tidy(highWatermark: number): void {
+  pruneDecided(highWatermark: number): void {
     if (this.#undecided.length <= this.#pruneThreshold) return;
     this.#undecided = this.#undecided.filter(({ endOffset }) => endOffset === -1 || endOffset >= highWatermark);
     this.#pruneThreshold = Math.max(PRUNE_THRESHOLD_MIN, 2 * this.#undecided.length);

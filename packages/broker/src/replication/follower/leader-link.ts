@@ -44,7 +44,7 @@ export class LeaderLink {
 
   add(follower: Follower): void {
     this.#followers.set(keyOf(follower.topicId, follower.replica.index), follower);
-    this.attachAgain(follower);
+    this.sendAttachRequest(follower);
   }
 
   remove(follower: Follower): void {
@@ -58,13 +58,13 @@ export class LeaderLink {
   }
 
   /** Queues the follower's request that the leader start sending its partition. */
-  attachAgain(follower: Follower): void {
+  sendAttachRequest(follower: Follower): void {
     this.#toAttach.add(follower);
     this.#sendSoon();
   }
 
   /** Queues a report to the leader of how far the follower has stored the log. */
-  progressed(follower: Follower): void {
+  reportProgress(follower: Follower): void {
     this.#toReport.add(follower);
     this.#sendSoon();
   }

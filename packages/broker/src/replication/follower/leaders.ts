@@ -45,13 +45,13 @@ export class Leaders {
   }
 
   /** Queues a report to the leader of how far the follower has stored the log. */
-  progressed(follower: Follower): void {
-    this.#links.get(follower.leader)?.progressed(follower);
+  reportProgress(follower: Follower): void {
+    this.#links.get(follower.leader)?.reportProgress(follower);
   }
 
   /** Queues the follower's request that the leader start sending its partition. */
-  attachAgain(follower: Follower): void {
-    this.#links.get(follower.leader)?.attachAgain(follower);
+  sendAttachRequest(follower: Follower): void {
+    this.#links.get(follower.leader)?.sendAttachRequest(follower);
   }
 
   /** Call this after each change of the metadata image. Closes the sessions that are no longer needed, and reconnects at once to leaders whose registration

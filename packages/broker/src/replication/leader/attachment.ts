@@ -73,7 +73,7 @@ export class Attachment implements FollowerStream {
 
   /** Call this when the follower reports its progress.
    * @returns an error when the follower says that it has more than it was sent */
-  progressed(progress: pb.ReplicaProgress): ProtocolError | null {
+  applyProgress(progress: pb.ReplicaProgress): ProtocolError | null {
     // `relaxed`: the follower's log has relaxed durability, so its unsynced records count as replicated.
     // The fields are copied, because `progress` itself would keep the whole frame in memory.
     const { endOffset, durableOffset, startOffset, relaxed, damaged, refusesWrites } = progress;
@@ -137,7 +137,7 @@ export class Attachment implements FollowerStream {
   }
 
   /** Returns the high watermark and log start to send, and marks them as sent; null when the follower knows them already. */
-  watermark(): pb.Watermark | null {
+  takeUnsentWatermark(): pb.Watermark | null {
     const { replica, deletions } = this.leader;
     const { highWatermark } = replica;
     if (highWatermark === this.#sentHighWatermark && deletions.followerLogStartOffset === this.#sentStart) return null;

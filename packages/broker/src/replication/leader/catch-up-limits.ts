@@ -46,8 +46,8 @@ export class CatchUpLimits {
       if (bytesPerSecond !== null) limits.push({ throttle, bytesPerSecond });
     };
     add(this.#reassignmentThrottle, addingRate > 0 && adding.includes(this.#nodeId) ? addingRate : null);
-    add(this.#rates.leaderThrottle, this.#rates.ofLeader(leader));
-    add(this.#followerThrottle, this.#rates.ofFollower(leader, this.#nodeId));
+    add(this.#rates.leaderThrottle, this.#rates.leaderRateFor(leader));
+    add(this.#followerThrottle, this.#rates.followerRateFor(leader, this.#nodeId));
     return limits;
   }
 }

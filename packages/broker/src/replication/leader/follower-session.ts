@@ -183,7 +183,7 @@ export class FollowerSession {
     leader.addStream(attachment);
     // The follower's offsets may complete a pending deletion of old records, or raise the high watermark.
     leader.deletions.review();
-    leader.advance();
+    leader.advanceHighWatermark();
     if (attachment.hasMore) this.#sender.ready(attachment);
   }
 
@@ -195,7 +195,7 @@ export class FollowerSession {
     for (const progress of partitions) {
       const attachment = this.#attachments.get(keyOf(progress));
       if (attachment === undefined || attachment.leader.epoch !== progress.leaderEpoch) continue;
-      const refusal = attachment.progressed(progress);
+      const refusal = attachment.applyProgress(progress);
       if (refusal !== null) {
         this.#options.logger.warn(
           { broker: this.#options.nodeId, err: refusal },
@@ -212,7 +212,7 @@ export class FollowerSession {
     const leader = this.#options.find(uuidFromBytes(records.topicId), records.partition)?.leader ?? null;
     if (leader === null || leader.epoch !== records.leaderEpoch) return;
     const key = keyOf(records);
-    const failure = await this.#repair.received(key, leader, records, bytes).catch((error: unknown) => ({ error }));
+    const failure = await this.#repair.applyRecords(key, leader, records, bytes).catch((error: unknown) => ({ error }));
     const attachment = this.#attachments.get(key);
     // If the follower is detached, it will attach again, and the leader then repeats its repair request.
     if (attachment === undefined) return;

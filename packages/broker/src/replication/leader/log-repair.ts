@@ -48,7 +48,7 @@ export class LogRepair {
 
   /** Puts the records that the follower has sent into the leader's log. `bytes` is copied.
    * @throws if the log cannot be repaired at present. The range is then requested from the follower again */
-  async received(key: string, { replica }: Leader, records: pb.ReplicationRepairRecords, bytes: Uint8Array): Promise<void> {
+  async applyRecords(key: string, { replica }: Leader, records: pb.ReplicationRepairRecords, bytes: Uint8Array): Promise<void> {
     const { fromOffset } = records;
     const asked = this.#asked.get(key);
     if (asked?.get(fromOffset) !== "asked") return;

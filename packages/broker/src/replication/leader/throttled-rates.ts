@@ -53,14 +53,14 @@ export class ThrottledRates {
   }
 
   /** Bytes per second that this broker may send for a partition that it leads, null for no limit. `record` is the partition's metadata. */
-  ofLeader({ record, replica }: Leader): number | null {
+  leaderRateFor({ record, replica }: Leader): number | null {
     const { nodeId } = this.#options;
     const { leaderReplicationThrottledRate: rate } = this.#settingsOf(nodeId);
     return isLimit(rate) && listsReplica(replica.settings.leaderReplicationThrottledReplicas, record.partition, nodeId) ? rate : null;
   }
 
   /** Bytes per second that the follower may get from this broker for the partition, null for no limit. */
-  ofFollower({ record, replica }: Leader, follower: number): number | null {
+  followerRateFor({ record, replica }: Leader, follower: number): number | null {
     const { followerReplicationThrottledRate: rate } = this.#settingsOf(follower);
     if (!isLimit(rate) || !listsReplica(replica.settings.followerReplicationThrottledReplicas, record.partition, follower)) return null;
     return Math.max(1, rate / this.#leaderCountOf(follower));

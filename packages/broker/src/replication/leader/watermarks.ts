@@ -44,7 +44,7 @@ export class Watermarks {
       this.#timer = this.#clock.after(GATHER_MS, () => this.#send());
       return;
     }
-    const partitions = [...this.#moved].flatMap((attachment) => attachment.watermark() ?? []);
+    const partitions = [...this.#moved].flatMap((attachment) => attachment.takeUnsentWatermark() ?? []);
     this.#moved.clear();
     if (partitions.length === 0) return;
     this.#isSending = true;

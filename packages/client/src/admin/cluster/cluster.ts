@@ -27,7 +27,12 @@ export async function updateFeature(
 
 /** Returns events of the cluster's history whose serial number is above `afterNumber`, oldest first.
  * @param limits the timeout and the abort signal of the call */
-export async function describeEvents(cluster: Cluster, afterNumber: number, maxEvents: number, limits: CallLimits): Promise<ClusterEvent[]> {
+export async function describeEvents(
+  cluster: Cluster,
+  afterNumber: number,
+  maxEvents: number,
+  limits: CallLimits,
+): Promise<ClusterEvent[]> {
   const { events } = await cluster.call("describeEvents", { case: "describeEvents", value: { afterNumber, limit: maxEvents } }, limits);
   const ids = events.flatMap(({ topicId }) => (topicId.length === 0 ? [] : uuidFromBytes(topicId)));
   const names = await topicNames(cluster, ids, limits);

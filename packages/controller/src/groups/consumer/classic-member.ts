@@ -4,7 +4,7 @@ import type { Group } from "../../state/groups.ts";
 import { rebalanceInProgress } from "../members.ts";
 import { assignTargets } from "./assign.ts";
 import { reconcileMember } from "./heartbeat.ts";
-import { assignmentBytes, CONSUMER_PROTOCOL, subscriptionOf, topicsOf } from "./group-type.ts";
+import { assignmentBytes, CONSUMER_PROTOCOL, subscriptionOf, withTopicIds } from "./group-type.ts";
 import { PartitionSet } from "../../partitions/partition-set.ts";
 import { reconcile } from "./reconcile.ts";
 
@@ -41,7 +41,7 @@ export function joinAsClassic(
   else if (String(before.consumer?.subscription?.topics) !== String(consumerState.subscription?.topics))
     assignTargets(draft, group, { kind: SUBSCRIBED, member: value, reason });
   const { ownedPartitions = [] } = (member.protocols[0] && kafka.decodeSubscription(member.protocols[0].metadata)) ?? {};
-  const after = reconcileMember(context, group, memberId, PartitionSet.of(topicsOf(draft.state, ownedPartitions)));
+  const after = reconcileMember(context, group, memberId, PartitionSet.of(withTopicIds(draft.state, ownedPartitions)));
   memberWatch.restartSessionTimeout(after);
   return { memberId, idRequired: false, generation: after.generation, skipAssignment: false };
 }

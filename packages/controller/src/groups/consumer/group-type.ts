@@ -73,7 +73,7 @@ function asConsumer(state: State, member: pb.GroupMemberRecord, generation: numb
       `Group "${member.group}" is not a group of consumers: its member "${member.memberId}" uses another protocol; choose another group id`,
     );
   const held = kafka.decodeAssignment(member.assignment)?.assignedPartitions ?? [];
-  const assigned = topicsOf(state, held);
+  const assigned = withTopicIds(state, held);
   return { ...member, generation, consumer: { ...consumer, target: assigned, assigned } };
 }
 
@@ -95,7 +95,7 @@ export function subscriptionOf(protocols: readonly pb.GroupProtocol[]): pb.Consu
 }
 
 /** Replaces topic names by topic ids, and leaves out topics that do not exist. */
-export function topicsOf({ topics }: State, named: kafka.ConsumerAssignment["assignedPartitions"]): pb.TopicPartitions[] {
+export function withTopicIds({ topics }: State, named: kafka.ConsumerAssignment["assignedPartitions"]): pb.TopicPartitions[] {
   return named.flatMap(({ name, partitions }) => {
     const topic = topics.byName(name);
     return topic ? { topicId: uuidToBytes(topic.id), partitions: [...partitions] } : [];

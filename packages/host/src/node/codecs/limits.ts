@@ -3,7 +3,7 @@ export function tooLarge(codec: string, bytes: number, maxOutputBytes: number): 
   return new Error(`Cannot decompress ${codec} data: it expands to ${bytes} bytes or more, ${maxOutputBytes} are allowed`);
 }
 
-export function damaged(codec: string, why: string, cause?: unknown): Error {
+export function decompressError(codec: string, why: string, cause?: unknown): Error {
   return new Error(`Cannot decompress ${codec} data: ${why}`, { cause });
 }
 
@@ -20,5 +20,5 @@ export function checkSnappy(data: Uint8Array, maxOutputBytes: number): void {
       return;
     }
   }
-  throw damaged("snappy", "its length preamble is not complete");
+  throw decompressError("snappy", "its length preamble is not complete");
 }

@@ -1,4 +1,4 @@
-import { damaged, tooLarge } from "./limits.ts";
+import { decompressError, tooLarge } from "./limits.ts";
 
 const MAGIC = 0x184d2204;
 const SKIPPABLE = 0x184d2a50;
@@ -9,7 +9,7 @@ const SKIPPABLE = 0x184d2a50;
 export function checkLz4(data: Uint8Array, maxOutputBytes: number): void {
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
   const word = (at: number): number => {
-    if (at + 4 > data.byteLength) throw damaged("lz4", `it ends within a frame, at byte ${data.byteLength}`);
+    if (at + 4 > data.byteLength) throw decompressError("lz4", `it ends within a frame, at byte ${data.byteLength}`);
     return view.getUint32(at, true);
   };
   let expanded = 0;
@@ -21,7 +21,7 @@ export function checkLz4(data: Uint8Array, maxOutputBytes: number): void {
       at += 8 + word(at + 4);
       continue;
     }
-    if (magic !== MAGIC) throw damaged("lz4", `no frame begins at byte ${at}`);
+    if (magic !== MAGIC) throw decompressError("lz4", `no frame begins at byte ${at}`);
     const flags = data[at + 4] ?? 0;
     const blockChecksum = (flags & 0x10) !== 0;
     // The frame header has 7 bytes, plus the content size (flag 0x08) and the dictionary id (flag 0x01).
@@ -32,7 +32,7 @@ export function checkLz4(data: Uint8Array, maxOutputBytes: number): void {
       at += 4;
       if (header === 0) break;
       const length = header & 0x7fffffff;
-      if (at + length > data.byteLength) throw damaged("lz4", `a block of ${length} bytes at byte ${at} goes beyond the end`);
+      if (at + length > data.byteLength) throw decompressError("lz4", `a block of ${length} bytes at byte ${at} goes beyond the end`);
       expanded += (header & 0x80000000) !== 0 ? length : expandedSize(data, at, at + length, maxOutputBytes - expanded);
       if (expanded > maxOutputBytes) throw tooLarge("lz4", expanded, maxOutputBytes);
       at += length + (blockChecksum ? 4 : 0);

@@ -1,6 +1,6 @@
 import { promisify } from "node:util";
 import { CodecUnavailableError, type CodecName, type Codecs } from "../../codecs.ts";
-import { checkSnappy, damaged, tooLarge } from "./limits.ts";
+import { checkSnappy, decompressError, tooLarge } from "./limits.ts";
 import { checkLz4 } from "./lz4-size.ts";
 import { atLeastOne, gzipCodec, zlibError, zlibZstd, type ZstdOptions, zstdOptions } from "./zlib-codecs.ts";
 import { checkZstd } from "./zstd-size.ts";
@@ -92,7 +92,7 @@ async function withDecompressError<T>(codec: CodecName, decompressing: Promise<T
   try {
     return await decompressing;
   } catch (error) {
-    throw damaged(codec, error instanceof Error ? error.message : String(error), error);
+    throw decompressError(codec, error instanceof Error ? error.message : String(error), error);
   }
 }
 

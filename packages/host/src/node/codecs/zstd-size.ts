@@ -1,4 +1,4 @@
-import { damaged, tooLarge } from "./limits.ts";
+import { decompressError, tooLarge } from "./limits.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE = 0x184d2a50;
@@ -12,7 +12,7 @@ const BLOCK_BYTES = 128 << 10;
 export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
   const byte = (at: number): number => {
     const value = data[at];
-    if (value === undefined) throw damaged("zstd", `it ends within a frame, at byte ${data.byteLength}`);
+    if (value === undefined) throw decompressError("zstd", `it ends within a frame, at byte ${data.byteLength}`);
     return value;
   };
   const readUint = (at: number, bytes: number): number => {
@@ -31,7 +31,7 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
       at += 8 + readUint(at + 4, 4);
       continue;
     }
-    if (magic !== MAGIC) throw damaged("zstd", `no frame begins at byte ${at}`);
+    if (magic !== MAGIC) throw decompressError("zstd", `no frame begins at byte ${at}`);
     // The descriptor says which fields follow: a window descriptor (unless single segment), a dictionary id (bits 0-1) and the content size (bits 6-7).
     // A content size of two bytes is stored minus 256. Bit 2 announces a checksum after the last block.
     const descriptor = byte(at + 4);
@@ -49,7 +49,7 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
       // 0: raw bytes. 1: one byte, repeated `length` times. 2: compressed. 3: reserved.
       const kind = (header >>> 1) & 3;
       const length = header >>> 3;
-      if (kind === 3) throw damaged("zstd", `the block at byte ${at} has an unknown type`);
+      if (kind === 3) throw decompressError("zstd", `the block at byte ${at} has an unknown type`);
       upperBound += kind === 2 ? BLOCK_BYTES : length;
       if (upperBound > ceiling) throw tooLarge("zstd", maxOutputBytes, maxOutputBytes);
       at += 3 + (kind === 1 ? 1 : length);

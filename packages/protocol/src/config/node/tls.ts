@@ -6,7 +6,7 @@ import { InvalidValue } from "../setting.ts";
 const VERSIONS = ["TLSv1.2", "TLSv1.3"];
 
 /** Shell commands, suggested in error messages, that convert unsupported key and certificate files. */
-export const conversions = {
+export const keyConversionCommands = {
   jksToPkcs12: "keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12",
   pkcs12ToPem: "openssl pkcs12 -in FILE -nokeys -out ca.pem",
   derToPem: "openssl x509 -inform DER -in FILE -out FILE.pem",
@@ -18,7 +18,7 @@ export const tlsSettings = {
   sslKeystoreType: oneOf(["PEM", "PKCS12"], {
     default: "PEM",
     doc: "The format of ssl.keystore.location. Convert a Java keystore (JKS) to PKCS12 with keytool -importkeystore -deststoretype PKCS12.",
-    refused: `convert a JKS file with ${conversions.jksToPkcs12}`,
+    refused: `convert a JKS file with ${keyConversionCommands.jksToPkcs12}`,
   }),
   sslKeystoreLocation: string({
     default: "",
@@ -41,7 +41,7 @@ export const tlsSettings = {
   sslTruststoreType: oneOf(["PEM"], {
     default: "PEM",
     doc: "The format of ssl.truststore.location.",
-    refused: `convert a PKCS12 file to PEM with ${conversions.pkcs12ToPem}; convert a JKS file to PKCS12 first, with ${conversions.jksToPkcs12}`,
+    refused: `convert a PKCS12 file to PEM with ${keyConversionCommands.pkcs12ToPem}; convert a JKS file to PKCS12 first, with ${keyConversionCommands.jksToPkcs12}`,
   }),
   sslTruststoreLocation: string({
     default: "",

@@ -1,7 +1,7 @@
 import { defineApi } from "../api.ts";
 import type { Infer, Input } from "../infer.ts";
 import { array, bool, int8, nullable, string, struct } from "../schema.ts";
-import { configResources, throttleTimeMs } from "./shared.ts";
+import { alterConfigResults, throttleTimeMs } from "./shared.ts";
 
 /** Replaces all settings of a resource. New in version 2: flexible. */
 const request = struct({
@@ -9,7 +9,7 @@ const request = struct({
   validateOnly: bool,
 });
 
-const response = struct({ throttleTimeMs, responses: configResources });
+const response = struct({ throttleTimeMs, responses: alterConfigResults });
 
 export const alterConfigs = defineApi({ key: 33, name: "AlterConfigs", versions: [0, 2], flexibleFrom: 2, request, response });
 export type AlterConfigsRequest = Infer<typeof request>;

@@ -1,6 +1,6 @@
 import { defineApi } from "../api.ts";
 import { array, between, bool, int16, int32, int8, nullable, since, string, struct, until, uuid, withDefault } from "../schema.ts";
-import { committedResults, listeners, throttleTimeMs, topicPartitions } from "./shared.ts";
+import { partitionErrorCodes, listeners, throttleTimeMs, topicPartitions } from "./shared.ts";
 
 // In `since(version, type, default)` the third argument is the value that the field has in earlier versions.
 
@@ -14,7 +14,7 @@ export const alterReplicaLogDirs = defineApi({
   versions: [0, 2],
   flexibleFrom: 2,
   request: struct({ dirs: array(struct({ path: string, topics: topicPartitions })) }),
-  response: struct({ throttleTimeMs, results: array(struct({ topicName: string, partitions: committedResults })) }),
+  response: struct({ throttleTimeMs, results: array(struct({ topicName: string, partitions: partitionErrorCodes })) }),
 });
 
 /** See KIP-584. New in version 1: upgrade types. 2: the per-feature results are removed. */

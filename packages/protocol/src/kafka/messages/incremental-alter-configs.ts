@@ -1,7 +1,7 @@
 import { defineApi } from "../api.ts";
 import type { Infer, Input } from "../infer.ts";
 import { array, bool, int8, nullable, string, struct } from "../schema.ts";
-import { configResources, throttleTimeMs } from "./shared.ts";
+import { alterConfigResults, throttleTimeMs } from "./shared.ts";
 
 /** See KIP-339. New in version 1: flexible. */
 const request = struct({
@@ -15,7 +15,7 @@ const request = struct({
   validateOnly: bool,
 });
 
-const response = struct({ throttleTimeMs, responses: configResources });
+const response = struct({ throttleTimeMs, responses: alterConfigResults });
 
 export const incrementalAlterConfigs = defineApi({
   key: 44,

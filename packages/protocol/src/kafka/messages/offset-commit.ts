@@ -1,7 +1,7 @@
 import { defineApi } from "../api.ts";
 import type { Infer, Input } from "../infer.ts";
 import { array, between, int32, int64, nullable, saturatingInt64, since, string, struct, until, uuid } from "../schema.ts";
-import { committedResults } from "./shared.ts";
+import { partitionErrorCodes } from "./shared.ts";
 
 /** New in version 1: generation and member id. 2: retention time. 6: leader epochs. 7: static members. 8: flexible. 9: groups of KIP-848. 10: topic ids. */
 const request = struct({
@@ -30,7 +30,7 @@ const request = struct({
 
 const response = struct({
   throttleTimeMs: since(3, int32),
-  topics: array(struct({ name: until(9, string), topicId: since(10, uuid), partitions: committedResults })),
+  topics: array(struct({ name: until(9, string), topicId: since(10, uuid), partitions: partitionErrorCodes })),
 });
 
 export const offsetCommit = defineApi({ key: 8, name: "OffsetCommit", versions: [0, 10], flexibleFrom: 8, request, response });

@@ -1,7 +1,7 @@
 import { defineApi } from "../api.ts";
 import type { Infer, Input } from "../infer.ts";
 import { array, int16, int32, string, struct } from "../schema.ts";
-import { committedResults, throttleTimeMs } from "./shared.ts";
+import { partitionErrorCodes, throttleTimeMs } from "./shared.ts";
 
 /** See KIP-496. Never flexible. */
 const request = struct({
@@ -12,7 +12,7 @@ const request = struct({
 const response = struct({
   errorCode: int16,
   throttleTimeMs,
-  topics: array(struct({ name: string, partitions: committedResults })),
+  topics: array(struct({ name: string, partitions: partitionErrorCodes })),
 });
 
 export const offsetDelete = defineApi({ key: 47, name: "OffsetDelete", versions: [0, 0], flexibleFrom: Infinity, request, response });

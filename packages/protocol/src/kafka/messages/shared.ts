@@ -17,13 +17,13 @@ export const topicPartitions = array(struct({ name: string, partitions: array(in
 export const topicIdPartitions = array(struct({ topicId: uuid, partitions: array(int32) }));
 
 /** The result for each partition of a request, such as an offset commit. */
-export const committedResults = array(struct({ partitionIndex: int32, errorCode: int16 }));
+export const partitionErrorCodes = array(struct({ partitionIndex: int32, errorCode: int16 }));
 
 export const listeners = array(struct({ name: string, host: string, port: uint16 }));
 
 export const quotaEntity = array(struct({ entityType: string, entityName: nullable(string) }));
 
 /** The result for each resource whose configuration was to be changed. */
-export const configResources = array(
+export const alterConfigResults = array(
   struct({ errorCode: int16, errorMessage: nullable(string), resourceType: int8, resourceName: string }),
 );

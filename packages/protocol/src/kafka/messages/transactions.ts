@@ -1,6 +1,6 @@
 import { defineApi } from "../api.ts";
 import { array, bool, int16, int32, int64, int8, nullable, saturatingInt64, since, string, struct, until } from "../schema.ts";
-import { committedResults, throttleTimeMs, topicPartitions } from "./shared.ts";
+import { partitionErrorCodes, throttleTimeMs, topicPartitions } from "./shared.ts";
 
 // `since(version, type, fallback)` is a field that exists from that version on; earlier versions read it as `fallback`. `until` includes its version.
 
@@ -74,7 +74,7 @@ export const writeTxnMarkers = defineApi({
     ),
   }),
   response: struct({
-    markers: array(struct({ producerId: int64, topics: array(struct({ name: string, partitions: committedResults })) })),
+    markers: array(struct({ producerId: int64, topics: array(struct({ name: string, partitions: partitionErrorCodes })) })),
   }),
 });
 
@@ -106,7 +106,7 @@ export const txnOffsetCommit = defineApi({
       }),
     ),
   }),
-  response: struct({ throttleTimeMs, topics: array(struct({ name: string, partitions: committedResults })) }),
+  response: struct({ throttleTimeMs, topics: array(struct({ name: string, partitions: partitionErrorCodes })) }),
 });
 
 /** See KIP-664. */

@@ -114,7 +114,7 @@ export class Stage {
         `${node} reports that ${who.nodeId} is suspended: it had acknowledged entry ${acknowledged}, and its log ends at ${holds}`,
       );
     }
-    if (effects.transferUndone) this.print(`${node} reports that the transfer has failed`);
+    if (effects.transferFailed) this.print(`${node} reports that the transfer has failed`);
     for (const { id, index } of reads)
       this.print(index === null ? `${node} cannot answer read ${id}` : `${node} answers read ${id} with index ${index}`);
     for (const { to, message } of messages) this.#messages.push({ from: voter.self, to, message });

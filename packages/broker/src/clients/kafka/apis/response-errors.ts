@@ -41,7 +41,7 @@ export class ResponseErrors {
 
 /** For responses that have a field only for the code: returns the code to send, and counts the error in the metrics.
  * @param api Kafka's name of the API */
-export function countedCode(metrics: KafkaParts["metrics"], api: string, version: number, error: ErrorName): number {
+export function countErrorAndGetCode(metrics: KafkaParts["metrics"], api: string, version: number, error: ErrorName): number {
   if (error === "NONE") return errors.NONE.code;
   metrics.failed(api, errors[error].code);
   return wireCode(api, version, error);

@@ -1,5 +1,5 @@
 import type { Voter } from "../../types.ts";
-import { includes, isSame } from "../../voter-sets.ts";
+import { includes, isSameVoter } from "../../voter-sets.ts";
 import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
 import { rule, type Step } from "./step.ts";
@@ -33,7 +33,7 @@ export class ElectionChecks {
     const { role, term, votedFor } = voter.raft;
     const node = voter.self.nodeId;
     rule(term >= before.term, "R9 PersistBeforeReply", () => `node ${node} goes from term ${before.term} back to ${term}`);
-    const changed = term > before.term || !(votedFor === null ? before.votedFor === null : isSame(before.votedFor, votedFor));
+    const changed = term > before.term || !(votedFor === null ? before.votedFor === null : isSameVoter(before.votedFor, votedFor));
     if (changed) this.#checkVoteChange(step, votedFor);
     for (const { to, message } of messages) {
       if (message.kind === "vote-reply" && message.granted && !message.preVote) this.#voteSent(voter, to, message.term);
@@ -52,7 +52,7 @@ export class ElectionChecks {
       "R8 VoteOnce",
       () => `node ${node} changes its vote in term ${term} from ${before.votedFor?.nodeId} to ${votedFor?.nodeId}`,
     );
-    if (votedFor === null || isSame(votedFor, voter.self)) return;
+    if (votedFor === null || isSameVoter(votedFor, voter.self)) return;
     const last = input.kind === "message" && input.message.kind === "vote-request" ? input.message.last : null;
     rule(last !== null, "R8 VoteOnce", () => `node ${node} votes for ${votedFor.nodeId} without being asked`);
     const own = before.last;
@@ -66,7 +66,7 @@ export class ElectionChecks {
   }
 
   #voteSent({ self, disk }: SimulatedVoter, candidate: Voter, term: number): void {
-    const onDisk = disk.term > term || (disk.term === term && isSame(disk.votedFor, candidate));
+    const onDisk = disk.term > term || (disk.term === term && isSameVoter(disk.votedFor, candidate));
     rule(
       onDisk,
       "R8 VoteOnce",
@@ -107,7 +107,9 @@ export class ElectionChecks {
       () => `node ${node} has commit index ${commitIndex}, but its log ends at ${lastIndex}`,
     );
     const members = voter.raft.voters?.voters ?? [];
-    const granted = members.filter((member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSame(voter.self, member));
+    const granted = members.filter(
+      (member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSameVoter(voter.self, member),
+    );
     rule(
       granted.length * 2 > members.length,
       "R16 Identity",
@@ -129,7 +131,7 @@ export class ElectionChecks {
     if (input.kind !== "tick" || voters === null) return;
     let recent = 0;
     for (const member of voters.voters) {
-      const last = isSame(member, voter.self) ? voter.ticks : (at.get(member.directoryId) ?? voter.ticks);
+      const last = isSameVoter(member, voter.self) ? voter.ticks : (at.get(member.directoryId) ?? voter.ticks);
       if (!at.has(member.directoryId)) at.set(member.directoryId, voter.ticks);
       if (voter.ticks - last <= 1.5 * this.#electionTicks) recent++;
     }

@@ -46,7 +46,9 @@ async function handle(
       brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId: nodeId }) => ({ nodeId })),
       broker.parts,
     );
-    const authorized = includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: authorizedOnCluster(broker.parts, context) } : {};
+    const authorized = includeClusterAuthorizedOperations
+      ? { clusterAuthorizedOperations: authorizedOnCluster(broker.parts, context) }
+      : {};
     return { ...noError, endpointType, clusterId, controllerId, brokers, ...authorized };
   } catch (error) {
     return { ...responseErrors.fromCaught(error), endpointType, clusterId: "", brokers: [] };

@@ -1,7 +1,7 @@
 import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
 import { stateName } from "./list-groups.ts";
 
@@ -16,7 +16,7 @@ export const consumerGroupDescribe = defineApi({
   async handle({ operations, parts, metrics }, { version, context, body: { groupIds, includeAuthorizedOperations } }) {
     checkItemCount("ConsumerGroupDescribe", groupIds);
     const failed = (groupId: string, error: ErrorName, errorMessage: string | null = null) => {
-      const errorCode = countedCode(metrics, "ConsumerGroupDescribe", version, error);
+      const errorCode = countErrorAndGetCode(metrics, "ConsumerGroupDescribe", version, error);
       return { errorCode, errorMessage, groupId, groupState: "", groupEpoch: 0, assignmentEpoch: 0, assignorName: "", members: [] };
     };
     const topics = (assigned: readonly pb.TopicPartitions[]) => ({

@@ -1,7 +1,7 @@
 import { type ErrorName, kafka } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, itemError } from "./group-errors.ts";
 
 export const deleteGroups = defineApi<kafka.DeleteGroupsRequest, kafka.DeleteGroupsResponse>({
@@ -18,7 +18,7 @@ async function handle(
 ): Promise<kafka.DeleteGroupsResponse> {
   checkItemCount("DeleteGroups", groupsNames);
   const result = (groupId: string, error: ErrorName) => {
-    return { groupId, errorCode: countedCode(metrics, "DeleteGroups", version, error) };
+    return { groupId, errorCode: countErrorAndGetCode(metrics, "DeleteGroups", version, error) };
   };
   try {
     const { groups } = await operations.call("deleteGroups", groupContext(parts, context), { groups: [...groupsNames] });

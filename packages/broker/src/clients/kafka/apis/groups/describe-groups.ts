@@ -3,7 +3,7 @@ import type { BrokerParts } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ErrorTexts } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
 import { stateName } from "./list-groups.ts";
 
@@ -24,7 +24,7 @@ async function handle(
   // Limits the total size of the error messages in this response.
   const texts = new ErrorTexts();
   const describe = (groupId: string, groupState: string, error: ErrorName = "NONE", text: string | null = null) => {
-    const errorCode = countedCode(metrics, "DescribeGroups", version, error);
+    const errorCode = countErrorAndGetCode(metrics, "DescribeGroups", version, error);
     const errorMessage = text === null ? null : texts.withinLimit(text);
     const authorized =
       body.includeAuthorizedOperations && error === "NONE"

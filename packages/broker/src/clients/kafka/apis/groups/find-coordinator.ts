@@ -3,7 +3,7 @@ import { kafka, murmur2, type pb, ProtocolError } from "@ottla/protocol";
 import { refusalOf } from "../../../../access/checks.ts";
 import { endpointsOf } from "../../../../operations/cluster/addresses.ts";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
-import { withCheapErrors } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
@@ -35,7 +35,7 @@ export const findCoordinator = defineApi({
       return { nodeId: -1, host: "", port: -1, errorCode, errorMessage: found.message };
     };
     if (version >= FIRST_VERSION_WITH_SEVERAL_KEYS)
-      return { coordinators: withCheapErrors(count, () => coordinatorKeys.map((each) => ({ key: each, ...find(each) }))) };
+      return { coordinators: withoutStackTracesIfMany(count, () => coordinatorKeys.map((each) => ({ key: each, ...find(each) }))) };
     return find(key);
   },
 });

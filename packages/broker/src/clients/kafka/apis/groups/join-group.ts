@@ -1,7 +1,7 @@
 import { type ErrorName, kafka } from "@ottla/protocol";
 import { hostOf } from "../../../../operations/context.ts";
 import { defineApi } from "../../api.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** From this version on a new member gets an id first, and has to join again with it (KIP-394). */
@@ -15,7 +15,7 @@ export const joinGroup = defineApi({
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { groupId, sessionTimeoutMs, memberId, groupInstanceId, protocolType, protocols } = body;
     const failed = (error: ErrorName, id = memberId) => {
-      const errorCode = countedCode(metrics, "JoinGroup", version, error);
+      const errorCode = countErrorAndGetCode(metrics, "JoinGroup", version, error);
       return {
         errorCode,
         generationId: -1,

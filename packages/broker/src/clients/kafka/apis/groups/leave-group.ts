@@ -2,7 +2,7 @@ import { kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, itemError, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** First version in which several members can leave with one request (KIP-345). */
@@ -30,7 +30,7 @@ export const leaveGroup = defineApi({
         members: leaving.map(({ memberId, groupInstanceId }, index) => ({ memberId, groupInstanceId, errorCode: codes[index] ?? 0 })),
       };
     } catch (error) {
-      return { errorCode: countedCode(metrics, "LeaveGroup", version, groupError(error)), members: [] };
+      return { errorCode: countErrorAndGetCode(metrics, "LeaveGroup", version, groupError(error)), members: [] };
     }
   },
 });

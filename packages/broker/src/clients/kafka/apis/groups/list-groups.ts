@@ -1,6 +1,6 @@
 import { kafka, type pb } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
 import { isCoordinatorFor } from "./find-coordinator.ts";
 
@@ -41,7 +41,7 @@ async function handle(
     const reason = groupError(cause);
     // The request names no group whose coordinator the client could look for. On COORDINATOR_NOT_AVAILABLE clients retry with this broker.
     const error = reason === "NOT_COORDINATOR" ? "COORDINATOR_NOT_AVAILABLE" : reason;
-    return { errorCode: countedCode(metrics, "ListGroups", version, error), groups: [] };
+    return { errorCode: countErrorAndGetCode(metrics, "ListGroups", version, error), groups: [] };
   }
 }
 

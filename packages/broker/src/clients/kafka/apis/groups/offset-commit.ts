@@ -5,7 +5,7 @@ import type { RequestContext } from "../../../../operations/context.ts";
 import { commitRefusal } from "../../../../operations/groups/group-offsets.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, memberOf, itemError } from "./group-errors.ts";
 import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
 
@@ -70,7 +70,7 @@ export async function commitTopics<T extends TopicToCommit>(
   { api, version, check, findTopic: find, ...commit }: Commit & { findTopic(topic: T): Topic | undefined },
 ): Promise<(T & { partitions: { partitionIndex: number; errorCode: number }[] })[]> {
   checkItemCount(api, requested, ({ partitions }) => partitions);
-  const code = (error: ErrorName): number => countedCode(metrics, api, version, error);
+  const code = (error: ErrorName): number => countErrorAndGetCode(metrics, api, version, error);
   // A refusal is the authorization error for a right that the client lacks, or null. This one is for the group and the transactional id.
   const requestRefusal = commitRefusal(parts, context, commit);
   const toCommit: OffsetToCommit[] = [];

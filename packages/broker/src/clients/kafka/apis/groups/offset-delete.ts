@@ -3,7 +3,7 @@ import { type ErrorName, kafka, type pb } from "@ottla/protocol";
 import { refusalOf } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, itemError } from "./group-errors.ts";
 
 export const offsetDelete = defineApi<kafka.OffsetDeleteRequest, kafka.OffsetDeleteResponse>({
@@ -18,7 +18,7 @@ async function handle(
   { version, context, body }: KafkaRequest<kafka.OffsetDeleteRequest>,
 ): Promise<kafka.OffsetDeleteResponse> {
   checkItemCount("OffsetDelete", body.topics, ({ partitions }) => partitions);
-  const code = (error: ErrorName): number => countedCode(metrics, "OffsetDelete", version, error);
+  const code = (error: ErrorName): number => countErrorAndGetCode(metrics, "OffsetDelete", version, error);
   // `needs.deleteOffsets` lists the ACL operations that the client needs. `refusalOf` returns the authorization error, or null.
   const refusal = refusalOf(parts, context, needs.deleteOffsets, "group", body.groupId);
   if (refusal !== null) return { errorCode: code(refusal.error), topics: [] };

@@ -3,7 +3,7 @@ import { type ErrorName, kafka, type pb, type Uuid, uuidFromBytes } from "@ottla
 import type { RequestContext } from "../../../../operations/context.ts";
 import { requireRight } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
-import { countedCode, duplicates } from "../response-errors.ts";
+import { countErrorAndGetCode, duplicates } from "../response-errors.ts";
 import { checkItemCount } from "../limits.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { groupContext, groupError, memberOf } from "./group-errors.ts";
@@ -166,7 +166,7 @@ class OffsetFetchAnswers {
 
   /** Counts the error in the metrics, and returns its code for this version of the API. */
   #code(error: ErrorName): number {
-    return countedCode(this.#broker.metrics, "OffsetFetch", this.#version, error);
+    return countErrorAndGetCode(this.#broker.metrics, "OffsetFetch", this.#version, error);
   }
 }
 

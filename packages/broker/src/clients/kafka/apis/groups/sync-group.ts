@@ -1,6 +1,6 @@
 import { kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** The longest wait for the assignments of the group's leader. It is only a backstop: the controllers end the rebalance earlier. */
@@ -23,7 +23,7 @@ export const syncGroup = defineApi({
       return { errorCode: 0, protocolType, protocolName: protocol, assignment };
     } catch (error) {
       // `groupError` turns a retriable error into NOT_COORDINATOR, so that the client looks for the coordinator and tries again.
-      const errorCode = countedCode(metrics, "SyncGroup", version, groupError(error));
+      const errorCode = countErrorAndGetCode(metrics, "SyncGroup", version, groupError(error));
       return { errorCode, protocolType: null, protocolName: null, assignment: new Uint8Array(0) };
     }
   },

@@ -1,7 +1,7 @@
 import { needs } from "@ottla/metadata";
 import { assert, kafka, type pb, uuidToBytes, errorName } from "@ottla/protocol";
 import { withTimeout } from "../../../../operations/context.ts";
-import { withCheapErrors } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
@@ -29,7 +29,7 @@ async function handle(
       beforeOffset: offset,
     }));
   });
-  const deleting = withCheapErrors(count, () =>
+  const deleting = withoutStackTracesIfMany(count, () =>
     operations.call("deleteRecords", withTimeout(parts, context, body.timeoutMs), { partitions }),
   );
   const { partitions: deleted } = await deleting;

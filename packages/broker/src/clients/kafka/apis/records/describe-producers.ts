@@ -1,6 +1,6 @@
 import { needs } from "@ottla/metadata";
 import { kafka, ProtocolError } from "@ottla/protocol";
-import { withCheapErrors } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTexts } from "../error-texts.ts";
@@ -55,5 +55,5 @@ function handle(
       }),
     };
   };
-  return { topics: withCheapErrors(count, () => body.topics.map(answer)) };
+  return { topics: withoutStackTracesIfMany(count, () => body.topics.map(answer)) };
 }

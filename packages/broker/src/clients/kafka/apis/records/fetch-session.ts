@@ -71,11 +71,11 @@ export class FetchSession {
     return this.#partitions.size;
   }
 
-  wanted(): SessionPartition[] {
+  partitions(): SessionPartition[] {
     return [...this.#partitions.values()];
   }
 
-  advance(): void {
+  advanceEpoch(): void {
     this.epoch = epochAfter(this.epoch);
   }
 

@@ -123,8 +123,8 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
     sessions.remove(sessionId);
     return { wanted: [], session: null, mayCreateSession: false };
   }
-  session.advance();
-  const wanted = session.wanted();
+  session.advanceEpoch();
+  const wanted = session.partitions();
   // The topic may have been deleted and created again, with a new id.
   if (!byIds) for (const each of wanted) each.topicId = topicIdOf(parts, each.topic);
   return { wanted, session, mayCreateSession: false };

@@ -4,7 +4,7 @@ import { ErrorTexts } from "../error-texts.ts";
 import { groupContext, groupError } from "../groups/group-errors.ts";
 import { stateName } from "../groups/list-groups.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 
 /** Kafka's only assignor for share groups. */
 const ASSIGNOR = "simple";
@@ -26,7 +26,7 @@ async function handle(
   // Limits the total size of the error messages in this response.
   const texts = new ErrorTexts();
   const failed = (groupId: string, error: ErrorName, text: string | null = null): DescribedGroup => {
-    const errorCode = countedCode(metrics, "ShareGroupDescribe", version, error);
+    const errorCode = countErrorAndGetCode(metrics, "ShareGroupDescribe", version, error);
     const errorMessage = text === null ? null : texts.withinLimit(text);
     return { errorCode, errorMessage, groupId, groupState: "", groupEpoch: 0, assignmentEpoch: 0, assignorName: "", members: [] };
   };

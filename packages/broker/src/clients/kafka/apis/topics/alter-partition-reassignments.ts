@@ -1,7 +1,7 @@
 import { needs } from "@ottla/metadata";
 import { kafka, type pb } from "@ottla/protocol";
 import { clusterRefusalOf } from "../../../../access/checks.ts";
-import { withCheapErrors } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { reassignmentError } from "../../../../operations/cluster/invalid-calls.ts";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
@@ -26,7 +26,7 @@ async function handle(
   const refusal = clusterRefusalOf(parts, context, needs.reassignPartitions);
   if (refusal !== null) return { ...responseErrors.fromError(refusal), responses: [] };
   const results = new PartitionResults(broker, responseErrors);
-  const partitions = withCheapErrors(partitionCount, () => validReassignments(body, results));
+  const partitions = withoutStackTracesIfMany(partitionCount, () => validReassignments(body, results));
   try {
     const timedContext = withTimeout(parts, context, body.timeoutMs);
     // A `rate` of 0 means that copying to the new replicas is not throttled by this call.
@@ -47,7 +47,7 @@ function validReassignments({ topics }: kafka.AlterPartitionReassignmentsRequest
   const partitions: pb.Reassignment[] = [];
   for (const { name, partitions: asked } of topics) {
     for (const { partitionIndex: partition, replicas } of asked) {
-      const topicId = results.topicIdOf(name, partition);
+      const topicId = results.topicIdOrRefuse(name, partition);
       if (topicId === null) continue;
       const reassignment = { topicId, partition, replicas: [...(replicas ?? [])], cancel: replicas === null };
       const error = reassignmentError(reassignment);

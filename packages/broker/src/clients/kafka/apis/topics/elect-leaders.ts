@@ -1,7 +1,7 @@
 import { needs } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "../../../../access/checks.ts";
-import { withCheapErrors } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
@@ -34,11 +34,11 @@ async function handle(
         "INVALID_REQUEST",
         `Cannot hold an election of type ${electionType}: the type must be ${PREFERRED} (preferred) or ${UNCLEAN} (unclean)`,
       );
-    const partitions = withCheapErrors(partitionCount, () =>
+    const partitions = withoutStackTracesIfMany(partitionCount, () =>
       topicPartitions?.flatMap(({ topic, partitions: indexes }) =>
         indexes.flatMap((partition): pb.TopicPartition[] => {
           // Null for a partition that does not exist or is named twice; its error is then recorded in `partitionResults`.
-          const topicId = partitionResults.topicIdOf(topic, partition);
+          const topicId = partitionResults.topicIdOrRefuse(topic, partition);
           return topicId === null ? [] : [{ topicId, partition }];
         }),
       ),

@@ -25,7 +25,7 @@ export class PartitionResults {
 
   /** The id of the topic. If the partition does not exist, or the request has named it before, this records the error and returns null. So the
    * controllers get only partitions that exist, each once. */
-  topicIdOf(topic: string, partition: number): Uint8Array | null {
+  topicIdOrRefuse(topic: string, partition: number): Uint8Array | null {
     const found = this.#broker.parts.image.topicByName(topic);
     if (found?.partitions[partition] === undefined) {
       const text = `There is no partition ${partition} of topic "${topic}"`;

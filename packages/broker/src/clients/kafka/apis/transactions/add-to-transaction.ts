@@ -3,7 +3,7 @@ import { type ErrorName, kafka } from "@ottla/protocol";
 import { refusalOf, requireRight } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
 /** Handles Kafka's AddPartitionsToTxn request. Versions 4 and later are not supported, because only Kafka's brokers send them. */
@@ -35,7 +35,7 @@ export const addPartitionsToTxn = defineApi({
         .call("joinTransaction", transactionContext(parts, context), { producer, partitions, group: "", onlyCheck: false })
         .catch((cause: unknown) => (error = transactionError(cause)));
     }
-    const code = (name: ErrorName): number => countedCode(metrics, "AddPartitionsToTxn", version, name);
+    const code = (name: ErrorName): number => countErrorAndGetCode(metrics, "AddPartitionsToTxn", version, name);
     return {
       resultsByTopic: body.topics.map(({ name, partitions }) => ({
         name,
@@ -61,7 +61,7 @@ export const addOffsetsToTxn = defineApi({
       await operations.call("joinTransaction", transactionContext(parts, context), { producer, partitions: [], group, onlyCheck: false });
       return { errorCode: 0 };
     } catch (cause) {
-      return { errorCode: countedCode(metrics, "AddOffsetsToTxn", version, transactionError(cause)) };
+      return { errorCode: countErrorAndGetCode(metrics, "AddOffsetsToTxn", version, transactionError(cause)) };
     }
   },
 });

@@ -6,7 +6,7 @@ import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { isCoordinatorFor } from "../groups/find-coordinator.ts";
 import { checkItemCount } from "../limits.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
 // The controllers keep the state of all transactions, so both handlers relay the request to them with `operations.call`. `transactionError` converts a
@@ -55,7 +55,11 @@ export const listTransactions = defineApi({
       // NOT_COORDINATOR would not help the client, because the request names no transaction whose coordinator it could look up. On
       // COORDINATOR_LOAD_IN_PROGRESS it retries with this broker.
       const error = reason === "NOT_COORDINATOR" ? "COORDINATOR_LOAD_IN_PROGRESS" : reason;
-      return { errorCode: countedCode(metrics, "ListTransactions", version, error), unknownStateFilters: [], transactionStates: [] };
+      return {
+        errorCode: countErrorAndGetCode(metrics, "ListTransactions", version, error),
+        unknownStateFilters: [],
+        transactionStates: [],
+      };
     }
   },
 });

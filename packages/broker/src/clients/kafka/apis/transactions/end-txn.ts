@@ -1,6 +1,6 @@
 import { kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
 /** First version whose response contains the producer's next epoch (KIP-890). */
@@ -23,7 +23,7 @@ export const endTxn = defineApi({
       });
       return { errorCode: 0, ...nextIdAndEpoch };
     } catch (cause) {
-      return { errorCode: countedCode(metrics, "EndTxn", version, transactionError(cause)) };
+      return { errorCode: countErrorAndGetCode(metrics, "EndTxn", version, transactionError(cause)) };
     }
   },
 });

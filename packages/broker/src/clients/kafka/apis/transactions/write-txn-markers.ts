@@ -6,7 +6,7 @@ import { findPartition } from "../../../../operations/find-partition.ts";
 import { defineApi, type KafkaParts } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { topicIdOf } from "../topic-names.ts";
-import { countedCode } from "../response-errors.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
 /** Timeout for replicating an abort marker to the in-sync replicas. */
@@ -35,7 +35,7 @@ export const writeTxnMarkers = defineApi({
             (transactionResult
               ? "INVALID_REQUEST"
               : await abort(broker, context, name, partitionIndex, { producerId, producerEpoch, number: Math.max(0, coordinatorEpoch) }));
-          partitions.push({ partitionIndex, errorCode: countedCode(broker.metrics, "WriteTxnMarkers", version, error) });
+          partitions.push({ partitionIndex, errorCode: countErrorAndGetCode(broker.metrics, "WriteTxnMarkers", version, error) });
         }
         results.push({ name, partitions });
       }

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { toFromParameter } from "./format.ts";
+import { toFromParameter } from "../format.ts";
 import { FROM_NEWEST, type Search } from "./record-search.ts";
 
 const starts = [

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { parseDeadLetter, type Draft } from "./draft.ts";
-import { FirstSteps } from "./first-steps.tsx";
-import { count, plural } from "./format.ts";
+import { FirstSteps } from "../first-steps.tsx";
+import { count, plural } from "../format.ts";
 import { LoadFile } from "./load-file.tsx";
-import { ErrorMessage } from "./parts.tsx";
+import { ErrorMessage } from "../parts.tsx";
 import { RecordList } from "./record-list.tsx";
 import { FROM_NEWEST, type Search, type SearchResult, useSearch } from "./record-search.ts";
 import type { DisplayRecord } from "./record-store.ts";

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type Draft, parseDeadLetter } from "./draft.ts";
-import { time } from "./format.ts";
+import { time } from "../format.ts";
 import { RecordDetail } from "./record-detail.tsx";
 import type { DisplayRecord } from "./record-store.ts";
 

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { callAdmin } from "./api.ts";
-import { FirstSteps } from "./first-steps.tsx";
-import { count, plural, time } from "./format.ts";
-import { Loading, ErrorMessage, Table } from "./parts.tsx";
-import { usePolled } from "./use-polled.ts";
+import { callAdmin } from "../api.ts";
+import { FirstSteps } from "../first-steps.tsx";
+import { count, plural, time } from "../format.ts";
+import { Loading, ErrorMessage, Table } from "../parts.tsx";
+import { usePolled } from "../use-polled.ts";
 
 const SHOWN_MAX = 500;
 /** The lag of each group costs a request, so only this many rows show it. */

@@ -1,4 +1,4 @@
-import { bytes, count, duration } from "./format.ts";
+import { bytes, count, duration } from "../format.ts";
 import type { Dropped, StepFacts } from "./program-facts.ts";
 import type { Step } from "./program-graph.ts";
 

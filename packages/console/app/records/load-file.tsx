@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { request } from "./api.ts";
+import { request } from "../api.ts";
 import { produceResultMessage } from "./draft.ts";
-import { shellWord } from "./format.ts";
-import { Choice, Dialog } from "./parts.tsx";
+import { shellWord } from "../format.ts";
+import { Choice, Dialog } from "../parts.tsx";
 
 const kinds = {
   json: { title: "JSON: a value on each line, or a list", type: "application/json", flag: " --format json" },

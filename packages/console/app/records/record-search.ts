@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { messageOf } from "./api.ts";
+import { messageOf } from "../api.ts";
 import { followTopic } from "./record-follow.ts";
 import type { Sample } from "./record-samples.ts";
 import { newestFirst, type Progress, readRecords, type DisplayRecord, SHOWN_MAX } from "./record-store.ts";

@@ -1,4 +1,4 @@
-import { messageOf, request } from "./api.ts";
+import { messageOf, request } from "../api.ts";
 import { formatEventId, parseEventId } from "./event-id.ts";
 import { type Sample, samplesOf } from "./record-samples.ts";
 import { parseLine, type DisplayRecord } from "./record-store.ts";

@@ -3,10 +3,10 @@ import { useContext, useState } from "preact/hooks";
 import { type DeadLetter, type Draft, parseDeadLetter } from "./draft.ts";
 import { bytesOfBase64, hexDump, displayText } from "./hex.ts";
 import { JsonTree } from "./json-tree.tsx";
-import { plural, shellWord } from "./format.ts";
-import { CommandLine, ConnectionContext, CopyButton } from "./parts.tsx";
+import { plural, shellWord } from "../format.ts";
+import { CommandLine, ConnectionContext, CopyButton } from "../parts.tsx";
 import type { DisplayRecord } from "./record-store.ts";
-import { withConnectionFlags } from "./snippets.ts";
+import { withConnectionFlags } from "../snippets.ts";
 
 const titles = { tree: "Tree", text: "Text", hex: "Hex" } as const;
 

@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { callAdmin } from "./api.ts";
-import { count, time } from "./format.ts";
-import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
-import { usePolled } from "./use-polled.ts";
+import { callAdmin } from "../api.ts";
+import { count, time } from "../format.ts";
+import { CommandLine, Loading, ErrorMessage, Table } from "../parts.tsx";
+import { usePolled } from "../use-polled.ts";
 
 /** The suffix of the internal topic in which a program describes itself. */
 const PROGRAM_TOPIC_SUFFIX = "-program";

@@ -1,12 +1,12 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { type AdminResult, callAdmin } from "./api.ts";
-import { count, duration, plural, shellWord, time } from "./format.ts";
+import { type AdminResult, callAdmin } from "../api.ts";
+import { count, duration, plural, shellWord, time } from "../format.ts";
 import { describeGroupEvent } from "./group-history.ts";
 import { ResetOffsetsDialog } from "./group-reset.tsx";
-import { CommandLine, Sparkline, SPARKLINE_POINTS, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
+import { CommandLine, Sparkline, SPARKLINE_POINTS, Dialog, Loading, ErrorMessage, Table } from "../parts.tsx";
 import { ShareGroup } from "./share-group.tsx";
-import { usePolled } from "./use-polled.ts";
+import { usePolled } from "../use-polled.ts";
 
 const SHOWN_MAX = 500;
 /** The key of the group's total lag in the result of {@link useLagHistory}. */

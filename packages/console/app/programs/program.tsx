@@ -1,15 +1,15 @@
 import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { callAdmin } from "./api.ts";
-import { bytes, count, duration, plural, shellWord } from "./format.ts";
-import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
+import { callAdmin } from "../api.ts";
+import { bytes, count, duration, plural, shellWord } from "../format.ts";
+import { CommandLine, Loading, ErrorMessage, Table } from "../parts.tsx";
 import { mergeProcessNotes, type ProcessNote, type ProgramFacts, type StepFacts, type WorkNote } from "./program-facts.ts";
 import { Notes } from "./program-notes.ts";
 import { ProgramPicture } from "./program-picture.tsx";
 import { type StageFacts, stagesOf } from "./program-stages.ts";
 import { droppedText, stepLabel, formatRate } from "./program-words.ts";
-import { usePolled } from "./use-polled.ts";
+import { usePolled } from "../use-polled.ts";
 
 interface PageData {
   readonly facts: ProgramFacts | null;

@@ -1,5 +1,5 @@
 // Reads and parses the records that the console gets from the HTTP API.
-import { request } from "./api.ts";
+import { request } from "../api.ts";
 
 /** A key or a value: text, null, or binary data in base64. */
 export type Content = string | null | { readonly base64: string };

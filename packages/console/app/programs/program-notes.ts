@@ -1,4 +1,4 @@
-import { request } from "./api.ts";
+import { request } from "../api.ts";
 
 /** A JSON record that a process of `@ottla/streams` writes about itself to an internal topic (docs/formats/streams.md). */
 export interface Note<T> {

@@ -1,5 +1,5 @@
-import type { AdminResult } from "./api.ts";
-import { count, duration, plural } from "./format.ts";
+import type { AdminResult } from "../api.ts";
+import { count, duration, plural } from "../format.ts";
 
 /** Describes one event of a group's history as a sentence. */
 export function describeGroupEvent({

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { messageOf } from "./api.ts";
+import { messageOf } from "../api.ts";
 import { produceCommand, type Draft, produceRecords } from "./draft.ts";
-import { plural } from "./format.ts";
+import { plural } from "../format.ts";
 import { parseHeaderLines, formatHeaderLines } from "./header-lines.ts";
-import { Dialog } from "./parts.tsx";
+import { Dialog } from "../parts.tsx";
 
 /** The dialog that produces a record: a new one, or a dead letter, which can be edited before it is sent back.
  * @param draft the topic and the initial content of the record; `isReturned` marks a dead letter

@@ -1,5 +1,5 @@
-import { post } from "./api.ts";
-import { count, shellWord } from "./format.ts";
+import { post } from "../api.ts";
+import { count, shellWord } from "../format.ts";
 import type { Content, DisplayRecord } from "./record-store.ts";
 
 /** A record that the user is about to produce. */

@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type AdminResult, callAdmin, messageOf } from "./api.ts";
-import { count, plural, shellWord } from "./format.ts";
-import { Choice, Dialog, ErrorMessage } from "./parts.tsx";
+import { type AdminResult, callAdmin, messageOf } from "../api.ts";
+import { count, plural, shellWord } from "../format.ts";
+import { Choice, Dialog, ErrorMessage } from "../parts.tsx";
 
 /** The maximum number of partitions in the preview. */
 const SHOWN_MAX = 100;
@@ -104,7 +104,13 @@ export function ResetOffsetsDialog({
       {target === "offset" ? (
         <label>
           Offset
-          <input type="number" min={0} required value={offset} onInput={(event) => changeForm(() => setOffset(event.currentTarget.value))} />
+          <input
+            type="number"
+            min={0}
+            required
+            value={offset}
+            onInput={(event) => changeForm(() => setOffset(event.currentTarget.value))}
+          />
         </label>
       ) : null}
       {target === "shift" ? (
