@@ -16,3 +16,10 @@ export function checkItemCount<T>(
   if (count > max) throw new CloseConnection(`the ${api} request names ${count} items; at most ${max} are allowed`);
   return count;
 }
+
+/** The ids that a request names, each once. The description of one id can be large, so repeats would let a small request cause a response of gigabytes.
+ * @throws CloseConnection when there are too many, repeats included */
+export function distinctIds(api: string, ids: readonly string[]): string[] {
+  checkItemCount(api, ids);
+  return [...new Set(ids)];
+}

@@ -1,6 +1,6 @@
 import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
-import { checkItemCount } from "../limits.ts";
+import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
 import { stateName } from "./list-groups.ts";
@@ -13,8 +13,9 @@ const CONSUMER_MEMBER = 1;
 export const consumerGroupDescribe = defineApi({
   api: kafka.apis.consumerGroupDescribe,
   versions: [0, 1],
-  async handle({ operations, parts, metrics }, { version, context, body: { groupIds, includeAuthorizedOperations } }) {
-    checkItemCount("ConsumerGroupDescribe", groupIds);
+  async handle({ operations, parts, metrics }, { version, context, body }) {
+    const { includeAuthorizedOperations } = body;
+    const groupIds = distinctIds("ConsumerGroupDescribe", body.groupIds);
     const failed = (groupId: string, error: ErrorName, errorMessage: string | null = null) => {
       const errorCode = countErrorAndGetCode(metrics, "ConsumerGroupDescribe", version, error);
       return { errorCode, errorMessage, groupId, groupState: "", groupEpoch: 0, assignmentEpoch: 0, assignorName: "", members: [] };

@@ -2,7 +2,7 @@ import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/
 import type { BrokerParts } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ErrorTexts } from "../error-texts.ts";
-import { checkItemCount } from "../limits.ts";
+import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError } from "./group-errors.ts";
 import { stateName } from "./list-groups.ts";
@@ -20,7 +20,7 @@ async function handle(
   { operations, parts, metrics }: KafkaParts,
   { version, context, body }: KafkaRequest<kafka.DescribeGroupsRequest>,
 ): Promise<kafka.DescribeGroupsResponse> {
-  checkItemCount("DescribeGroups", body.groups);
+  const groupIds = distinctIds("DescribeGroups", body.groups);
   // Limits the total size of the error messages in this response.
   const texts = new ErrorTexts();
   const describe = (groupId: string, groupState: string, error: ErrorName = "NONE", text: string | null = null) => {
@@ -32,11 +32,11 @@ async function handle(
         : {};
     return { errorCode, errorMessage, groupId, groupState, protocolType: "", protocolData: "", members: [], ...authorized };
   };
-  if (body.groups.length === 0) return { groups: [] };
+  if (groupIds.length === 0) return { groups: [] };
   try {
-    const found = await operations.call("findGroups", groupContext(parts, context), body.groups);
+    const found = await operations.call("findGroups", groupContext(parts, context), groupIds);
     return {
-      groups: body.groups.map((id) => {
+      groups: groupIds.map((id) => {
         const group = found.get(id);
         if (group instanceof ProtocolError) return describe(id, "", group.error, group.message);
         // `listed` is the group's entry in ListGroups.
@@ -50,7 +50,7 @@ async function handle(
     };
   } catch (error) {
     const reason = groupError(error);
-    return { groups: body.groups.map((group) => describe(group, "", reason)) };
+    return { groups: groupIds.map((group) => describe(group, "", reason)) };
   }
 }
 

@@ -263,3 +263,18 @@ test("Kafka's tools say of a group that does not exist that it was not found", a
   const { groups } = await kafkaClient.ask(kafka.apis.consumerGroupDescribe, 0, asked);
   expect(groups.map(({ errorMessage }) => errorMessage)).toEqual(["Group billing is not a consumer group.", "Group gone not found."]);
 });
+
+test("an id that a request repeats is described once, so that a small request cannot cause a huge response", async () => {
+  const { kafkaClient } = await rigWithOffsets();
+  const { describeGroups, consumerGroupDescribe, shareGroupDescribe, describeShareGroupOffsets } = kafka.apis;
+  const groupIds = ["billing", "gone", "billing", "billing"];
+  const responses = [
+    await kafkaClient.ask(describeGroups, 5, { groups: groupIds }),
+    await kafkaClient.ask(consumerGroupDescribe, 0, { groupIds, includeAuthorizedOperations: false }),
+    await kafkaClient.ask(shareGroupDescribe, 1, { groupIds, includeAuthorizedOperations: false }),
+    await kafkaClient.ask(describeShareGroupOffsets, 0, { groups: groupIds.map((groupId) => ({ groupId, topics: null })) }),
+  ];
+  for (const { groups } of responses) expect(groups.map(({ groupId }) => groupId)).toEqual(["billing", "gone"]);
+  const { transactionStates } = await kafkaClient.ask(kafka.apis.describeTransactions, 0, { transactionalIds: ["till", "till"] });
+  expect(transactionStates.map(({ transactionalId }) => transactionalId)).toEqual(["till"]);
+});

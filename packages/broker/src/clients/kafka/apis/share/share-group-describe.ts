@@ -3,7 +3,7 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ErrorTexts } from "../error-texts.ts";
 import { groupContext, groupError } from "../groups/group-errors.ts";
 import { stateName } from "../groups/list-groups.ts";
-import { checkItemCount } from "../limits.ts";
+import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 
 /** Kafka's only assignor for share groups. */
@@ -20,9 +20,10 @@ export const shareGroupDescribe = defineApi<kafka.ShareGroupDescribeRequest, kaf
 
 async function handle(
   { operations, parts, metrics }: KafkaParts,
-  { version, context, body: { groupIds, includeAuthorizedOperations } }: KafkaRequest<kafka.ShareGroupDescribeRequest>,
+  { version, context, body }: KafkaRequest<kafka.ShareGroupDescribeRequest>,
 ): Promise<kafka.ShareGroupDescribeResponse> {
-  checkItemCount("ShareGroupDescribe", groupIds);
+  const { includeAuthorizedOperations } = body;
+  const groupIds = distinctIds("ShareGroupDescribe", body.groupIds);
   // Limits the total size of the error messages in this response.
   const texts = new ErrorTexts();
   const failed = (groupId: string, error: ErrorName, text: string | null = null): DescribedGroup => {

@@ -21,7 +21,15 @@ export const describeShareGroupOffsets = defineApi<kafka.DescribeShareGroupOffse
     checkItemCount("DescribeShareGroupOffsets", groups, ({ topics }) => topics?.flatMap(({ partitions }) => partitions) ?? []);
     const errors = new ResponseErrors(broker, kafka.apis.describeShareGroupOffsets, version);
     const described: DescribedGroup[] = [];
-    for (const group of groups) described.push(await describeGroup(broker, errors, context, group));
+    // `topics: null` asks for all of a group's topics. Repeats of that are left out, or a small request could cause a response of gigabytes.
+    const describedInFull = new Set<string>();
+    for (const group of groups) {
+      if (group.topics === null) {
+        if (describedInFull.has(group.groupId)) continue;
+        describedInFull.add(group.groupId);
+      }
+      described.push(await describeGroup(broker, errors, context, group));
+    }
     return { groups: described };
   },
 });

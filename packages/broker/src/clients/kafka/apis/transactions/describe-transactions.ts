@@ -5,7 +5,7 @@ import { refusalOf } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { isCoordinatorFor } from "../groups/find-coordinator.ts";
-import { checkItemCount } from "../limits.ts";
+import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
@@ -68,8 +68,8 @@ export const listTransactions = defineApi({
 export const describeTransactions = defineApi({
   api: kafka.apis.describeTransactions,
   versions: [0, 0],
-  async handle({ operations, parts, metrics }, { version, context, body: { transactionalIds } }) {
-    checkItemCount("DescribeTransactions", transactionalIds);
+  async handle({ operations, parts, metrics }, { version, context, body }) {
+    const transactionalIds = distinctIds("DescribeTransactions", body.transactionalIds);
     const emptyFields = {
       transactionState: "",
       transactionTimeoutMs: 0,
