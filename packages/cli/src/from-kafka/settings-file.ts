@@ -19,11 +19,10 @@ export function withMountedSettingsFile(env: Environment): Environment {
 
 /** Reads a Kafka .properties file and returns each setting as its `KAFKA_…` variable. */
 export function variablesIn(path: string): Record<string, string> {
-  // As in Kafka's images, a dot in the name becomes one underscore, an underscore two, and a dash three.
-  return Object.fromEntries(
-    parseProperties(readValue(path)).map(({ name, value }) => [
-      `KAFKA_${name.replaceAll(/[._-]/g, (char) => (char === "." ? "_" : char === "_" ? "__" : "___")).toUpperCase()}`,
-      value,
-    ]),
-  );
+  return Object.fromEntries(parseProperties(readValue(path)).map(({ name, value }) => [variableName(name), value]));
+}
+
+/** The `KAFKA_…` variable of a setting. As in Kafka's images, a dot in the name becomes one underscore, an underscore two, and a dash three. */
+export function variableName(setting: string): string {
+  return `KAFKA_${setting.replaceAll(/[._-]/g, (sign) => (sign === "." ? "_" : sign === "_" ? "__" : "___")).toUpperCase()}`;
 }

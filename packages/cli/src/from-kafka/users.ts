@@ -25,7 +25,7 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surro
   const unusable = [...users].find(([, password]) => /[,\n]/.test(password));
   if (unusable !== undefined)
     throw new UsageError(
-      `The password of user ${unusable[0]} has a comma, which is not allowed for the initial users of a cluster; choose another one`,
+      `The password of user ${unusable[0]} has a comma or a line break, which is not allowed for the initial users of a cluster; choose another one`,
     );
   if (users.size > 0) {
     // `setOttlaIfUnset` sets one of Ottla's variables, unless the user has set it.

@@ -10,9 +10,13 @@ export async function brokerApiVersions(args: readonly string[], context: Comman
   const nameOf = new Map(Object.values(kafka.apis).map(({ key, name }) => [key, name]));
   await withCluster(options, context, async (ottla) => {
     const { nodes } = await ottla.admin().describeCluster({ signal: context.signal });
-    // Only the first bootstrap server is asked for its API versions. Its answer is printed for every broker.
-    const [firstServer = ""] = options.need("bootstrap-server").split(",");
-    const versions = await kafkaVersions(firstServer, AbortSignal.any([context.signal, AbortSignal.timeout(5_000)]));
+    // The versions of the bootstrap server that responds first are printed for every broker, because the others may not be reachable from here.
+    const servers = options.need("bootstrap-server").split(",");
+    const done = new AbortController();
+    const signal = AbortSignal.any([context.signal, done.signal, AbortSignal.timeout(5_000)]);
+    const versions = await Promise.any(servers.map((server) => kafkaVersions(server, signal)))
+      .catch((error: AggregateError) => Promise.reject(error.errors[0]))
+      .finally(() => done.abort());
     const lines = versions.map(
       ({ apiKey, minVersion, maxVersion }) =>
         `\t${nameOf.get(apiKey) ?? `UNKNOWN(${apiKey})`}(${apiKey}): ${minVersion} to ${maxVersion} [usable: ${maxVersion}]`,

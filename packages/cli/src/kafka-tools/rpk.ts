@@ -88,10 +88,11 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
     case "topic delete":
       return await topics([...cluster, "--delete", "--topic", names.join(",")], context);
     case "topic produce":
+      checkProduceFlags(flags);
       return await consoleProducer([...cluster, "--topic", names[0] ?? ""], context);
     case "topic consume":
       return await consoleConsumer(
-        [...cluster, "--topic", names[0] ?? "", "--from-beginning", ...passed("num", "--max-messages"), ...passed("group", "--group")],
+        [...cluster, "--topic", names[0] ?? "", ...startOptions(flags), ...passed("num", "--max-messages"), ...passed("group", "--group")],
         context,
       );
     case "group list":
@@ -110,6 +111,23 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
         `rpk ${subject} ${verb} is not supported; use topic create|list|describe|delete|produce|consume, group list|describe|delete, or cluster health|info`,
       );
   }
+}
+
+/** @throws UsageError for a flag that would change the records, and that the emulation cannot follow */
+function checkProduceFlags(flags: ParsedArgs["flags"]): void {
+  // The format `%v\n` is rpk's default: each line is a value.
+  const hasOwnFormat = flags.get("format")?.some((format) => format !== "%v\\n" && format !== "%v\n") ?? false;
+  const unsupported = flags.has("key") ? "key" : hasOwnFormat ? "format" : null;
+  if (unsupported !== null)
+    throw new UsageError(`--${unsupported} is not supported by Ottla's rpk; for records with keys use ottla produce --key-separator TEXT`);
+}
+
+/** Translates rpk's --offset into the options of kafka-console-consumer, which starts at the end by default. */
+function startOptions(flags: ParsedArgs["flags"]): string[] {
+  const [offset = "start"] = flags.get("offset") ?? [];
+  if (["start", "oldest", "0"].includes(offset)) return ["--from-beginning"];
+  if (["end", "newest"].includes(offset)) return [];
+  throw new UsageError(`--offset ${offset} is not supported by Ottla's rpk; use start or end, or ottla consume --from`);
 }
 
 function replicas(flags: ParsedArgs["flags"]): string[] {

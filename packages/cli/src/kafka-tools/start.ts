@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { startCommand } from "../commands/start.ts";
 import { UsageError } from "../exit-codes.ts";
-import { variablesIn } from "../from-kafka/settings-file.ts";
+import { variableName, variablesIn } from "../from-kafka/settings-file.ts";
 import type { CommandContext } from "../invocation.ts";
 import { REPLACES_KAFKA } from "../security-flags.ts";
 import { redpandaEnvironment } from "./redpanda.ts";
@@ -20,15 +20,14 @@ export async function serverStart(args: readonly string[], context: CommandConte
   if (unknown !== undefined) throw new UsageError(`${unknown} is not supported; use kafka-server-start FILE --override name=value`);
   const file = words.find((word) => !word.includes("="));
   const overrides = words.filter((word) => word !== file);
-  const overrideVariables = Object.fromEntries(
-    overrides.map((word) => [
-      `KAFKA_${word.slice(0, word.indexOf("=")).toUpperCase().replaceAll(".", "_")}`,
-      word.slice(word.indexOf("=") + 1),
-    ]),
-  );
   // The settings of the file become KAFKA_… variables too.
   const fileVariables = file !== undefined && existsSync(file) ? variablesIn(file) : {};
-  await start({ ...fileVariables, ...context.env, ...overrideVariables }, context);
+  await start({ ...fileVariables, ...context.env, ...overrideVariables(overrides) }, context);
+}
+
+/** Converts the `name=value` arguments of --override to `KAFKA_…` variables. */
+export function overrideVariables(overrides: readonly string[]): Record<string, string> {
+  return Object.fromEntries(overrides.map((word) => [variableName(word.slice(0, word.indexOf("="))), word.slice(word.indexOf("=") + 1)]));
 }
 
 /** Emulates `redpanda start`. A compose file may pass the whole command line as one argument, so arguments are split at spaces. */

@@ -171,6 +171,8 @@ test("health checks succeed, and fail where no broker listens", async () => {
     code: 0,
     output: expect.stringMatching(/id: 1 .*-> \(\n\tProduce\(0\): /),
   });
+  const firstIsDown = ["127.0.0.1:1", ...node.kafkaBootstrap].join(",");
+  expect((await kafka("kafka-broker-api-versions.sh", "--bootstrap-server", firstIsDown)).code).toBe(0);
   expect((await kafka("cub", "kafka-ready", "-b", node.kafkaBootstrap.join(","), "1", "20")).code).toBe(0);
   expect((await kafka("rpk", "cluster", "health", "--brokers", node.kafkaBootstrap.join(","))).output).toMatch(/Healthy: +true/);
   const [host = "", port = ""] = node.kafkaBootstrap[0]?.split(":") ?? [];
@@ -189,6 +191,9 @@ test("rpk creates and lists topics", async () => {
 test.each([
   [["kafka-topics", "--zookeeper", "zoo:2181", "--list"], /use --bootstrap-server HOST:PORT/],
   [["kafka-topics", "--bootstrap-server", "x:1", "--create", "--list"], /exactly one action/],
+  [["rpk", "topic", "produce", "mugs", "-k", "blue"], /--key is not supported .*ottla produce/],
+  [["rpk", "topic", "produce", "mugs", "-f", "%k %v\\n"], /--format is not supported .*ottla produce/],
+  [["rpk", "topic", "consume", "mugs", "-o", "-5"], /--offset -5 is not supported.*start or end/],
   [["kafka-share-groups.sh", "--list"], /use ottla group/],
   [["kafka-console-share-consumer", "--topic", "jobs"], /use ottla consume/],
   [["kafka-acls", "--authorizer-properties", "zookeeper.connect=zoo:2181", "--list"], /use --bootstrap-server HOST:PORT/],
