@@ -255,7 +255,7 @@ export function framedContract(name: string, open: () => Setup): void {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
       await client.send(withLengthPrefix(new Uint8Array(1000)));
-      await until(() => true);
+      await settled();
       void connection.send([new Uint8Array(300_000).fill(5)]);
       void client.send(withLengthPrefix(new Uint8Array(1000)));
       connection.close();

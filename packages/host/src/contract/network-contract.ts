@@ -166,30 +166,25 @@ export function networkContract(name: string, open: () => Machines): void {
       });
     });
 
-    test("send waits until the other side reads", async () => {
+    test.each(["dialling", "accepting"])("send waits until the other side reads, on the %s side", async (side) => {
       await using fixture = await connect();
       const [dialled, accepted] = await fixture.pair();
-      for (const [sender, reader] of [
-        [dialled, accepted],
-        [accepted, dialled],
-      ] as const) {
-        let sent = 0;
-        let read = 0;
-        const sending = (async () => {
-          for (; sent < 64; sent += 1) await sender.send([new Uint8Array(MIB)]);
-          sender.close();
-        })();
-        await settled();
-        expect(sent).toBeLessThan(32);
-        for await (const frame of reader.frames) {
-          read += 1;
-          expect(frame.byteLength).toBe(MIB);
-          if (read === 64) break;
-        }
-        await sending;
-        expect(read).toBe(64);
-        if (sender === dialled) return;
+      const [sender, reader] = side === "dialling" ? [dialled, accepted] : [accepted, dialled];
+      let sent = 0;
+      let read = 0;
+      const sending = (async () => {
+        for (; sent < 64; sent += 1) await sender.send([new Uint8Array(MIB)]);
+        sender.close();
+      })();
+      await settled();
+      expect(sent).toBeLessThan(32);
+      for await (const frame of reader.frames) {
+        read += 1;
+        expect(frame.byteLength).toBe(MIB);
+        if (read === 64) break;
       }
+      await sending;
+      expect(read).toBe(64);
     });
 
     test("a send that waits for a reader is rejected when the session ends", async () => {
