@@ -233,7 +233,7 @@ function notFoundError(path: string, name: string): ProtocolError {
 
 /** Whether a request may follow a topic, and so stay open indefinitely. */
 function mayTail({ headers }: IncomingMessage, query: URLSearchParams): boolean {
-  return query.has("follow") || headers.accept?.includes("text/event-stream") === true;
+  return query.has("follow") ? query.get("follow") !== "false" : headers.accept?.includes("text/event-stream") === true;
 }
 
 /** @throws ProtocolError INVALID_REQUEST */

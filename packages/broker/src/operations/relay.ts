@@ -44,7 +44,12 @@ async function sendUnlessAborted<T>(signal: AbortSignal, draining: AbortSignal, 
   const ended = new AbortController();
   const onDisconnect = (): void => ended.abort(signal.reason);
   const onDraining = (): void =>
-    ended.abort(new ProtocolError("NOT_COORDINATOR", "This broker is shutting down; use another broker as the coordinator of the group"));
+    ended.abort(
+      new ProtocolError(
+        "NOT_COORDINATOR",
+        "This broker is closing the connection or is short of memory; use another broker as the coordinator of the group",
+      ),
+    );
   if (signal.aborted) onDisconnect();
   if (draining.aborted) onDraining();
   signal.addEventListener("abort", onDisconnect);

@@ -315,6 +315,7 @@ describe("roles, listeners and voters that depend on other settings", () => {
 test.each([
   ["process.roles=broker,broker", "names the role broker twice"],
   ["process.roles=", "must be controller, broker, or both"],
+  ["process.roles=controller,broker,broker", "names the role broker twice"],
   ["process.roles=broker,observer", 'has the role "observer"'],
   ["auto.create.topics.enable=yes", "must be true or false"],
   ["log.level=loud", "must be one of debug, info, warn, error, silent"],

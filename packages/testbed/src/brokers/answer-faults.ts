@@ -6,7 +6,7 @@ export type AnswerFault =
   | { readonly kind: "error"; readonly error: ErrorName }
   /** The request is carried out, and its answer is delayed by `ms`. */
   | { readonly kind: "late"; readonly ms: number }
-  /** The request is carried out, and nothing is ever answered on its connection again. */
+  /** The request is carried out, but its response is never sent. */
   | { readonly kind: "never" }
   /** The connection breaks, and the request is not carried out. */
   | { readonly kind: "lost-request" }

@@ -6,7 +6,8 @@ function checkRoles(items: readonly string[]): void {
   const unknown = items.find((item) => item !== "controller" && item !== "broker");
   if (unknown !== undefined) throw new InvalidValue(`has the role "${unknown}"; the roles are controller and broker`);
   if (items.length === 0) throw new InvalidValue("must be controller, broker, or both with a comma between them");
-  if (new Set(items).size < items.length) throw new InvalidValue(`names the role ${items[0]} twice`);
+  const repeated = items.find((item, at) => items.indexOf(item) < at);
+  if (repeated !== undefined) throw new InvalidValue(`names the role ${repeated} twice`);
 }
 
 /** The settings for the identity and roles of a node in its cluster, and for heartbeats and timeouts between nodes. */
