@@ -124,7 +124,7 @@ export class Broker implements AsyncDisposable {
       partitions: this.#partitions,
       // The controller in this process has caught up once it has applied an entry that was committed after the process started. This broker's
       // registration is such an entry, and the broker epoch is its index in the controllers' log.
-      controllerBehind: () => options.controllerBehind?.(this.#membership.link.brokerEpoch ?? 0) ?? null,
+      controllerBehind: () => options.controllerBehind?.(this.#membership.controllerLink.brokerEpoch ?? 0) ?? null,
       timeoutMs: config.readySyncTimeoutMs,
     });
     this.ready = this.#membership.ready;
@@ -134,7 +134,15 @@ export class Broker implements AsyncDisposable {
       for (const text of [...overriddenSettingWarnings(options.loaded, image), ...lockoutWarning(config, image.acls)])
         logger.warn({}, text);
     });
-    this.#groupLag = new GroupLag({ clock, logger, nodeId, image, codecs, partitions: this.#partitions, link: this.#membership.link });
+    this.#groupLag = new GroupLag({
+      clock,
+      logger,
+      nodeId,
+      image,
+      codecs,
+      partitions: this.#partitions,
+      controllerLink: this.#membership.controllerLink,
+    });
     this.#retention = new Retention(clock, this.#partitions, config.logRetentionCheckIntervalMs, logger);
     this.#compactor = new Compactor({ nodeId, clock, random: host.random, codecs, logger, image, partitions: this.#partitions });
     this.authentication = new Authentication({
@@ -153,7 +161,7 @@ export class Broker implements AsyncDisposable {
       codecs,
       config,
       image,
-      link: this.#membership.link,
+      controllerLink: this.#membership.controllerLink,
       logger,
       records: new ShareRecordReader(codecs),
       askBroker: this.#askBroker,
@@ -246,7 +254,7 @@ export class Broker implements AsyncDisposable {
   /** For tests and checkers. These are the live objects, not copies: do not change them. */
   inspect(): BrokerInspection {
     return {
-      brokerEpoch: this.#membership.link.brokerEpoch,
+      brokerEpoch: this.#membership.controllerLink.brokerEpoch,
       image: this.#image,
       replicas: this.#partitions.all(),
       shareGroups: this.#shareGroups,
@@ -326,9 +334,9 @@ export class Broker implements AsyncDisposable {
       find: (topicId, index) => this.#partitions.get(topicId, index),
       attributes: () => this.#membership.attributes,
       dialNode: (...to) => this.#options.dialNode(...to),
-      controllersLost: () => this.#membership.link.contact.lost,
-      alterPartitions: (value, timeoutMs) => this.#membership.link.command("alterPartitions", value, timeoutMs),
-      reportTruncations: (value, timeoutMs) => this.#membership.link.command("reportTruncations", value, timeoutMs),
+      controllersLost: () => this.#membership.controllerLink.contact.lost,
+      alterPartitions: (value, timeoutMs) => this.#membership.controllerLink.command("alterPartitions", value, timeoutMs),
+      reportTruncations: (value, timeoutMs) => this.#membership.controllerLink.command("reportTruncations", value, timeoutMs),
     });
   }
 
@@ -336,7 +344,7 @@ export class Broker implements AsyncDisposable {
   #operationParts(): Omit<BrokerParts, "answerBytes"> {
     const { host, config, loaded, nodeId, logger } = this.#options;
     const { clock, codecs, random } = host;
-    const { link, lostBrokers } = this.#membership;
+    const { controllerLink, lostBrokers } = this.#membership;
     return {
       nodeId,
       config,
@@ -351,11 +359,11 @@ export class Broker implements AsyncDisposable {
       space: () => host.disk.space(this.#directory.path),
       certificateEndsMs: () => this.#options.certificateEndsMs?.() ?? null,
       partitions: this.#partitions,
-      link,
+      controllerLink,
       lostBrokers,
-      producerIds: new ProducerIds(link),
+      producerIds: new ProducerIds(controllerLink),
       recompression: new Recompression({ clock, codecs, logger }),
-      heartbeats: new MemberHeartbeats(clock, this.#timeouts, link),
+      heartbeats: new MemberHeartbeats(clock, this.#timeouts, controllerLink),
       shareGroups: this.#shareGroups,
       askBroker: this.#askBroker,
       transactionStarts: new TransactionStarts(),

@@ -2,7 +2,7 @@
 
 // The authorizer (ACLs), and the error for a client that lacks a right on the cluster.
 export { Access } from "./access/access.ts";
-export { clusterRefusalOf } from "./access/checks.ts";
+export { clusterAuthorizationError } from "./access/checks.ts";
 // Compiles the pattern of a rule of `ssl.principal.mapping.rules`.
 export { patternOf } from "./clients/authentication/principal-patterns.ts";
 

@@ -1,4 +1,4 @@
-import { type Needs, needs } from "@ottla/metadata";
+import { type Requirement, requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "./access/checks.ts";
 import { describeAcls, describeQuotas, describeUsers, explainAccess } from "./operations/cluster/access.ts";
@@ -40,7 +40,7 @@ import {
 interface Operation<Request, Answer> {
   /** The rights (ACL operations) that the operation needs, and the quota that it is charged to. The right on the whole cluster is checked before `answer`
    * is called. `answer` checks the rights on the resources that the request names. */
-  readonly needs: Needs | ((request: Request) => Needs);
+  readonly needs: Requirement | ((request: Request) => Requirement);
   /** The handler. `parts` are the components of the broker, such as its partitions and its copy of the metadata. */
   readonly answer: (parts: BrokerParts, context: RequestContext, request: Request) => Answer;
 }
@@ -50,85 +50,88 @@ type Call = NonNullable<pb.CallRequest["call"]["case"]>;
 type CallOf<Name extends Call> = Extract<pb.CallRequest["call"], { case: Name }>["value"];
 type AnswerTo<Name extends Call> = Extract<pb.CallResponse["answer"], { case: Name }>["value"];
 
-/** Every call of client.proto, under its name. `needs` is the table of the rights and the quota of each operation. A `relayOperation` only forwards its call
+/** Every call of client.proto, under its name. `requiredRights` is the table of the rights and the quota of each operation. A `relayOperation` only forwards its call
  * to the controllers, after the validation that is its second argument. */
 const calls = {
-  metadata: { needs: needs.metadata, answer: metadata },
-  createTopics: { needs: needs.createTopics, answer: createTopics },
-  deleteTopics: { needs: needs.deleteTopics, answer: deleteTopics },
-  createPartitions: { needs: needs.createPartitions, answer: createPartitions },
-  describeConfigs: { needs: needs.describeConfigs, answer: describeConfigs },
-  alterConfigs: { needs: needs.alterConfigs, answer: alterConfigs },
+  metadata: { needs: requiredRights.metadata, answer: metadata },
+  createTopics: { needs: requiredRights.createTopics, answer: createTopics },
+  deleteTopics: { needs: requiredRights.deleteTopics, answer: deleteTopics },
+  createPartitions: { needs: requiredRights.createPartitions, answer: createPartitions },
+  describeConfigs: { needs: requiredRights.describeConfigs, answer: describeConfigs },
+  alterConfigs: { needs: requiredRights.alterConfigs, answer: alterConfigs },
 
-  listOffsets: { needs: needs.listOffsets, answer: listOffsets },
-  deleteRecords: { needs: needs.deleteRecords, answer: deleteRecords },
+  listOffsets: { needs: requiredRights.listOffsets, answer: listOffsets },
+  deleteRecords: { needs: requiredRights.deleteRecords, answer: deleteRecords },
 
-  initProducerId: { needs: needs.initProducerId, answer: initProducerId },
-  endTransaction: { needs: needs.endTransaction, answer: endTransaction },
-  describeTransactions: { needs: needs.describeTransactions, answer: describeTransactions },
-  abortTransaction: { needs: needs.abortTransaction, answer: abortTransaction },
+  initProducerId: { needs: requiredRights.initProducerId, answer: initProducerId },
+  endTransaction: { needs: requiredRights.endTransaction, answer: endTransaction },
+  describeTransactions: { needs: requiredRights.describeTransactions, answer: describeTransactions },
+  abortTransaction: { needs: requiredRights.abortTransaction, answer: abortTransaction },
 
-  consumerHeartbeat: { needs: needs.consumerHeartbeat, answer: consumerHeartbeat },
-  commitOffsets: { needs: needs.commitOffsets, answer: commitOffsets },
-  fetchOffsets: { needs: needs.fetchOffsets, answer: fetchOffsets },
-  deleteOffsets: { needs: needs.deleteOffsets, answer: deleteOffsets },
-  listGroups: { needs: needs.listGroups, answer: listGroups },
-  describeGroups: { needs: needs.describeGroups, answer: describeGroups },
-  groupHistory: { needs: needs.groupHistory, answer: groupHistory },
-  deleteGroups: { needs: needs.deleteGroups, answer: deleteGroups },
+  consumerHeartbeat: { needs: requiredRights.consumerHeartbeat, answer: consumerHeartbeat },
+  commitOffsets: { needs: requiredRights.commitOffsets, answer: commitOffsets },
+  fetchOffsets: { needs: requiredRights.fetchOffsets, answer: fetchOffsets },
+  deleteOffsets: { needs: requiredRights.deleteOffsets, answer: deleteOffsets },
+  listGroups: { needs: requiredRights.listGroups, answer: listGroups },
+  describeGroups: { needs: requiredRights.describeGroups, answer: describeGroups },
+  groupHistory: { needs: requiredRights.groupHistory, answer: groupHistory },
+  deleteGroups: { needs: requiredRights.deleteGroups, answer: deleteGroups },
 
-  shareHeartbeat: { needs: needs.shareHeartbeat, answer: shareHeartbeat },
-  shareFetch: { needs: needs.shareFetch, answer: shareFetch },
-  shareAcknowledge: { needs: needs.shareAcknowledge, answer: shareAcknowledge },
-  describeShareOffsets: { needs: needs.describeShareOffsets, answer: describeShareOffsets },
-  alterShareOffsets: { needs: needs.alterShareOffsets, answer: alterShareOffsets },
+  shareHeartbeat: { needs: requiredRights.shareHeartbeat, answer: shareHeartbeat },
+  shareFetch: { needs: requiredRights.shareFetch, answer: shareFetch },
+  shareAcknowledge: { needs: requiredRights.shareAcknowledge, answer: shareAcknowledge },
+  describeShareOffsets: { needs: requiredRights.describeShareOffsets, answer: describeShareOffsets },
+  alterShareOffsets: { needs: requiredRights.alterShareOffsets, answer: alterShareOffsets },
 
-  describeCluster: { needs: needs.describeCluster, answer: describeCluster },
-  describeLogDirs: { needs: needs.describeLogDirs, answer: describeLogDirs },
-  describeQuorum: { needs: needs.describeQuorum, answer: relayOperation("describeQuorum") },
-  describeEvents: { needs: needs.describeEvents, answer: relayOperation("describeEvents") },
-  reassignPartitions: { needs: needs.reassignPartitions, answer: relayOperation("reassignPartitions", checkReassignments) },
-  alterReplicationFactor: { needs: needs.alterReplicationFactor, answer: relayOperation("alterReplicationFactor", checkReplicationFactor) },
-  electLeaders: { needs: needs.electLeaders, answer: relayOperation("electLeaders") },
-  drainBroker: { needs: needs.drainBroker, answer: relayOperation("drainBroker") },
-  removeBroker: { needs: needs.removeBroker, answer: relayOperation("removeBroker") },
-  changeVoters: { needs: needs.changeVoters, answer: relayOperation("changeVoters") },
-  updateFeatures: { needs: needs.updateFeatures, answer: relayOperation("updateFeatures", checkFeature) },
+  describeCluster: { needs: requiredRights.describeCluster, answer: describeCluster },
+  describeLogDirs: { needs: requiredRights.describeLogDirs, answer: describeLogDirs },
+  describeQuorum: { needs: requiredRights.describeQuorum, answer: relayOperation("describeQuorum") },
+  describeEvents: { needs: requiredRights.describeEvents, answer: relayOperation("describeEvents") },
+  reassignPartitions: { needs: requiredRights.reassignPartitions, answer: relayOperation("reassignPartitions", checkReassignments) },
+  alterReplicationFactor: {
+    needs: requiredRights.alterReplicationFactor,
+    answer: relayOperation("alterReplicationFactor", checkReplicationFactor),
+  },
+  electLeaders: { needs: requiredRights.electLeaders, answer: relayOperation("electLeaders") },
+  drainBroker: { needs: requiredRights.drainBroker, answer: relayOperation("drainBroker") },
+  removeBroker: { needs: requiredRights.removeBroker, answer: relayOperation("removeBroker") },
+  changeVoters: { needs: requiredRights.changeVoters, answer: relayOperation("changeVoters") },
+  updateFeatures: { needs: requiredRights.updateFeatures, answer: relayOperation("updateFeatures", checkFeature) },
 
-  describeAcls: { needs: needs.describeAcls, answer: describeAcls },
+  describeAcls: { needs: requiredRights.describeAcls, answer: describeAcls },
   // Every client may ask about its own rights.
-  explainAccess: { needs: ({ principal }) => (principal === "" ? {} : needs.explainAccess), answer: explainAccess },
-  createAcls: { needs: needs.createAcls, answer: relayOperation("createAcls") },
-  deleteAcls: { needs: needs.deleteAcls, answer: relayOperation("deleteAcls") },
-  describeUsers: { needs: needs.describeUsers, answer: describeUsers },
-  alterUsers: { needs: needs.alterUsers, answer: relayOperation("alterUsers") },
-  describeQuotas: { needs: needs.describeQuotas, answer: describeQuotas },
-  alterQuotas: { needs: needs.alterQuotas, answer: relayOperation("alterQuotas") },
+  explainAccess: { needs: ({ principal }) => (principal === "" ? {} : requiredRights.explainAccess), answer: explainAccess },
+  createAcls: { needs: requiredRights.createAcls, answer: relayOperation("createAcls") },
+  deleteAcls: { needs: requiredRights.deleteAcls, answer: relayOperation("deleteAcls") },
+  describeUsers: { needs: requiredRights.describeUsers, answer: describeUsers },
+  alterUsers: { needs: requiredRights.alterUsers, answer: relayOperation("alterUsers") },
+  describeQuotas: { needs: requiredRights.describeQuotas, answer: describeQuotas },
+  alterQuotas: { needs: requiredRights.alterQuotas, answer: relayOperation("alterQuotas") },
 } satisfies { readonly [Name in Call]: Operation<CallOf<Name>, AnswerTo<Name> | Promise<AnswerTo<Name>>> };
 
 /** The operations that are not calls: those with their own stream in client.proto, and those that exist only in Kafka's protocol. */
 const otherOperations = {
-  produce: { needs: needs.produce, answer: produce },
-  fetch: { needs: needs.fetch, answer: fetch },
+  produce: { needs: requiredRights.produce, answer: produce },
+  fetch: { needs: requiredRights.fetch, answer: fetch },
   // Kafka's OffsetForLeaderEpoch.
-  epochEnd: { needs: needs.epochEnd, answer: epochEnd },
-  describeProducers: { needs: needs.describeProducers, answer: describeProducers },
-  configResources: { needs: needs.listConfigResources, answer: configResources },
-  configEntries: { needs: needs.describeConfigs, answer: configEntries },
+  epochEnd: { needs: requiredRights.epochEnd, answer: epochEnd },
+  describeProducers: { needs: requiredRights.describeProducers, answer: describeProducers },
+  configResources: { needs: requiredRights.listConfigResources, answer: configResources },
+  configEntries: { needs: requiredRights.describeConfigs, answer: configEntries },
 
-  joinGroup: { needs: needs.joinGroup, answer: joinGroup },
-  syncGroup: { needs: needs.joinGroup, answer: syncGroup },
-  heartbeatGroup: { needs: needs.joinGroup, answer: heartbeatGroup },
-  leaveGroup: { needs: needs.joinGroup, answer: leaveGroup },
-  findGroups: { needs: needs.describeGroups, answer: findGroups },
-  deleteShareOffsets: { needs: needs.deleteShareOffsets, answer: deleteShareOffsets },
+  joinGroup: { needs: requiredRights.joinGroup, answer: joinGroup },
+  syncGroup: { needs: requiredRights.joinGroup, answer: syncGroup },
+  heartbeatGroup: { needs: requiredRights.joinGroup, answer: heartbeatGroup },
+  leaveGroup: { needs: requiredRights.joinGroup, answer: leaveGroup },
+  findGroups: { needs: requiredRights.describeGroups, answer: findGroups },
+  deleteShareOffsets: { needs: requiredRights.deleteShareOffsets, answer: deleteShareOffsets },
 
   // As `initProducerId`, for a transactional producer, which may name the id and epoch that it had so far.
-  initProducer: { needs: needs.initProducerId, answer: initProducer },
+  initProducer: { needs: requiredRights.initProducerId, answer: initProducer },
   // Adds partitions or a group to a transaction, as Kafka's AddPartitionsToTxn and AddOffsetsToTxn do.
-  joinTransaction: { needs: needs.joinTransaction, answer: joinTransaction },
+  joinTransaction: { needs: requiredRights.joinTransaction, answer: joinTransaction },
   // As `abortTransaction`, by producer id instead of transactional id.
-  abortTransactionOf: { needs: needs.abortTransaction, answer: abortTransactionOf },
+  abortTransactionOf: { needs: requiredRights.abortTransaction, answer: abortTransactionOf },
 };
 
 const operations = { ...calls, ...otherOperations };

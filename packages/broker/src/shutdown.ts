@@ -52,7 +52,7 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
     timeouts,
     failed,
   } = parts;
-  const { link } = membership;
+  const { controllerLink } = membership;
   if (!failed()) {
     const leftMs = Math.max(0, deadlineMs - clock.monotonicMs());
     const answeringMs = leftMs - Math.min(CLOSING_MAX_MS, leftMs * CLOSING_FRACTION);
@@ -64,7 +64,7 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
     await membership.announceShutdown(deadlineMs);
   } else {
     // Other brokers take over as soon as the session with the controllers ends, and a broken disk may delay everything else.
-    await link.close();
+    await controllerLink.close();
   }
   clients.close();
   shareGroups.close();
@@ -73,8 +73,8 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
     new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker is shutting down: refresh the metadata and ask the new leader"),
   );
   // A process that never registered keeps the broker epoch of the previous clean shutdown, if there was one.
-  const brokerEpoch = link.brokerEpoch ?? directory.cleanShutdown?.brokerEpoch;
-  await link.close();
+  const brokerEpoch = controllerLink.brokerEpoch ?? directory.cleanShutdown?.brokerEpoch;
+  await controllerLink.close();
   timeouts.close();
   // After a failure the logs may be incomplete. The clean-shutdown marker is then not written, so that the next start checks them.
   if (failed() || brokerEpoch === undefined) await directory.close();

@@ -57,6 +57,6 @@ export function toFromParameter(text: string): string {
 }
 
 /** Quotes a shell argument if necessary. */
-export function shellWord(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { messageOf, post } from "./api.ts";
-import { shellWord } from "./format.ts";
+import { shellQuote } from "./format.ts";
 import { CommandLine, ErrorMessage } from "./parts.tsx";
 
 /** The authentication state of this browser, as the node reports it. */
@@ -68,7 +68,7 @@ export function LogIn(): JSX.Element {
     setSecret("");
     setError(null);
   };
-  const credentials = hasToken ? "-H 'Authorization: Bearer TOKEN'" : `-u ${shellWord(user || "ann")}`;
+  const credentials = hasToken ? "-H 'Authorization: Bearer TOKEN'" : `-u ${shellQuote(user || "ann")}`;
   return (
     <form class="log-in" onSubmit={(event) => void submit(event)}>
       <h1>Log in</h1>

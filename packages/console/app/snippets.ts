@@ -1,6 +1,6 @@
 // The shell commands and sample code that the console shows, with the addresses of this cluster.
 import type { ClusterDescription } from "@ottla/client";
-import { shellWord } from "./format.ts";
+import { shellQuote } from "./format.ts";
 
 /** The bootstrap addresses for Ottla's clients and for Kafka's clients. */
 export interface Addresses {
@@ -55,7 +55,7 @@ function loginFlags({ grpcSecurityProtocol, user, proof }: Login): string {
   const tls = grpcSecurityProtocol.endsWith("SSL") ? " --tls" : "";
   // A token or a certificate names its user itself, and `--user` would make the command ask for a password.
   const needsName = grpcSecurityProtocol.startsWith("SASL") && proof === "password" && user !== null;
-  return needsName ? `${tls} --user ${shellWord(user.replace(/^User:/, ""))}` : tls;
+  return needsName ? `${tls} --user ${shellQuote(user.replace(/^User:/, ""))}` : tls;
 }
 
 /** Appends the flags for this cluster's address and login to each line that runs `npx ottla`. */
@@ -70,7 +70,7 @@ export function withConnectionFlags(command: string, { address, login }: Connect
 export function producerSnippets(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
-    Shell: `echo '${RECORD}' | npx ottla produce ${shellWord(topic)}`,
+    Shell: `echo '${RECORD}' | npx ottla produce ${shellQuote(topic)}`,
     TypeScript: `import { Ottla } from "@ottla/client";
 
 await using ottla = new Ottla({ bootstrap: "${ottla}" });
@@ -83,7 +83,7 @@ const producer = new Kafka({ brokers: ["${kafka}"] }).producer();
 await producer.connect();
 await producer.send({ topic: ${name}, messages: [{ key: "ann", value: '${RECORD}' }] });
 await producer.disconnect();`,
-      kcat: `echo '${RECORD}' | kcat -P -b ${kafka} -t ${shellWord(topic)}`,
+      kcat: `echo '${RECORD}' | kcat -P -b ${kafka} -t ${shellQuote(topic)}`,
       Python: `from confluent_kafka import Producer
 
 producer = Producer({"bootstrap.servers": "${kafka}"})
@@ -97,7 +97,7 @@ producer.flush()`,
 export function consumerSnippets(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
-    Shell: `npx ottla consume ${shellWord(topic)} --follow --group billing`,
+    Shell: `npx ottla consume ${shellQuote(topic)} --follow --group billing`,
     TypeScript: `import { Ottla } from "@ottla/client";
 
 await using ottla = new Ottla({ bootstrap: "${ottla}" });
@@ -110,7 +110,7 @@ const consumer = new Kafka({ brokers: ["${kafka}"] }).consumer({ groupId: "billi
 await consumer.connect();
 await consumer.subscribe({ topic: ${name}, fromBeginning: true });
 await consumer.run({ eachMessage: async ({ message }) => console.log(String(message.value)) });`,
-      kcat: `kcat -b ${kafka} -G billing ${shellWord(topic)}`,
+      kcat: `kcat -b ${kafka} -G billing ${shellQuote(topic)}`,
       Python: `from confluent_kafka import Consumer
 
 consumer = Consumer({"bootstrap.servers": "${kafka}", "group.id": "billing", "auto.offset.reset": "earliest"})

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "./api.ts";
-import { bytes, count, readableSetting, shellWord } from "./format.ts";
+import { bytes, count, readableSetting, shellQuote } from "./format.ts";
 import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { RecordsView } from "./records/records.tsx";
 import { usePolled } from "./use-polled.ts";
@@ -190,7 +190,7 @@ function ChangeSetting({
     <Dialog
       title={setting.name}
       action={text === "" ? "Restore default" : "Change setting"}
-      command={`npx ottla topic alter ${topic} ${text === "" ? `--delete ${setting.name}` : `--set ${shellWord(`${setting.name}=${text}`)}`}`}
+      command={`npx ottla topic alter ${topic} ${text === "" ? `--delete ${setting.name}` : `--set ${shellQuote(`${setting.name}=${text}`)}`}`}
       run={run}
       close={close}
     >

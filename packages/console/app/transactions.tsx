@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "./api.ts";
-import { duration, shellWord } from "./format.ts";
+import { duration, shellQuote } from "./format.ts";
 import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
 
@@ -55,7 +55,7 @@ export function TransactionsView(): JSX.Element {
           title={`Abort the transaction of ${toAbort.transactionalId}`}
           action="Abort transaction"
           confirm={toAbort.transactionalId}
-          command={`npx ottla transaction abort ${shellWord(toAbort.transactionalId)}`}
+          command={`npx ottla transaction abort ${shellQuote(toAbort.transactionalId)}`}
           run={async () => {
             await callAdmin("abortTransaction", toAbort.transactionalId);
             reload();

@@ -2,7 +2,7 @@
 
 export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest } from "./access/acls.ts";
 // The permissions and the quota that each operation needs.
-export { type Needs, needs } from "./access/needs.ts";
+export { type Requirement, requiredRights } from "./access/required-rights.ts";
 // Whether at least one principal may change the ACLs.
 export { hasAdministrator } from "./access/administrator.ts";
 // Authorization: `decide` for one resource, `decideAny` for at least one resource of a type.

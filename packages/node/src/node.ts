@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { type Address, exposedFiles, type Host, type Logger, type Metric, nodeHost } from "@ottla/host";
-import { assert, type LoadedConfig, loadNodeConfig, type NodeConfig, shellWord, uuidFromBytes } from "@ottla/protocol";
+import { assert, type LoadedConfig, loadNodeConfig, type NodeConfig, shellQuote, uuidFromBytes } from "@ottla/protocol";
 import { destination, pino } from "pino";
 import { DataDirectory } from "./data-directory.ts";
 import { FatalSignal } from "./fatal.ts";
@@ -168,7 +168,7 @@ export class Node implements AsyncDisposable {
 /** Warns of passwords and private keys that every user of this machine may read. */
 async function warnOfExposedSecrets({ secretFiles }: LoadedConfig, logger: Logger): Promise<void> {
   for (const { path, newOwner } of await exposedFiles(secretFiles)) {
-    const file = shellWord(path);
+    const file = shellQuote(path);
     const command = newOwner === null ? `chmod 600 ${file}` : `sudo chown ${newOwner} ${file} && sudo chmod 600 ${file}`;
     logger.warn({ path }, `Every user of this machine may read ${path}, which contains a password or private key; fix it with: ${command}`);
   }

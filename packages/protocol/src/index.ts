@@ -27,7 +27,7 @@ export { BATCH_HEADER_BYTES } from "./batch/layout.ts";
 export { murmur2, partitionOfKey } from "./batch/murmur2.ts";
 export { keylessRecords, recompress, type Compression } from "./batch/recompress.ts";
 // The bytes of a key or value that may be given as text.
-export { fieldBytes } from "./batch/record-fields.ts";
+export { encodeField } from "./batch/record-fields.ts";
 // Both step through the records of a batch without copying: the cursor finds keys and values, the scanner whole records, as compaction needs them.
 export { RecordCursor } from "./batch/record-cursor.ts";
 export { RecordScanner } from "./batch/record-scanner.ts";
@@ -105,14 +105,14 @@ export {
   clientQuotaKinds,
   type QuotaKind,
 } from "./access/names.ts";
-// Write ACLs and their parts as they are typed on the command line, such as `alice` and `topic:orders-*`. `shellWord` quotes an argument for a shell.
+// Write ACLs and their parts as they are typed on the command line, such as `alice` and `topic:orders-*`. `shellQuote` quotes an argument for a shell.
 export {
   aclAsCommandArguments,
   operationWord,
   principalWord,
   resourceTypeWord,
   resourceWord,
-  shellWord,
+  shellQuote,
   escapeControlCharacters,
 } from "./access/words.ts";
 export { checkUserName, reservedUserNames, userNameProblem } from "./user-name.ts";

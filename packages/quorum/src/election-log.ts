@@ -12,7 +12,7 @@ interface RaftState {
 const NO_VOTERS: Voters = [];
 
 /** Writes log lines for the operator about elections and changes of the voters, by comparing Raft's state after each step with the one before. */
-export class ElectionLog {
+export class ElectionLogger {
   readonly #nodeId: number;
   readonly #logger: Logger;
   #last: RaftState;

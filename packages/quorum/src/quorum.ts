@@ -11,7 +11,7 @@ import type { QuorumOptions, QuorumStatus } from "./options.ts";
 import { raftMetrics } from "./metrics.ts";
 import { confirmAlive } from "./confirm-alive.ts";
 import { Snapshots } from "./snapshot/snapshots.ts";
-import { ElectionLog } from "./election-log.ts";
+import { ElectionLogger } from "./election-log.ts";
 import { Streams } from "./streams.ts";
 import { Transfers } from "./transfers.ts";
 import { aliveWithinMs, caughtUpReplacement, changedVoters, type VoterStatus } from "./voter-change.ts";
@@ -29,7 +29,7 @@ export class Quorum {
   readonly #streams: Streams;
   readonly #snapshots: Snapshots;
   /** Writes log lines about elections for the operator. */
-  readonly #electionLog: ElectionLog;
+  readonly #electionLog: ElectionLogger;
   /** Hands over the leadership. */
   readonly #transfers: Transfers;
   /** Decides which controllers to connect to, and bootstraps a new cluster. */
@@ -82,7 +82,7 @@ export class Quorum {
         if (!this.#engine.ended && raft.needsSnapshot(last)) listener.snapshot(last.index);
       },
     });
-    this.#electionLog = new ElectionLog(nodeId, logger, raft);
+    this.#electionLog = new ElectionLogger(nodeId, logger, raft);
     this.#transfers = new Transfers(host.clock, logger, this.#engine, options.electionTimeoutMs, (peer) => this.#streams.isConnected(peer));
     this.#discovery = new Discovery(options, this.#engine, this.#streams.inbound, this.#streams.outbound);
   }

@@ -1,18 +1,18 @@
-import { type Needs, needs } from "@ottla/metadata";
+import { type Requirement, requiredRights } from "@ottla/metadata";
 import { ANONYMOUS, CLUSTER_RESOURCE, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import type { BrokerParts } from "../operations/context.ts";
 import type { AccessOperation, RequestingClient, ResourceType } from "./access.ts";
 
 /** `Needs` lists the rights (ACL operations) that a broker operation requires, by resource type. This type is the resource types in such a list, except
  * the cluster, which has no resource name. */
-type NamedType<N extends Needs> = Exclude<keyof N & ResourceType, "cluster">;
+type NamedType<N extends Requirement> = Exclude<keyof N & ResourceType, "cluster">;
 /** The components of the broker that the checks use: `access` evaluates the ACLs (`isOn` is false without an authorizer), `image` is the cluster metadata. */
 type Parts = Pick<BrokerParts, "access" | "image">;
 
 /** The authorization error for an operation on a topic, a group or a transactional id; null if the client is authorized. The result does not depend on
  * whether the resource exists.
- * @param needed the rights that the operation needs, such as `needs.createTopics` */
-export function refusalOf<N extends Needs>(
+ * @param needed the rights that the operation needs, such as `requiredRights.createTopics` */
+export function authorizationError<N extends Requirement>(
   { access }: Parts,
   context: RequestingClient,
   needed: N,
@@ -25,21 +25,31 @@ export function refusalOf<N extends Needs>(
   return access.refusal(context, right, type, name);
 }
 
-/** @throws ProtocolError as {@link refusalOf} returns it */
-export function requireRight<N extends Needs>(parts: Parts, context: RequestingClient, needed: N, type: NamedType<N>, name: string): void {
-  const refusal = refusalOf(parts, context, needed, type, name);
+/** @throws ProtocolError as {@link authorizationError} returns it */
+export function requireRight<N extends Requirement>(
+  parts: Parts,
+  context: RequestingClient,
+  needed: N,
+  type: NamedType<N>,
+  name: string,
+): void {
+  const refusal = authorizationError(parts, context, needed, type, name);
   if (refusal !== null) throw refusal;
 }
 
 /** The authorization error for an operation that needs a right on the cluster; null if the client has that right, or the operation needs none. */
-export function clusterRefusalOf({ access }: Pick<Parts, "access">, context: RequestingClient, needed: Needs): ProtocolError | null {
+export function clusterAuthorizationError(
+  { access }: Pick<Parts, "access">,
+  context: RequestingClient,
+  needed: Requirement,
+): ProtocolError | null {
   if (!access.isOn || needed.cluster === undefined || hasSubstituteRight(access, context, needed)) return null;
   return access.refusal(context, needed.cluster, "cluster", CLUSTER_RESOURCE);
 }
 
-/** @throws ProtocolError as {@link clusterRefusalOf} returns it */
-export function requireClusterRight(parts: Pick<Parts, "access">, context: RequestingClient, needed: Needs): void {
-  const refusal = clusterRefusalOf(parts, context, needed);
+/** @throws ProtocolError as {@link clusterAuthorizationError} returns it */
+export function requireClusterRight(parts: Pick<Parts, "access">, context: RequestingClient, needed: Requirement): void {
+  const refusal = clusterAuthorizationError(parts, context, needed);
   if (refusal !== null) throw refusal;
 }
 
@@ -47,14 +57,14 @@ export function requireClusterRight(parts: Pick<Parts, "access">, context: Reque
  * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED */
 export function requireIdempotentWrite({ access }: Pick<Parts, "access">, context: RequestingClient): void {
   if (!access.isOn || access.allowsAnyResource(context, "write", "topic")) return;
-  const refusal = clusterRefusalOf({ access }, context, needs.produceIdempotently);
+  const refusal = clusterAuthorizationError({ access }, context, requiredRights.produceIdempotently);
   // Usually the client lacks the right to write to a topic, so the message says that first.
   if (refusal !== null)
     throw new ProtocolError(refusal.error, `${context.principal ?? ANONYMOUS} may not write to any topic (and ${refusal.message})`);
 }
 
 /** Whether the client may see this resource in a listing. A denial is not logged. */
-export function mayList<N extends Needs>(
+export function mayList<N extends Requirement>(
   { access }: Parts,
   context: RequestingClient,
   needed: N,
@@ -67,32 +77,37 @@ export function mayList<N extends Needs>(
 }
 
 /** The rights of an operation that names topics. */
-export type NeedsOnTopics = Needs & Required<Pick<Needs, "topic">>;
+export type TopicRequirement = Requirement & Required<Pick<Requirement, "topic">>;
 
-/** Like {@link refusalOf}, for a topic given by its id. An unknown id is not refused, because that reveals nothing. The message contains the topic's name
+/** Like {@link authorizationError}, for a topic given by its id. An unknown id is not refused, because that reveals nothing. The message contains the topic's name
  * only if the client may describe the topic. */
-export function refusalById(parts: Parts, context: RequestingClient, needed: NeedsOnTopics, topicId: Uuid): ProtocolError | null {
+export function authorizationErrorByTopicId(
+  parts: Parts,
+  context: RequestingClient,
+  needed: TopicRequirement,
+  topicId: Uuid,
+): ProtocolError | null {
   if (!parts.access.isOn) return null;
   const name = parts.image.topic(topicId)?.name;
   if (name === undefined) return null;
-  const refusal = refusalOf(parts, context, needed, "topic", name);
-  if (refusal === null || mayList(parts, context, needs.metadata, "topic", name)) return refusal;
+  const refusal = authorizationError(parts, context, needed, "topic", name);
+  if (refusal === null || mayList(parts, context, requiredRights.metadata, "topic", name)) return refusal;
   return new ProtocolError(refusal.error, refusal.message.replace(`"${name}"`, `with id ${uuidToText(topicId)}`));
 }
 
-/** Returns a function like {@link refusalById}, which caches its result for each topic of one request.
+/** Returns a function like {@link authorizationErrorByTopicId}, which caches its result for each topic of one request.
  * @returns null without an authorizer */
-export function topicRefusals(
+export function topicAuthorizer(
   parts: Parts,
   context: RequestingClient,
-  needed: NeedsOnTopics,
+  needed: TopicRequirement,
 ): ((topicId: Uuid) => ProtocolError | null) | null {
   if (!parts.access.isOn) return null;
   // A request may name many partitions of one topic, so each topic is checked only once.
   const refusalByTopic = new Map<Uuid, ProtocolError | null>();
   return (topicId) => {
     let refusal = refusalByTopic.get(topicId);
-    if (refusal === undefined) refusalByTopic.set(topicId, (refusal = refusalById(parts, context, needed, topicId)));
+    if (refusal === undefined) refusalByTopic.set(topicId, (refusal = authorizationErrorByTopicId(parts, context, needed, topicId)));
     return refusal;
   };
 }
@@ -122,7 +137,7 @@ export async function runForAuthorized<T, R>(
   });
 }
 
-/** Whether the client has a right on the whole cluster that makes the right on a single resource unnecessary, see {@link Needs.instead}. */
-function hasSubstituteRight(access: Parts["access"], context: RequestingClient, { instead }: Needs): boolean {
+/** Whether the client has a right on the whole cluster that makes the right on a single resource unnecessary, see {@link Requirement.instead}. */
+function hasSubstituteRight(access: Parts["access"], context: RequestingClient, { instead }: Requirement): boolean {
   return instead !== undefined && access.wouldAllow(context, instead, "cluster", CLUSTER_RESOURCE);
 }

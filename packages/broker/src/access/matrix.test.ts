@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type KafkaRig, kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
 import { batchOf } from "../partition/partition.test.kit.ts";
 import type { AccessOperation, ResourceType } from "./access.ts";
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { GROUP, grpcRequests, kafkaRequests, type Names, type TestRequest, TRANSACTIONAL_ID } from "./requests.test.kit.ts";
 
 /** A right of the client, or one that is denied to it, on what the requests name. */
@@ -32,7 +32,7 @@ function holds(rules: readonly Rule[], type: ResourceType, operation: AccessOper
 function shouldAllow({ needs: needed, uses, lists }: TestRequest, rules: readonly Rule[]): boolean {
   if (lists || (needed.instead !== undefined && holds(rules, "cluster", needed.instead))) return true;
   // Writing to any one topic is enough.
-  if (needed === needs.produceIdempotently && holds(rules, "topic", "write")) return true;
+  if (needed === requiredRights.produceIdempotently && holds(rules, "topic", "write")) return true;
   return uses.every((type) => needed[type] === undefined || holds(rules, type, needed[type]));
 }
 

@@ -2,7 +2,7 @@ import { kafka, type pb, uuidToBytes, type Uuid } from "@ottla/protocol";
 import type { TestClient } from "../broker.test.kit.ts";
 import type { KafkaClient } from "../clients/kafka/apis/kafka-client.test.kit.ts";
 import type { ResourceType } from "./access.ts";
-import { type Needs, needs } from "@ottla/metadata";
+import { type Requirement, requiredRights } from "@ottla/metadata";
 
 /** What the requests name. */
 export interface Names {
@@ -18,7 +18,7 @@ export const TRANSACTIONAL_ID = "payments";
 /** One request of a client, and the rights that the table says it needs. */
 export interface TestRequest {
   readonly name: string;
-  readonly needs: Needs;
+  readonly needs: Requirement;
   /** What the request names, of that which the operation may name. */
   readonly uses: readonly ResourceType[];
   /** Lists leave out what the client may not see; they are not refused. */
@@ -26,14 +26,14 @@ export interface TestRequest {
   ask(clients: { readonly kafka: KafkaClient; readonly grpc: TestClient }): Promise<unknown>;
 }
 
-type Operation = keyof typeof needs;
+type Operation = keyof typeof requiredRights;
 interface Options {
   readonly uses?: readonly ResourceType[];
   readonly lists?: boolean;
 }
 
 function test(name: string, operation: Operation, { uses, lists = false }: Options, ask: TestRequest["ask"]): TestRequest {
-  const needed: Needs = needs[operation];
+  const needed: Requirement = requiredRights[operation];
   const all = (["transactionalId", "group", "topic", "cluster"] as const).filter((type) => needed[type] !== undefined);
   return { name, needs: needed, uses: uses ?? all, lists, ask };
 }

@@ -1,6 +1,6 @@
 import { type Attributes, createSessionPair, memoryHost, NetworkError, type Session, silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
-import type { Candidate } from "./controllers.ts";
+import type { DialTarget } from "./controllers.ts";
 import { ControllerConnector } from "./controller-connector.ts";
 
 /** Controllers 1, 2, 3 as the test says they are at the moment, and a broker that keeps a session with one. */
@@ -11,7 +11,7 @@ function setUp(states: readonly ["silent" | "refuses" | NetworkError | null, num
   const open: { nodeId: number; session: Session; served: boolean }[] = [];
   const refused: string[] = [];
   const warnings: string[] = [];
-  const candidate = (nodeId: number): Candidate => ({
+  const candidate = (nodeId: number): DialTarget => ({
     name: `node ${nodeId}`,
     nodeId,
     dial(service: string, attributes: Attributes, signal: AbortSignal) {

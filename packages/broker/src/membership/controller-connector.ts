@@ -1,5 +1,5 @@
 import { type Attributes, type Clock, deadline, delay, type Logger, NetworkError, type Session } from "@ottla/host";
-import type { Candidate } from "./controllers.ts";
+import type { DialTarget } from "./controllers.ts";
 
 const FIRST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
@@ -13,7 +13,7 @@ export interface ControllerConnectorOptions {
   readonly logger: Logger;
   /** The name of the controller's service to open sessions with. */
   readonly service: string;
-  candidates(): Candidate[];
+  candidates(): DialTarget[];
   attributes(): Attributes;
   /** Uses the session until it ends or another controller should be tried. The session is closed afterwards, even if this rejects.
    * @returns whether the controller served this broker; if so, all other candidates may be tried again */
@@ -29,7 +29,7 @@ export class ControllerConnector {
   /** Aborts the current attempt, session or pause. */
   #interrupt = new AbortController();
   #preferred: number | null = null;
-  #current: Candidate | null = null;
+  #current: DialTarget | null = null;
   /** The candidates that have failed since the last pause. */
   readonly #failedNames = new Set<string>();
   /** The last error of each candidate. Cleared when a controller has served this broker. */
@@ -86,14 +86,14 @@ export class ControllerConnector {
     }
   }
 
-  #nextCandidate(): Candidate | null {
+  #nextCandidate(): DialTarget | null {
     const untried = this.#options.candidates().filter(({ name }) => !this.#failedNames.has(name));
     return untried.find(({ nodeId }) => nodeId !== null && nodeId === this.#preferred) ?? untried[0] ?? null;
   }
 
   /** Dials one candidate and uses the session until it ends.
    * @returns whether the controller served this broker */
-  async #attempt(candidate: Candidate, interrupt: AbortSignal): Promise<boolean> {
+  async #attempt(candidate: DialTarget, interrupt: AbortSignal): Promise<boolean> {
     try {
       const session = await this.#dial(candidate, interrupt);
       const served = await this.#serve(session, candidate, interrupt);
@@ -118,7 +118,7 @@ export class ControllerConnector {
     }
   }
 
-  async #dial(candidate: Candidate, interrupt: AbortSignal): Promise<Session> {
+  async #dial(candidate: DialTarget, interrupt: AbortSignal): Promise<Session> {
     const { clock, service, attributes } = this.#options;
     const limit = deadline(clock, DIAL_TIMEOUT_MS, `Dialling ${candidate.name}`, interrupt);
     try {
@@ -128,7 +128,7 @@ export class ControllerConnector {
     }
   }
 
-  async #serve(session: Session, candidate: Candidate, interrupt: AbortSignal): Promise<boolean> {
+  async #serve(session: Session, candidate: DialTarget, interrupt: AbortSignal): Promise<boolean> {
     const end = (): void => session.close();
     interrupt.addEventListener("abort", end, { once: true });
     try {
@@ -145,7 +145,7 @@ export class ControllerConnector {
     }
   }
 
-  #recordFailure({ name, nodeId }: Candidate, error: Error): void {
+  #recordFailure({ name, nodeId }: DialTarget, error: Error): void {
     if (nodeId === this.#preferred) this.#preferred = null;
     this.#failedNames.add(name);
     this.#failures.set(name, error);

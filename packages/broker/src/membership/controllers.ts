@@ -3,7 +3,7 @@ import type { ClusterImage } from "@ottla/metadata";
 import { formatAddress, type NodeConfig } from "@ottla/protocol";
 
 /** A controller that may be reachable, and how to dial it. */
-export interface Candidate {
+export interface DialTarget {
   /** Unique among the candidates. */
   readonly name: string;
   /** Null when only the address is known. */
@@ -32,7 +32,7 @@ export class Controllers {
   }
 
   /** All candidates, the controller of this process first. The others are rotated by node id, so that not all nodes try the same one first. */
-  candidates(): Candidate[] {
+  candidates(): DialTarget[] {
     const { nodeId, ownController } = this.#options;
     const others = this.#remoteCandidates();
     const first = others.length === 0 ? 0 : nodeId % others.length;
@@ -50,9 +50,9 @@ export class Controllers {
     return address === undefined ? "an unknown address" : formatAddress(address);
   }
 
-  #remoteCandidates(): Candidate[] {
+  #remoteCandidates(): DialTarget[] {
     const { image, config, dialNode, nodeId: self } = this.#options;
-    const found = new Map<string, Candidate>();
+    const found = new Map<string, DialTarget>();
     const addresses = new Set<string>();
     const add = (nodeId: number | null, address: Address | undefined): void => {
       if (address === undefined || nodeId === self) return;

@@ -12,7 +12,7 @@ import { assert, pb, ProtocolError, services } from "@ottla/protocol";
 import type { Timeouts } from "../timeouts.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import { type CommandKind, type CommandOf, type CommandOptions, Commands, type ReplyOf } from "./commands.ts";
-import type { Candidate } from "./controllers.ts";
+import type { DialTarget } from "./controllers.ts";
 import { SharedQuery } from "./shared-query.ts";
 import { Contact } from "./contact.ts";
 import { ControllerConnector } from "./controller-connector.ts";
@@ -36,7 +36,7 @@ export interface ControllerLinkOptions {
   /** What this broker sends to a controller when it opens a session, like request headers. */
   attributes(): Attributes;
   /** The controllers that this broker may dial. */
-  candidates(): Candidate[];
+  candidates(): DialTarget[];
   /** The address of a controller, for messages. */
   addressOf(nodeId: number): string;
   registration(): pb.RegisterCommand;

@@ -46,7 +46,7 @@ export interface MembershipOptions {
 /** The broker's membership in its cluster: it registers with the controllers, follows the cluster metadata, and applies it to the partitions. */
 export class Membership {
   /** The connection to the active controller, for the registration, heartbeats and commands. */
-  readonly link: ControllerLink;
+  readonly controllerLink: ControllerLink;
   /** Tracks brokers that have just died, so that metadata requests can wait for the new leaders. */
   readonly lostBrokers: LostBrokers;
   /** Writes the commit and abort markers of transactions to this broker's partitions. */
@@ -85,7 +85,7 @@ export class Membership {
       onFatal,
     };
     this.#identity = identity;
-    this.link = new ControllerLink({
+    this.controllerLink = new ControllerLink({
       ...commonOptions,
       nodeId,
       timeouts,
@@ -106,11 +106,12 @@ export class Membership {
       image,
       applyToPartitions: (change) => this.#applyChange(change),
       onLeader: (leader, term) => {
-        this.link.controllerElected(leader, term);
+        this.controllerLink.controllerElected(leader, term);
         this.markers.controllerElected(term);
       },
     });
-    const confirm = (topicIds: Uint8Array[]): Promise<unknown> => this.link.command("confirmDeletion", { topicIds }, CONFIRM_TIMEOUT_MS);
+    const confirm = (topicIds: Uint8Array[]): Promise<unknown> =>
+      this.controllerLink.command("confirmDeletion", { topicIds }, CONFIRM_TIMEOUT_MS);
     // `tellsNextLeader` promises that this broker repeats its confirmations if another controller is elected.
     this.markers = new MarkerWriter({
       clock,
@@ -118,13 +119,13 @@ export class Membership {
       nodeId,
       image,
       partitions,
-      confirm: (markers) => this.link.command("confirmMarkers", { markers, tellsNextLeader: true }, CONFIRM_TIMEOUT_MS),
+      confirm: (markers) => this.controllerLink.command("confirmMarkers", { markers, tellsNextLeader: true }, CONFIRM_TIMEOUT_MS),
     });
     this.lostMarkers = new LostMarkers({
       clock,
       logger,
       partitions,
-      ask: (value) => this.link.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
+      ask: (value) => this.controllerLink.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
     });
     this.#deletions = new TopicDeletions({ clock, logger, image, partitions, nodeId, directoryId: directory.directoryId, confirm });
   }
@@ -145,9 +146,9 @@ export class Membership {
 
   /** Why this broker is not a working member of its cluster; empty if it is. */
   get troubles(): string[] {
-    const { failures } = this.link;
+    const { failures } = this.controllerLink;
     const unreachable = failures.length === 0 ? [] : [`no controller can be reached (${failures.join("; ")})`];
-    if (this.link.brokerEpoch === null) return ["not registered with the controllers yet", ...unreachable];
+    if (this.controllerLink.brokerEpoch === null) return ["not registered with the controllers yet", ...unreachable];
     if (!this.#isReady) return ["registered, but not yet unfenced or its partitions are not open yet", ...unreachable];
     if (!this.isServing) return ["fenced: the controllers have heard nothing from it for too long", ...unreachable];
     return unreachable;
@@ -163,16 +164,16 @@ export class Membership {
   get #self(): pb.BrokerRecord | undefined {
     const { image, nodeId } = this.#options;
     const self = image.brokers.get(nodeId);
-    return self !== undefined && self.brokerEpoch === this.link.brokerEpoch ? self : undefined;
+    return self !== undefined && self.brokerEpoch === this.controllerLink.brokerEpoch ? self : undefined;
   }
 
   /** Tells the controllers, once, that this broker is shutting down. Resolves when they have moved leadership away, or after 3 s, or after half of the
    * time that is left until the deadline. Never rejects. */
   announceShutdown(deadlineMs: number): Promise<void> {
     const { host, logger, nodeId } = this.#options;
-    if (this.link.brokerEpoch === null) return Promise.resolve();
+    if (this.controllerLink.brokerEpoch === null) return Promise.resolve();
     const leftMs = Math.max(0, deadlineMs - host.clock.monotonicMs());
-    this.#shutdownAnnounced ??= this.link.command("shutdown", {}, Math.min(ANNOUNCE_MAX_MS, leftMs / 2)).then(
+    this.#shutdownAnnounced ??= this.controllerLink.command("shutdown", {}, Math.min(ANNOUNCE_MAX_MS, leftMs / 2)).then(
       () => {},
       (error: unknown) => logger.warn({ err: error }, `Could not tell the controllers that broker ${nodeId} is shutting down`),
     );
@@ -184,7 +185,7 @@ export class Membership {
   async join(damaged: pb.DamagedReplica[]): Promise<void> {
     this.#identity.damaged = damaged;
     await this.#identity.begin();
-    this.link.start();
+    this.controllerLink.start();
     this.#metadataFollower.start();
   }
 
@@ -216,11 +217,11 @@ export class Membership {
   /** Called when more of the controllers' log is applied, and after the registration. Reports the applied index to the controllers, and makes the broker ready
    * once the metadata shows it as unfenced. */
   #onApplied(): void {
-    this.link.reportApplied();
+    this.controllerLink.reportApplied();
     this.#metadataFollower.acknowledge();
     const { nodeId, image, onFatal } = this.#options;
     const self = image.brokers.get(nodeId);
-    const { brokerEpoch } = this.link;
+    const { brokerEpoch } = this.controllerLink;
     if (self === undefined || brokerEpoch === null) return;
     if (self.brokerEpoch > brokerEpoch) {
       const epochs = `its broker epoch is ${self.brokerEpoch}, that of this process ${brokerEpoch}`;

@@ -2,7 +2,7 @@ import type { Attributes, Clock, Logger, NetworkError, Session, Timer } from "@o
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { pb, services } from "@ottla/protocol";
 import type { AppliedIndex } from "./applied-index.ts";
-import type { Candidate } from "./controllers.ts";
+import type { DialTarget } from "./controllers.ts";
 import { ControllerConnector } from "./controller-connector.ts";
 
 /** When the metadata from a controller have been behind for longer than this, the broker follows another controller. */
@@ -17,7 +17,7 @@ export interface MetadataFollowerOptions {
   /** The key-value pairs with which this broker identifies itself when it dials a controller. */
   attributes(): Attributes;
   /** The controllers that can be dialled. */
-  candidates(): Candidate[];
+  candidates(): DialTarget[];
   /** Applies a change to the partitions; resolves when they are open. */
   applyToPartitions(change: ImageChange): Promise<void>;
   /** Called with the controllers' leader, according to the metadata. */

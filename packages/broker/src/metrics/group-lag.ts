@@ -24,7 +24,7 @@ export interface GroupLagParts {
   readonly image: ClusterImage;
   readonly partitions: Partitions;
   /** The connection to the controllers, which store the offsets of groups. */
-  readonly link: Pick<ControllerLink, "command">;
+  readonly controllerLink: Pick<ControllerLink, "command">;
 }
 
 /** Computes the lag metrics of consumer groups and share groups. Only the leader of a partition reports its lag, so that each lag appears once in the
@@ -73,7 +73,7 @@ export class GroupLag {
 
   async #refresh(): Promise<void> {
     try {
-      const { groups } = await this.#parts.link.command("listGroups", {}, COMMAND_TIMEOUT_MS);
+      const { groups } = await this.#parts.controllerLink.command("listGroups", {}, COMMAND_TIMEOUT_MS);
       const positions: GroupPosition[] = [];
       const sharePositions: SharePosition[] = [];
       const groupsWithOffsets = groups.filter(({ partitions }) => partitions > 0);
@@ -99,12 +99,12 @@ export class GroupLag {
   }
 
   async #positionsOf(group: string): Promise<GroupPosition[]> {
-    const { offsets } = await this.#parts.link.command("fetchOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
+    const { offsets } = await this.#parts.controllerLink.command("fetchOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
     return offsets.flatMap((offset) => this.#position(group, offset));
   }
 
   async #sharePositionsOf(group: string): Promise<SharePosition[]> {
-    const { partitions } = await this.#parts.link.command("describeShareOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
+    const { partitions } = await this.#parts.controllerLink.command("describeShareOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
     return partitions.flatMap(({ topicId, partition, startOffset, endOffset, unfinished }) =>
       this.#position(group, { topicId, partition, offset: startOffset }).map((position) => ({
         ...position,

@@ -98,7 +98,7 @@ export interface BrokerParts {
   readonly certificateEndsMs: () => number | null;
   readonly partitions: Partitions;
   /** This broker's session with the controller leader. */
-  readonly link: ControllerLink;
+  readonly controllerLink: ControllerLink;
   /** The brokers that have just died, so that metadata requests can wait for the new leaders. */
   readonly lostBrokers: LostBrokers;
   readonly producerIds: ProducerIds;

@@ -8,13 +8,13 @@ import { type BrokerParts, hostOf, type RequestContext } from "./context.ts";
  * @throws ProtocolError from the controllers; NOT_COORDINATOR when the broker shuts down; REQUEST_TIMED_OUT: the outcome is unknown;
  * NOT_CONTROLLER when this broker has lost contact with the controllers; the abort reason of the context's signal */
 export async function relay<K extends CommandKind>(
-  { clock, link, access }: BrokerParts,
+  { clock, controllerLink, access }: BrokerParts,
   context: RequestContext,
   kind: K,
   value: CommandOf<K>["value"],
   options: Pick<CommandOptions, "member" | "waitMs"> = {},
 ): Promise<ReplyOf<K>> {
-  link.contact.throwIfLost();
+  controllerLink.contact.throwIfLost();
   const { deadlineMs, signal, draining, allowEmptyGroup, clientId, peer } = context;
   // For a pattern subscription the controllers must know who the consumer is, to decide which of the matching topics it may see.
   const reader = kind === "consumerHeartbeat" ? access.patternSubscriberOf(context) : undefined;
@@ -22,7 +22,12 @@ export async function relay<K extends CommandKind>(
   const [principal = "", alias] = access.namesInRules(context);
   const requester = { principal, alias, clientId, host: hostOf(peer), reader };
   const send = (until: AbortSignal): Promise<ReplyOf<K>> =>
-    link.command(kind, value, Math.max(1, deadlineMs - clock.monotonicMs()), { signal: until, allowEmptyGroup, requester, ...options });
+    controllerLink.command(kind, value, Math.max(1, deadlineMs - clock.monotonicMs()), {
+      signal: until,
+      allowEmptyGroup,
+      requester,
+      ...options,
+    });
   return options.waitMs === undefined || options.waitMs === 0 ? send(signal) : sendUnlessAborted(signal, draining, send);
 }
 

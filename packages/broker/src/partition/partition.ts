@@ -7,7 +7,7 @@ import { Follower } from "./follower/follower.ts";
 import { Leader } from "./leader/leader.ts";
 import { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import { ProducerSnapshotFiles } from "./producers/producer-snapshot-files.ts";
-import type { Readable } from "./reading/readable.ts";
+import type { ReadableRange } from "./reading/readable.ts";
 import { logFailed, leadershipUncertain, notLeading, followerCannotServe, wrongEpoch } from "./errors.ts";
 import { Replica } from "./replica.ts";
 import { deleteExpiredSegments } from "./cleanup/retention.ts";
@@ -190,7 +190,7 @@ export class Partition {
   /** How far a client may read at this leader.
    * @param from the first offset that the client wants to read; omit it if the exact high watermark is needed
    * @throws ProtocolError as {@link requireLeader}, and OFFSET_NOT_AVAILABLE while a new leader does not yet know everything that is committed (KIP-207) */
-  requireReadable(clientEpoch: number, from = Infinity): Readable {
+  requireReadable(clientEpoch: number, from = Infinity): ReadableRange {
     const { epoch, startOffset } = this.requireLeader(clientEpoch);
     // `startOffset` is the log end at the start of this leader epoch. Until the high watermark reaches it, the former leader may have committed more.
     if (this.highWatermark < startOffset && from >= this.highWatermark) {
@@ -206,7 +206,7 @@ export class Partition {
    * @param epochBefore the leader epoch of the last record that the consumer has read before `from`, -1 if it does not say
    * @throws ProtocolError NOT_LEADER_OR_FOLLOWER when the consumer must ask the leader instead, OFFSET_NOT_AVAILABLE while this replica does not
    * replicate from its leader yet, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, or why the replica is unavailable */
-  requireFollowing(clientEpoch: number, from: number, epochBefore = -1): Readable {
+  requireFollowing(clientEpoch: number, from: number, epochBefore = -1): ReadableRange {
     if (this.#unavailable !== null) throw this.#unavailable;
     const role = this.#roles.current;
     const { name, environment } = this.#replica;

@@ -32,7 +32,7 @@ export interface DeadLetterParts {
   readonly codecs: Codecs;
   readonly config: NodeConfig;
   readonly image: ClusterImage;
-  readonly link: Pick<ControllerLink, "command">;
+  readonly controllerLink: Pick<ControllerLink, "command">;
   readonly logger: Logger;
   /** Reads the original records, whose content may be copied into the dead letters. */
   readonly records: ShareRecordReader;
@@ -127,7 +127,7 @@ export class DeadLetters {
     requireDeadLetterName(this.#parts.config, name);
     const configs = [{ name: "errors.deadletterqueue.group.enable", value: "true" }];
     const topics = [{ name, partitions: -1, replicationFactor: -1, assignments: [], configs }];
-    const answer = await this.#parts.link.command("createTopics", { topics, validateOnly: false }, TIMEOUT_MS);
+    const answer = await this.#parts.controllerLink.command("createTopics", { topics, validateOnly: false }, TIMEOUT_MS);
     const { errorCode = 0, errorMessage = "" } = answer.topics[0] ?? {};
     if (errorCode !== 0 && errorName(errorCode) !== "TOPIC_ALREADY_EXISTS") throw new ProtocolError(errorName(errorCode), errorMessage);
   }

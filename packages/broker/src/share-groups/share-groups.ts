@@ -45,7 +45,7 @@ export class ShareGroups {
   /** @param parts the components of the broker that share groups use; `link` is its connection to the controllers */
   constructor(parts: ShareParts & DeadLetterParts) {
     this.#parts = parts;
-    this.#writer = new ProgressWriter(parts.link);
+    this.#writer = new ProgressWriter(parts.controllerLink);
     this.#deadLetters = new DeadLetters(parts);
   }
 

@@ -81,7 +81,7 @@ export class SharePartition implements Reader {
     const { epoch: leaderEpoch } = partition.requireLeader(NO_CLIENT_EPOCH);
     const groupPartition = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
     // `link` is the connection to the controllers. Records below `progress.end` are finished, except those in `blocks`, which each cover a range of offsets.
-    const { progress, blocks, configs } = await parts.link.command("readShareProgress", groupPartition, timeoutMs);
+    const { progress, blocks, configs } = await parts.controllerLink.command("readShareProgress", groupPartition, timeoutMs);
     const groupOverrides = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
     const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(parts.config, groupOverrides);
     const source = { partition, isolation, keepsOrder: shareOrder === "key" };
@@ -212,7 +212,7 @@ export class SharePartition implements Reader {
         partition: this.partition.index,
         leaderEpoch,
       };
-      const { progress } = await this.#parts.link.command("readShareProgress", groupPartition, RESET_CHECK_TIMEOUT_MS);
+      const { progress } = await this.#parts.controllerLink.command("readShareProgress", groupPartition, RESET_CHECK_TIMEOUT_MS);
       // This leader has written at least once. If no write is stored, the group was deleted meanwhile.
       if (progress?.reset === reset && progress.write > 0) return;
       this.close(

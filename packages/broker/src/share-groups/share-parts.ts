@@ -5,7 +5,7 @@ import type { ShareRecordReader } from "./record-reading.ts";
 
 /** The parts of the broker that share groups use. `codecs` are the compression codecs, `image` is the cluster metadata, and `link` is the connection to
  * the controllers. */
-export interface ShareParts extends Pick<BrokerParts, "clock" | "codecs" | "config" | "image" | "link" | "logger"> {
+export interface ShareParts extends Pick<BrokerParts, "clock" | "codecs" | "config" | "image" | "controllerLink" | "logger"> {
   readonly records: ShareRecordReader;
 }
 

@@ -6,14 +6,14 @@ import {
   httpApiScope,
   type LoadedConfig,
   type NodeConfig,
-  shellWord,
+  shellQuote,
   speaksTls,
   version,
 } from "@ottla/protocol";
 import { Command } from "commander";
 import { exitCodes } from "../exit-codes.ts";
 import { createTopics } from "../from-kafka/create-topics.ts";
-import { fromKafka } from "../from-kafka/from-kafka.ts";
+import { translateKafkaEnvironment } from "../from-kafka/from-kafka.ts";
 import { untilAborted } from "../interrupt.ts";
 import type { CommandContext } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";
@@ -47,7 +47,7 @@ export function startCommand(context: CommandContext): Command {
       const startedMs = performance.now() - process.uptime() * 1000;
       const flags = settingFlags(settings);
       // In a container that replaces a Kafka image, this translates the KAFKA_… variables. Otherwise the environment stays as it is.
-      const kafka = await fromKafka(context);
+      const kafka = await translateKafkaEnvironment(context);
       // Loads the settings. `secured` has the defaults that `--secure` stands for.
       const load = async (secured?: Readonly<Record<string, string>>): Promise<LoadedConfig> => {
         const own = await nodeConfig(flags, options.config, kafka.env, secured && { flag: "secure", settings: secured });
@@ -181,5 +181,5 @@ function flagsFor(config: NodeConfig): string | null {
   if (protocol.startsWith("SASL_") || authorizerClassName !== "") return null;
   if (!speaksTls(protocol)) return "";
   const { sslTruststoreLocation: authority } = configOfListener(config, "grpc");
-  return clientAuthOf(config, "grpc") === "required" || authority === "" ? null : ` --tls-ca ${shellWord(authority)}`;
+  return clientAuthOf(config, "grpc") === "required" || authority === "" ? null : ` --tls-ca ${shellQuote(authority)}`;
 }

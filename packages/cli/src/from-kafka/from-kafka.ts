@@ -1,13 +1,13 @@
 import type { CommandContext } from "../invocation.ts";
 import { REPLACES_KAFKA } from "../security-flags.ts";
 import { withMountedSettingsFile } from "./settings-file.ts";
-import { surroundingsOf } from "./surroundings.ts";
+import { containerSurroundings } from "./surroundings.ts";
 import { translate, type Translated } from "./translate.ts";
 
 /** Interprets the `KAFKA_…` variables as Kafka's container images do, but only with `OTTLA_REPLACES_KAFKA=true`. Otherwise a stray variable must not change
  * where a node listens or keeps its data. */
-export async function fromKafka({ env, signal }: CommandContext): Promise<Translated> {
+export async function translateKafkaEnvironment({ env, signal }: CommandContext): Promise<Translated> {
   if (env[REPLACES_KAFKA] !== "true") return { env, notes: [], topics: [] };
   // The translation also uses a mounted server.properties, and the container's surroundings: its host name, file system and network.
-  return await translate(withMountedSettingsFile(env), surroundingsOf(signal));
+  return await translate(withMountedSettingsFile(env), containerSurroundings(signal));
 }

@@ -22,7 +22,7 @@ export interface Surroundings {
 }
 
 /** The surroundings of this process. */
-export function surroundingsOf(signal: AbortSignal): Surroundings {
+export function containerSurroundings(signal: AbortSignal): Surroundings {
   return {
     hostName: hostname(),
     mounts: mountedDisks(),

@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/host";
-import { fieldBytes, murmur2 } from "@ottla/protocol";
+import { encodeField, murmur2 } from "@ottla/protocol";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
 import type { Partitioner } from "./api.ts";
@@ -45,7 +45,12 @@ export class TopicPartitioner {
   #callPartitioner(topic: TopicInfo, { key, value }: Outgoing): number | null {
     if (this.#partitioner === null) return null;
     try {
-      return this.#partitioner({ topic: topic.name, key: fieldBytes(key), value: fieldBytes(value), partitions: topic.partitions.length });
+      return this.#partitioner({
+        topic: topic.name,
+        key: encodeField(key),
+        value: encodeField(value),
+        partitions: topic.partitions.length,
+      });
     } catch (cause) {
       const why = `Cannot send to "${topic.name}": the partitioner failed: ${messageOf(cause)}`;
       throw new ProduceError("INVALID_RECORD", topic.name, null, "not-appended", why, cause);

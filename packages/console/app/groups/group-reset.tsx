@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin, messageOf } from "../api.ts";
-import { count, plural, shellWord } from "../format.ts";
+import { count, plural, shellQuote } from "../format.ts";
 import { Choice, Dialog, ErrorMessage } from "../parts.tsx";
 
 /** The maximum number of partitions in the preview. */
@@ -68,7 +68,7 @@ export function ResetOffsetsDialog({
   const preview = async (): Promise<void> => {
     if (to !== null) setPlan(await callAdmin("planGroupReset", group, chosen, to));
   };
-  const scope = selection === "" ? "--all-topics" : `--topic ${shellWord(selection.replace("/", ":"))}`;
+  const scope = selection === "" ? "--all-topics" : `--topic ${shellQuote(selection.replace("/", ":"))}`;
   const options = [
     ["", "all"],
     ...topics.map((each) => [each, each]),
@@ -78,7 +78,7 @@ export function ResetOffsetsDialog({
     <Dialog
       title={`Reset the offsets of ${group}`}
       action="Reset offsets"
-      command={`npx ottla group reset-offsets ${shellWord(group)} ${scope} ${flag} --execute`}
+      command={`npx ottla group reset-offsets ${shellQuote(group)} ${scope} ${flag} --execute`}
       run={run}
       close={close}
     >

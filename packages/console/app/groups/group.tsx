@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "../api.ts";
-import { count, duration, plural, shellWord, time } from "../format.ts";
+import { count, duration, plural, shellQuote, time } from "../format.ts";
 import { describeGroupEvent } from "./group-history.ts";
 import { ResetOffsetsDialog } from "./group-reset.tsx";
 import { CommandLine, Sparkline, SPARKLINE_POINTS, Dialog, Loading, ErrorMessage, Table } from "../parts.tsx";
@@ -86,7 +86,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
                 </li>
               ))}
           </ul>
-          <CommandLine text={`npx ottla group describe ${shellWord(group)}`} />
+          <CommandLine text={`npx ottla group describe ${shellQuote(group)}`} />
         </>
       )}
       {isDeleting ? (
@@ -94,7 +94,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
           title={`Delete ${group} with its offsets`}
           action="Delete group"
           confirm={group}
-          command={`npx ottla group delete ${shellWord(group)}`}
+          command={`npx ottla group delete ${shellQuote(group)}`}
           run={remove}
           close={() => setDeleting(false)}
         >

@@ -2,7 +2,7 @@ import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
-import { bytes, count, duration, plural, shellWord } from "../format.ts";
+import { bytes, count, duration, plural, shellQuote } from "../format.ts";
 import { CommandLine, Loading, ErrorMessage, Table } from "../parts.tsx";
 import { mergeProcessNotes, type ProcessNote, type ProgramFacts, type StepFacts, type WorkNote } from "./program-facts.ts";
 import { Notes } from "./program-notes.ts";
@@ -50,7 +50,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
           <Stages id={id} stages={stagesOf(facts.steps, facts.members, value.lags)} />
           <h2>Steps</h2>
           <Steps steps={facts.steps} />
-          <CommandLine text={`npx ottla group describe ${shellWord(id)}`} />
+          <CommandLine text={`npx ottla group describe ${shellQuote(id)}`} />
         </>
       )}
     </>

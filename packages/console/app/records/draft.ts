@@ -1,5 +1,5 @@
 import { post } from "../api.ts";
-import { count, shellWord } from "../format.ts";
+import { count, shellQuote } from "../format.ts";
 import type { Content, DisplayRecord } from "./record-store.ts";
 
 /** A record that the user is about to produce. */
@@ -69,7 +69,7 @@ function isEmbeddableObject(value: Content): value is string {
 
 /** The shell command that produces these records. */
 export function produceCommand(topic: string, drafts: readonly Draft[]): string {
-  return `printf '%s\\n' ${drafts.map((draft) => shellWord(lineOf(draft))).join(" \\\n  ")} |\n  npx ottla produce ${topic} --format json`;
+  return `printf '%s\\n' ${drafts.map((draft) => shellQuote(lineOf(draft))).join(" \\\n  ")} |\n  npx ottla produce ${topic} --format json`;
 }
 
 /** Produces records through the HTTP API.

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { request } from "../api.ts";
 import { produceResultMessage } from "./draft.ts";
-import { shellWord } from "../format.ts";
+import { shellQuote } from "../format.ts";
 import { Choice, Dialog } from "../parts.tsx";
 
 const kinds = {
@@ -62,12 +62,12 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
       await produceResultMessage(topic, await request(path, { method: "POST", headers: { "content-type": kinds[kind].type }, body: file })),
     );
   };
-  const flags = [kinds[kind].flag, ...options.map(([name, value]) => ` --${name}${value === "" ? "" : ` ${shellWord(value)}`}`)].join("");
+  const flags = [kinds[kind].flag, ...options.map(([name, value]) => ` --${name}${value === "" ? "" : ` ${shellQuote(value)}`}`)].join("");
   return (
     <Dialog
       title={`Load a file into ${topic}`}
       action="Load file"
-      command={`npx ottla produce ${topic}${flags} -f ${shellWord(file?.name ?? "records.jsonl")}`}
+      command={`npx ottla produce ${topic}${flags} -f ${shellQuote(file?.name ?? "records.jsonl")}`}
       run={run}
       close={close}
     >

@@ -3,7 +3,7 @@ import { useContext, useState } from "preact/hooks";
 import { type DeadLetter, type Draft, parseDeadLetter } from "./draft.ts";
 import { bytesOfBase64, hexDump, displayText } from "./hex.ts";
 import { JsonTree } from "./json-tree.tsx";
-import { plural, shellWord } from "../format.ts";
+import { plural, shellQuote } from "../format.ts";
 import { CommandLine, ConnectionContext, CopyButton } from "../parts.tsx";
 import type { DisplayRecord } from "./record-store.ts";
 import { withConnectionFlags } from "../snippets.ts";
@@ -54,7 +54,7 @@ export function RecordDetail({ record, sendBack }: { record: DisplayRecord; send
         <CopyButton text={record.line} label="Copy record as JSON" />
         <CopyButton
           text={withConnectionFlags(
-            `npx ottla consume ${shellWord(topic)} --partition ${partition} --from ${offset} --count 1 --json`,
+            `npx ottla consume ${shellQuote(topic)} --partition ${partition} --from ${offset} --count 1 --json`,
             connection,
           )}
           label="Copy command"
@@ -89,7 +89,7 @@ function DeadLetterReason({
         {group ?? "A program"} failed to process this record of {topic} (partition {partition}, offset {offset}){tried}.
       </p>
       {draft === null ? (
-        <CommandLine text={`npx ottla topic send-back ${shellWord(deadLetterTopic)}`} />
+        <CommandLine text={`npx ottla topic send-back ${shellQuote(deadLetterTopic)}`} />
       ) : (
         <button type="button" class="changes" onClick={() => sendBack(draft)}>
           Send back to {topic}…

@@ -1,11 +1,11 @@
-import { accessPolicy, decide, type Needs, needs } from "@ottla/metadata";
+import { accessPolicy, decide, type Requirement, requiredRights } from "@ottla/metadata";
 import { accessOperations, ANONYMOUS, CLUSTER_RESOURCE, pb, ProtocolError, resourceTypes, type AccessOperation } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 
 type Command = pb.Command["command"];
 
 /** The permissions that each operation requires, by operation name. A command has the same name as its operation. */
-const permissionsByOperation: Readonly<Partial<Record<string, Needs>>> = needs;
+const permissionsByOperation: Readonly<Partial<Record<string, Requirement>>> = requiredRights;
 
 /** Checks that the client has the cluster-level permission that its command requires. The broker has checked this already, but its ACLs may be stale.
  * Commands that brokers send on their own behalf have no requester and are not checked.
@@ -26,8 +26,8 @@ export function requireClusterPermission({ draft, config, requester }: Context, 
 }
 
 /** The permissions that a command requires. `alterConfigs` requires a cluster permission only if it changes the configs of a broker. */
-function permissionsFor(command: Command): Needs | undefined {
+function permissionsFor(command: Command): Requirement | undefined {
   if (command.case !== "alterConfigs") return permissionsByOperation[command.case ?? ""];
   const isForBrokers = command.value.resources.some(({ type }) => type === pb.ResourceType.RESOURCE_BROKER);
-  return isForBrokers ? needs.alterBrokerConfigs : undefined;
+  return isForBrokers ? requiredRights.alterBrokerConfigs : undefined;
 }

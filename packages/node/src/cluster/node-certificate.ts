@@ -14,7 +14,7 @@ export function certificateProblem(certificate: PeerCertificate | null, nodeId: 
   const name = `URI:urn:ottla:node:${nodeId}`;
   if (!alternativeNames.includes(name)) {
     const names = alternativeNames.filter((each) => each.startsWith("URI:urn:ottla:node:"));
-    const owner = names.length === 0 ? "no node" : `${names.join(", ").replaceAll("URI:urn:ottla:node:", "node ")}`;
+    const owner = names.length === 0 ? "no node" : names.join(", ").replaceAll("URI:urn:ottla:node:", "node ");
     return `its certificate (${subject}) belongs to ${owner}; it needs the subject alternative name ${name}, which ottla cert adds`;
   }
   if (!asController || !alternativeNames.includes(BROKER_ONLY)) return null;

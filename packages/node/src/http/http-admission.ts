@@ -1,6 +1,6 @@
-import { Access, Authentication, AuthenticationFailed, type Broker, type ClientWarnings, clusterRefusalOf } from "@ottla/broker";
+import { Access, Authentication, AuthenticationFailed, type Broker, type ClientWarnings, clusterAuthorizationError } from "@ottla/broker";
 import type { Controller } from "@ottla/controller";
-import { Acls, needs } from "@ottla/metadata";
+import { Acls, requiredRights } from "@ottla/metadata";
 import { clientAuthOf, speaksTls } from "@ottla/protocol";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient, Refusal } from "./http-listener.ts";
@@ -59,8 +59,8 @@ export class HttpAdmission {
       const identity = await authentication.identify(authorization, certificate, { peer, host, listener: "HTTP" });
       // `alias` is a second principal that ACLs may name: the one that Kafka would derive from the client's certificate.
       const { principal = null, alias } = identity ?? {};
-      // `needs` lists the permissions that each operation requires. The result is null if the client has the permission on the cluster.
-      const refusal = clusterRefusalOf({ access: this.#access }, { principal, alias, peer }, needs.readMetrics);
+      // `requiredRights` lists the permissions that each operation requires. The result is null if the client has the permission on the cluster.
+      const refusal = clusterAuthorizationError({ access: this.#access }, { principal, alias, peer }, requiredRights.readMetrics);
       if (refusal === null) return null;
       return principal === null ? unauthenticated : { status: 403, text: refusal.message };
     } catch (error) {

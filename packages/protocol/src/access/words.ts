@@ -46,7 +46,7 @@ export function principalWord(principal: string): string {
 export function aclAsCommandArguments(acl: Acl): string {
   const words = [acl.deny ? "deny" : "allow", principalWord(acl.principal), operationWord(acl.operation), resourceWord(acl)];
   if (acl.host !== WILDCARD) words.push("--from", acl.host);
-  return words.map(shellWord).join(" ");
+  return words.map(shellQuote).join(" ");
 }
 
 /** Escapes control characters: clients may send them as part of a name, and a terminal would interpret them. */
@@ -55,7 +55,7 @@ export function escapeControlCharacters(text: string): string {
 }
 
 /** Quotes a word for a shell, if it needs that. */
-export function shellWord(word: string): string {
+export function shellQuote(word: string): string {
   if (/^[\w.@%+:=/-]+$/.test(word)) return word;
   return `'${escapeControlCharacters(word).replaceAll("'", `'\\''`)}'`;
 }

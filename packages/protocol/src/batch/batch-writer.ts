@@ -4,7 +4,7 @@ import { dataView, writeInt64 } from "./int64.ts";
 import { field, attribute, BATCH_HEADER_BYTES, LENGTH_PREFIX_BYTES, MAGIC } from "./layout.ts";
 import type { RecordToEncode } from "./record.ts";
 import {
-  fieldBytes,
+  encodeField,
   sizeOfHeaders,
   sizeOfNullable,
   TEXT_SLACK_BYTES,
@@ -147,5 +147,5 @@ export class BatchWriter {
 }
 
 function withUtf8Bytes({ key, value, headers = [], timestamp }: RecordToEncode): RecordToEncode {
-  return { key: fieldBytes(key), value: fieldBytes(value), headers, timestamp };
+  return { key: encodeField(key), value: encodeField(value), headers, timestamp };
 }

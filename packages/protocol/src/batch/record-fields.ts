@@ -7,7 +7,7 @@ const SHORT_TEXT_LENGTH = 40;
 export const TEXT_SLACK_BYTES = 4;
 
 /** The bytes of a key or value, which may be given as text. */
-export function fieldBytes(field: Uint8Array | string | null): Uint8Array | null {
+export function encodeField(field: Uint8Array | string | null): Uint8Array | null {
   return typeof field === "string" ? Buffer.from(field) : field;
 }
 

@@ -55,7 +55,7 @@ export interface ResultParts<A, K> {
 }
 
 /** The definition of a stream aggregation, windowed or not: its input, its store, and how results are computed. */
-export interface Result<A, V, K> extends ResultParts<A, K>, Aggregation<A, V, K> {
+export interface AggregationDefinition<A, V, K> extends ResultParts<A, K>, Aggregation<A, V, K> {
   /** The topic for records that are too late for their windows. If it is missing, late records are dropped. */
   readonly late?: TopicUse;
 }

@@ -9,7 +9,7 @@ import {
   type GroupParts,
   type Merging,
   reducing,
-  type Result,
+  type AggregationDefinition,
   resultOf,
   type ResultOptions,
   checkedResult,
@@ -37,7 +37,7 @@ abstract class Countable<V, K, R> {
   }
 
   /** Builds the table that holds the results. `result` describes the aggregation: its input, its store and how it computes. */
-  protected abstract tableOf<A>(result: Result<A, V, K> & Merging<A>): Table<A, R>;
+  protected abstract tableOf<A>(result: AggregationDefinition<A, V, K> & Merging<A>): Table<A, R>;
 }
 
 /** The methods of grouped streams whose results never have to be merged, that is, all except session windows. */
@@ -49,7 +49,7 @@ abstract class Computable<V, K, R> extends Countable<V, K, R> {
     return this.tableOf(resultOf("aggregate", this.parts, options, adding(begin, add)));
   }
 
-  protected abstract override tableOf<A>(result: Result<A, V, K>): Table<A, R>;
+  protected abstract override tableOf<A>(result: AggregationDefinition<A, V, K>): Table<A, R>;
 }
 
 /** The records of a stream, grouped by key. Made by `group` and `groupBy` of a stream. */
@@ -61,7 +61,7 @@ export class Grouped<V, K> extends Computable<V, K, K> {
     return windows.kind === "session" ? new GroupedSessions(this.parts, windows) : new GroupedWindows(this.parts, windows);
   }
 
-  protected override tableOf<A>(result: Result<A, V, K>): Table<A, K> {
+  protected override tableOf<A>(result: AggregationDefinition<A, V, K>): Table<A, K> {
     return new Table(resultTable(result));
   }
 }
@@ -76,7 +76,7 @@ export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
     this.#windows = windows;
   }
 
-  protected override tableOf<A>(aggregation: Result<A, V, K>): Table<A, Windowed<K>> {
+  protected override tableOf<A>(aggregation: AggregationDefinition<A, V, K>): Table<A, Windowed<K>> {
     const windows = this.#windows;
     const result = { ...aggregation, ...lateRecords(this.parts, windows) };
     if (windows.kind === "time") return windowTable(result, timeWindows(windows));
@@ -111,7 +111,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
     );
   }
 
-  protected override tableOf<A>(result: Result<A, V, K> & Merging<A>): Table<A, Windowed<K>> {
+  protected override tableOf<A>(result: AggregationDefinition<A, V, K> & Merging<A>): Table<A, Windowed<K>> {
     return sessionTable({ ...result, ...lateRecords(this.parts, this.#windows), windows: this.#windows });
   }
 }
@@ -120,7 +120,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
 function lateRecords<V, K>(
   { keys, values }: GroupParts<V, K>,
   { lateTopic }: Pick<TimeWindows, "lateTopic">,
-): Pick<Result<V, V, K>, "late"> {
+): Pick<AggregationDefinition<V, V, K>, "late"> {
   return lateTopic === null ? {} : { late: { name: lateTopic, key: keys, value: values, isInternal: false } };
 }
 

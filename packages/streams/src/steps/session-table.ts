@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import type { Merging, Result } from "../program/aggregation.ts";
+import type { Merging, AggregationDefinition } from "../program/aggregation.ts";
 import { startBytes, windowedKey, windowedText } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { Change, StreamRecord, Windowed } from "../program/record.ts";
@@ -19,7 +19,7 @@ interface Session {
   readonly result: string;
 }
 
-export interface SessionTableOptions<A, V, K> extends Result<A, V, K>, Merging<A> {
+export interface SessionTableOptions<A, V, K> extends AggregationDefinition<A, V, K>, Merging<A> {
   readonly windows: SessionWindows;
 }
 

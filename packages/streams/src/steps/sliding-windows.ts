@@ -1,5 +1,5 @@
 import { type Codec, json } from "@ottla/client";
-import type { Result } from "../program/aggregation.ts";
+import type { AggregationDefinition } from "../program/aggregation.ts";
 import { startBytes, windowedKey } from "../program/codecs.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import type { SlidingWindows } from "../program/windows.ts";
@@ -51,7 +51,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
   readonly #records: RecordPages<StoredRecord, K>;
   readonly #windows: OpenWindows<A, K>;
   /** Returns a window's next aggregate from the former one (null at first) and a record. */
-  readonly #aggregate: Result<A, V, K>["next"];
+  readonly #aggregate: AggregationDefinition<A, V, K>["next"];
   /** Values of recent records, which need not be decoded again. */
   readonly #decoded = new WeakMap<StoredRecord, V>();
 
@@ -60,7 +60,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     values: Codec<V>,
     records: RecordPages<StoredRecord, K>,
     windows: OpenWindows<A, K>,
-    next: Result<A, V, K>["next"],
+    next: AggregationDefinition<A, V, K>["next"],
   ) {
     this.#sizeMs = sizeMs;
     this.#values = values;

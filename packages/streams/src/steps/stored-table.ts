@@ -1,4 +1,4 @@
-import { type Result, withCopies } from "../program/aggregation.ts";
+import { type AggregationDefinition, withCopies } from "../program/aggregation.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type StepContext, type StepOptions, type Stores } from "../program/step.ts";
@@ -9,7 +9,7 @@ import { sweeper } from "./sweeper.ts";
 
 /** The table of an aggregation without windows, such as `count`: it stores one result for each key. `TableParts` are the internals of a
  * table: the step (processor node) that emits its changes, its codecs, and the ways to read its values. */
-export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: Result<A, V, K>): TableParts<A, K> {
+export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: AggregationDefinition<A, V, K>): TableParts<A, K> {
   const { values } = result;
   // A store's `meaning` describes its content. State that was written under another description is incompatible.
   const store = { name, meaning: kind, key: keys, value: withNonFiniteNumbers(values) };

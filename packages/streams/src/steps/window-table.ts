@@ -1,4 +1,4 @@
-import { type Result, withCopies } from "../program/aggregation.ts";
+import { type AggregationDefinition, withCopies } from "../program/aggregation.ts";
 import { startBytes, windowedKey, windowedText } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
@@ -17,7 +17,7 @@ export interface WindowShape<A, V, K> extends WindowTimes {
   readonly stores: readonly StoreDefinition[];
   /** Creates the worker that adds records to windows of this kind.
    * @param next computes a window's new result from its previous result and a record */
-  open(stores: Stores, windows: OpenWindows<A, K>, next: Result<A, V, K>["next"]): WindowWorker<V, K>;
+  open(stores: Stores, windows: OpenWindows<A, K>, next: AggregationDefinition<A, V, K>["next"]): WindowWorker<V, K>;
   /** The start times of a key's windows between `fromMs` and `toMs`, the earliest first. Some of these windows may have no result. */
   startsOf(stores: Stores, key: K, fromMs: number, toMs: number): Iterable<number>;
 }
@@ -32,7 +32,7 @@ export interface WindowWorker<V, K> {
 
 /** Creates the table of a windowed aggregation, which has a result for each key and window.
  * @param aggregation its definition: the input, the codecs, how results are computed, and the topic for `late` records, if any */
-export function windowTable<A, V, K>(aggregation: Result<A, V, K>, shape: WindowShape<A, V, K>): Table<A, Windowed<K>> {
+export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>, shape: WindowShape<A, V, K>): Table<A, Windowed<K>> {
   const { kind, name, input, keys, values, late } = aggregation;
   // With `onClose`, each result is emitted only once, when its window closes.
   const { meaning, onClose } = shape;

@@ -1,6 +1,6 @@
 import type { ConsumerRecord } from "@ottla/client";
 import { type Clock, nodeHost } from "@ottla/host";
-import { fieldBytes, partitionOfKey } from "@ottla/protocol";
+import { encodeField, partitionOfKey } from "@ottla/protocol";
 import { type Plan, planOf, type Program, type ProgramPart } from "../program/plan.ts";
 import type { Windowed } from "../program/record.ts";
 import type { Table } from "../program/table.ts";
@@ -138,7 +138,7 @@ export class MovingTasks {
   #deliver(outputs: readonly Output[]): void {
     for (const output of outputs) {
       const { topic, isInternal, key, value, timestamp, partition } = output;
-      if (isInternal) this.#arrive(topic, { key: fieldBytes(key), value: fieldBytes(value), timestamp }, partition);
+      if (isInternal) this.#arrive(topic, { key: encodeField(key), value: encodeField(value), timestamp }, partition);
       else this.#written.set(topic, [...(this.#written.get(topic) ?? []), output]);
     }
   }

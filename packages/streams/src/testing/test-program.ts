@@ -1,6 +1,6 @@
 import { json, type ConsumerRecord } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
-import { fieldBytes } from "@ottla/protocol";
+import { encodeField } from "@ottla/protocol";
 import { type Duration, toMs } from "../program/duration.ts";
 import type { GlobalTable } from "../program/global-table.ts";
 import { type Plan, planOf, type Program, type ProgramPart } from "../program/plan.ts";
@@ -148,8 +148,8 @@ export class TestProgram {
   /** Keeps an output record for {@link received}, unless its topic is an internal (repartition) topic, and passes it to the stages that read the topic. */
   async #deliver({ topic, isInternal, key, value, timestamp, headers = [] }: Output, loops: number): Promise<void> {
     const written = {
-      key: fieldBytes(key),
-      value: fieldBytes(value),
+      key: encodeField(key),
+      value: encodeField(value),
       timestamp,
       headers: (headers as [string, Uint8Array | null][]).map(([key, value]) => ({ key, value })),
     };

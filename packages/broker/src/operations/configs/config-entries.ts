@@ -1,4 +1,4 @@
-import { majority, replicationFactor, needs } from "@ottla/metadata";
+import { majority, replicationFactor, requiredRights } from "@ottla/metadata";
 import {
   brokerSettingName,
   describeBrokerConfig,
@@ -40,15 +40,15 @@ export function configEntries(
 ): ConfigEntry[] {
   const { image, nodeId } = parts;
   if (type === pb.ResourceType.RESOURCE_TOPIC) {
-    // `needs` is the table of the ACL operations that each request requires.
-    requireRight(parts, context, needs.describeConfigs, "topic", name);
+    // `requiredRights` is the table of the ACL operations that each request requires.
+    requireRight(parts, context, requiredRights.describeConfigs, "topic", name);
     const topic = image.topicByName(name);
     const first = topic?.partitions[0];
     if (topic !== undefined && first !== undefined) return topicConfigEntries(parts, topic.configs, replicationFactor(first));
     throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Cannot describe the settings: there is no topic "${name}"`);
   }
   if (type === pb.ResourceType.RESOURCE_GROUP) {
-    requireRight(parts, context, needs.describeGroupConfigs, "group", name);
+    requireRight(parts, context, requiredRights.describeGroupConfigs, "group", name);
     if (name !== "") return groupEntries(parts, name);
     throw new ProtocolError(
       "INVALID_REQUEST",
@@ -57,7 +57,7 @@ export function configEntries(
   }
   if (type !== pb.ResourceType.RESOURCE_BROKER)
     throw new ProtocolError("INVALID_REQUEST", `Cannot describe settings of resources of type ${type}: topics are 2, brokers 4, groups 32`);
-  requireClusterRight(parts, context, needs.describeBrokerConfigs);
+  requireClusterRight(parts, context, requiredRights.describeBrokerConfigs);
   if (name === "") return clusterEntries(parts);
   if (name === String(nodeId)) return nodeEntries(parts);
   throw new ProtocolError("INVALID_REQUEST", `Node ${nodeId} cannot describe the settings of node "${name}": ask that node itself`);

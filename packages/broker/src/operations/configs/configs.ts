@@ -1,8 +1,8 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { requireCodec } from "./codec-packages.ts";
 import { configEntries, configSource } from "./config-entries.ts";
-import { runForAuthorized, refusalOf, clusterRefusalOf } from "../../access/checks.ts";
+import { runForAuthorized, authorizationError, clusterAuthorizationError } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
@@ -38,8 +38,8 @@ const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
 function deadLetterTopicRefusal(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
   for (const { name, value = "" } of changes) {
     if (name !== "errors.deadletterqueue.topic.name" || value === "") continue;
-    // `needs` lists the permissions that each operation requires.
-    const refusal = refusalOf(parts, context, needs.produce, "topic", value);
+    // `requiredRights` lists the permissions that each operation requires.
+    const refusal = authorizationError(parts, context, requiredRights.produce, "topic", value);
     if (refusal !== null) return refusal;
   }
   return null;
@@ -53,10 +53,13 @@ export async function alterConfigs(
   { resources, validateOnly }: pb.AlterConfigsCall,
 ): Promise<pb.AlterConfigsAnswer> {
   const refusalFor = ({ type, name, changes }: pb.AlterResource): ProtocolError | null => {
-    if (type === pb.ResourceType.RESOURCE_TOPIC) return refusalOf(parts, context, needs.alterConfigs, "topic", name);
+    if (type === pb.ResourceType.RESOURCE_TOPIC) return authorizationError(parts, context, requiredRights.alterConfigs, "topic", name);
     if (type === pb.ResourceType.RESOURCE_GROUP)
-      return refusalOf(parts, context, needs.alterGroupConfigs, "group", name) ?? deadLetterTopicRefusal(parts, context, changes);
-    return clusterRefusalOf(parts, context, needs.alterBrokerConfigs);
+      return (
+        authorizationError(parts, context, requiredRights.alterGroupConfigs, "group", name) ??
+        deadLetterTopicRefusal(parts, context, changes)
+      );
+    return clusterAuthorizationError(parts, context, requiredRights.alterBrokerConfigs);
   };
   const refused = ({ type, name }: pb.AlterResource, { code, message }: ProtocolError): pb.AlteredResource => {
     return { type, name, errorCode: code, errorMessage: message };

@@ -1,11 +1,18 @@
-import { LEVEL_OF_MANY_GROUPS, needs } from "@ottla/metadata";
+import { LEVEL_OF_MANY_GROUPS, requiredRights } from "@ottla/metadata";
 import { type pb, type ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { runForAuthorized, mayList, refusalById, refusalOf, requireRight, topicRefusals } from "../../access/checks.ts";
+import {
+  runForAuthorized,
+  mayList,
+  authorizationErrorByTopicId,
+  authorizationError,
+  requireRight,
+  topicAuthorizer,
+} from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { checkProducer } from "../transactions/transactions.ts";
 
-// The controllers store committed offsets. Brokers check the rights and relay the request. `needs.x` lists the ACL rights that operation x requires, and
+// The controllers store committed offsets. Brokers check the rights and relay the request. `requiredRights.x` lists the ACL rights that operation x requires, and
 // a refusal is an authorization error. `parts` holds the broker's components; `parts.access.isOn` says whether ACLs are enforced.
 
 /** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
@@ -19,7 +26,7 @@ export async function commitOffsets(
   // Throws if the producer id or epoch is negative.
   checkProducer(call.transaction);
   // `refusals` gives the refusal for a topic id, if there is one. It is itself null if ACLs are not enforced.
-  const refusals = topicRefusals(parts, context, needs.commitOffsets);
+  const refusals = topicAuthorizer(parts, context, requiredRights.commitOffsets);
   const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
   const commit = (offsets: readonly pb.OffsetCommit[]): Promise<pb.OffsetOutcome[]> => relayCommit(parts, context, call, offsets);
   return { offsets: await runForAuthorized(call.offsets, refusalFor, refusedOffset, commit) };
@@ -33,9 +40,9 @@ export function commitRefusal(
   { group, transaction }: Pick<pb.CommitOffsetsCall, "group" | "transaction">,
 ): ProtocolError | null {
   const transactionRefusal = transaction
-    ? refusalOf(parts, context, needs.commitOffsets, "transactionalId", transaction.transactionalId)
+    ? authorizationError(parts, context, requiredRights.commitOffsets, "transactionalId", transaction.transactionalId)
     : null;
-  return transactionRefusal ?? refusalOf(parts, context, needs.commitOffsets, "group", group);
+  return transactionRefusal ?? authorizationError(parts, context, requiredRights.commitOffsets, "group", group);
 }
 
 function refusedOffset({ topicId, partition }: pb.TopicPartition, { code, message }: ProtocolError): pb.OffsetOutcome {
@@ -96,16 +103,16 @@ export async function fetchOffsets(
   context: RequestContext,
   { group, partitions, member }: FetchOffsetsRequest,
 ): Promise<pb.FetchOffsetsAnswer> {
-  requireRight(parts, context, needs.fetchOffsets, "group", group);
+  requireRight(parts, context, requiredRights.fetchOffsets, "group", group);
   for (const { topicId } of parts.access.isOn ? partitions : []) {
-    const refusal = refusalById(parts, context, needs.fetchOffsets, uuidFromBytes(topicId));
+    const refusal = authorizationErrorByTopicId(parts, context, requiredRights.fetchOffsets, uuidFromBytes(topicId));
     if (refusal !== null) throw refusal;
   }
   const answer = await relay(parts, context, "fetchOffsets", { group, partitions }, { member });
   if (!parts.access.isOn || partitions.length > 0) return answer;
   const maySee = ({ topicId }: pb.FetchedOffset): boolean => {
     const name = parts.image.topic(uuidFromBytes(topicId))?.name;
-    return name !== undefined && mayList(parts, context, needs.fetchOffsets, "topic", name);
+    return name !== undefined && mayList(parts, context, requiredRights.fetchOffsets, "topic", name);
   };
   return { offsets: answer.offsets.filter(maySee) };
 }
@@ -115,8 +122,8 @@ export async function deleteOffsets(
   context: RequestContext,
   { group, partitions }: pb.DeleteOffsetsCall,
 ): Promise<pb.DeleteOffsetsAnswer> {
-  requireRight(parts, context, needs.deleteOffsets, "group", group);
-  const refusals = topicRefusals(parts, context, needs.deleteOffsets);
+  requireRight(parts, context, requiredRights.deleteOffsets, "group", group);
+  const refusals = topicAuthorizer(parts, context, requiredRights.deleteOffsets);
   const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
   const remove = async (allowed: readonly pb.TopicPartition[]): Promise<pb.OffsetOutcome[]> =>
     (await relay(parts, context, "deleteOffsets", { group, partitions: [...allowed] })).offsets;

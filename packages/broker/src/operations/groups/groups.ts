@@ -1,23 +1,23 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import { runForAuthorized, mayList, refusalById, refusalOf, requireRight } from "../../access/checks.ts";
+import { runForAuthorized, mayList, authorizationErrorByTopicId, authorizationError, requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
-import { groupsMayHaveMembers } from "./members.ts";
+import { supportsGroupMembers } from "./members.ts";
 
-// `relay` sends a command to the controllers, which keep the groups, and returns their answer. `needs` lists the ACL rights that each operation requires.
+// `relay` sends a command to the controllers, which keep the groups, and returns their answer. `requiredRights` lists the ACL rights that each operation requires.
 // `access.isOn` is false if no authorizer is configured.
 
 /** Lists the groups that the client may describe. */
 export async function listGroups(parts: BrokerParts, context: RequestContext, call: pb.ListGroupsCall): Promise<pb.ListGroupsAnswer> {
   const answer = await relay(parts, context, "listGroups", call);
   if (!parts.access.isOn) return answer;
-  return { groups: answer.groups.filter(({ group }) => mayList(parts, context, needs.listGroups, "group", group)) };
+  return { groups: answer.groups.filter(({ group }) => mayList(parts, context, requiredRights.listGroups, "group", group)) };
 }
 
 /** Returns the events that the controllers have recorded for a group. */
 export async function groupHistory(parts: BrokerParts, context: RequestContext, call: pb.GroupHistoryCall): Promise<pb.GroupHistoryAnswer> {
-  requireRight(parts, context, needs.groupHistory, "group", call.group);
+  requireRight(parts, context, requiredRights.groupHistory, "group", call.group);
   return relay(parts, context, "groupHistory", call);
 }
 
@@ -30,7 +30,12 @@ export async function deleteGroups(
   const remove = async (allowed: readonly string[]): Promise<pb.GroupOutcome[]> =>
     (await relay(parts, context, "deleteGroups", { groups: [...allowed] })).groups;
   return {
-    groups: await runForAuthorized(groups, (group) => refusalOf(parts, context, needs.deleteGroups, "group", group), refused, remove),
+    groups: await runForAuthorized(
+      groups,
+      (group) => authorizationError(parts, context, requiredRights.deleteGroups, "group", group),
+      refused,
+      remove,
+    ),
   };
 }
 
@@ -52,7 +57,7 @@ export async function findGroups(
 ): Promise<Map<string, FoundGroup | ProtocolError>> {
   const found = new Map<string, FoundGroup | ProtocolError>();
   const groups = ids.filter((id) => {
-    const refusal = refusalOf(parts, context, needs.describeGroups, "group", id);
+    const refusal = authorizationError(parts, context, requiredRights.describeGroups, "group", id);
     if (refusal !== null) found.set(id, refusal);
     return refusal === null;
   });
@@ -60,7 +65,7 @@ export async function findGroups(
   const [{ groups: all }, { groups: described }] = await Promise.all([
     relay(parts, context, "listGroups", {}),
     // The controllers are asked for members only if the cluster's metadata.version supports group membership.
-    groupsMayHaveMembers(parts) ? relay(parts, context, "describeGroups", { groups }) : { groups: [] },
+    supportsGroupMembers(parts) ? relay(parts, context, "describeGroups", { groups }) : { groups: [] },
   ]);
   const listed = new Map(all.map((each) => [each.group, each]));
   const describedById = new Map(described.map((each) => [each.group?.group, each]));
@@ -77,7 +82,7 @@ function topicRefusal(parts: BrokerParts, context: RequestContext, members: read
   if (!parts.access.isOn) return null;
   for (const { consumer } of members)
     for (const { topicId } of [...(consumer?.assigned ?? []), ...(consumer?.target ?? [])]) {
-      const refusal = refusalById(parts, context, needs.describeGroups, uuidFromBytes(topicId));
+      const refusal = authorizationErrorByTopicId(parts, context, requiredRights.describeGroups, uuidFromBytes(topicId));
       if (refusal !== null) return refusal;
     }
   return null;

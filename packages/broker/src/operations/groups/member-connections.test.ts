@@ -13,7 +13,7 @@ function rig(isHeard: () => boolean = () => false) {
     asked.push({ atMs: clock.monotonicMs(), value });
     return Promise.resolve({ ended: !isHeard() } as never);
   };
-  const parts = { timeouts: new Timeouts(clock), logger: silentLogger, link: { command } };
+  const parts = { timeouts: new Timeouts(clock), logger: silentLogger, controllerLink: { command } };
   const connections = new MemberConnections();
   const call: pb.ConsumerHeartbeatCall = {
     group: "g",

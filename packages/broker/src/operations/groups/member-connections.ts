@@ -10,7 +10,7 @@ const RELAY_MARGIN_MS = 100;
 
 interface Parts extends Pick<BrokerParts, "timeouts" | "logger"> {
   /** Sends commands to the controllers. */
-  readonly link: Pick<BrokerParts["link"], "command">;
+  readonly controllerLink: Pick<BrokerParts["controllerLink"], "command">;
 }
 
 interface ConnectedMember {
@@ -64,7 +64,11 @@ export class MemberConnections {
     if (this.#members.has(key)) return;
     const { group, memberId, disconnectTimeoutMs: silentMs, transactionalId } = call;
     try {
-      const { ended } = await parts.link.command("endSession", { group, memberId, silentMs, transactionalId }, END_SESSION_TIMEOUT_MS);
+      const { ended } = await parts.controllerLink.command(
+        "endSession",
+        { group, memberId, silentMs, transactionalId },
+        END_SESSION_TIMEOUT_MS,
+      );
       if (!ended) this.#endSessionLater(parts, key, call, attempts - 1);
     } catch (error) {
       // Older controllers do not know the command.

@@ -1,4 +1,4 @@
-import { LEVEL_OF_GROUPS, LEVEL_OF_MANY_GROUPS, needs } from "@ottla/metadata";
+import { LEVEL_OF_GROUPS, LEVEL_OF_MANY_GROUPS, requiredRights } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import { requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
@@ -6,11 +6,11 @@ import { relay } from "../relay.ts";
 
 // The controllers are the group coordinator. While a member waits for other members, its broker keeps resending the command. If the resends stop, the
 // controllers consider the member gone.
-// `relay` sends a command to the controllers and returns their reply. `needs.x` lists the ACL permissions that the call x requires.
+// `relay` sends a command to the controllers and returns their reply. `requiredRights.x` lists the ACL permissions that the call x requires.
 // `LEVEL_OF_…` is the metadata.version that introduced a feature.
 
 /** False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support group membership. */
-export function groupsMayHaveMembers({ image }: BrokerParts): boolean {
+export function supportsGroupMembers({ image }: BrokerParts): boolean {
   return image.metadataVersion >= LEVEL_OF_GROUPS;
 }
 
@@ -19,7 +19,7 @@ export type Joined = pb.AwaitGroupReply & Pick<pb.JoinGroupReply, "memberId" | "
 
 /** JoinGroup of the classic protocol. Resolves once all members have joined. */
 export async function joinGroup(parts: BrokerParts, context: RequestContext, command: pb.JoinGroupCommand): Promise<Joined> {
-  requireRight(parts, context, needs.joinGroup, "group", command.group);
+  requireRight(parts, context, requiredRights.joinGroup, "group", command.group);
   const { memberId, idRequired, skipAssignment } = await relay(parts, context, "joinGroup", command);
   if (idRequired) return { memberId, idRequired, skipAssignment, generation: -1, protocolType: "", protocol: "", leader: "", members: [] };
   const joined = await relay(
@@ -34,7 +34,7 @@ export async function joinGroup(parts: BrokerParts, context: RequestContext, com
 
 /** SyncGroup of the classic protocol. Resolves once the group leader has sent the assignments. */
 export async function syncGroup(parts: BrokerParts, context: RequestContext, command: pb.SyncGroupCommand): Promise<pb.SyncGroupReply> {
-  requireRight(parts, context, needs.joinGroup, "group", command.group);
+  requireRight(parts, context, requiredRights.joinGroup, "group", command.group);
   return relay(parts, context, "syncGroup", command, { waitMs: Infinity });
 }
 
@@ -58,16 +58,16 @@ export async function consumerHeartbeat(
 }
 
 function requireConsumerRights(parts: BrokerParts, context: RequestContext, call: pb.ConsumerHeartbeatCall): void {
-  requireRight(parts, context, needs.consumerHeartbeat, "group", call.group);
-  for (const topic of call.subscription?.topics ?? []) requireRight(parts, context, needs.consumerHeartbeat, "topic", topic);
-  if (call.transactionalId !== "") requireRight(parts, context, needs.consumerHeartbeat, "transactionalId", call.transactionalId);
+  requireRight(parts, context, requiredRights.consumerHeartbeat, "group", call.group);
+  for (const topic of call.subscription?.topics ?? []) requireRight(parts, context, requiredRights.consumerHeartbeat, "topic", topic);
+  if (call.transactionalId !== "") requireRight(parts, context, requiredRights.consumerHeartbeat, "transactionalId", call.transactionalId);
 }
 
 /** Heartbeat of the classic protocol. It is first sent in a batch with those of other members, and relayed on its own only if the batch does not
  * confirm that nothing has changed for the member. */
 export async function heartbeatGroup(parts: BrokerParts, context: RequestContext, command: pb.HeartbeatGroupCommand): Promise<void> {
   const { group, member } = command;
-  requireRight(parts, context, needs.joinGroup, "group", group);
+  requireRight(parts, context, requiredRights.joinGroup, "group", group);
   const { memberId = "", generation = 0, instanceId } = member ?? {};
   const isUnchanged = (await sendPlainHeartbeat(parts, { group, memberId, generation, instanceId, isConsumer: false })) !== null;
   if (!isUnchanged) await relay(parts, context, "heartbeatGroup", command);
@@ -76,14 +76,14 @@ export async function heartbeatGroup(parts: BrokerParts, context: RequestContext
 /** Sends a heartbeat that changes nothing about the member, together with those of other members.
  * @returns the time until the next heartbeat of a consumer; null if something has changed for the member, or the cluster's
  * metadata.version has no batched heartbeats; a full heartbeat must then be sent */
-function sendPlainHeartbeat({ image, link, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
+function sendPlainHeartbeat({ image, controllerLink, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
   if (image.metadataVersion < LEVEL_OF_MANY_GROUPS) return null;
   // Throws if this broker has lost contact with the controllers.
-  link.contact.throwIfLost();
+  controllerLink.contact.throwIfLost();
   return heartbeats.send(member);
 }
 
 export async function leaveGroup(parts: BrokerParts, context: RequestContext, command: pb.LeaveGroupCommand): Promise<pb.LeaveGroupReply> {
-  requireRight(parts, context, needs.joinGroup, "group", command.group);
+  requireRight(parts, context, requiredRights.joinGroup, "group", command.group);
   return relay(parts, context, "leaveGroup", command);
 }

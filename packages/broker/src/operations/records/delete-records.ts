@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
-import { topicRefusals } from "../../access/checks.ts";
+import { topicAuthorizer } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
 
@@ -14,8 +14,8 @@ export async function deleteRecords(
   context: RequestContext,
   call: pb.DeleteRecordsCall,
 ): Promise<pb.DeleteRecordsAnswer> {
-  // `needs` lists the ACL rights that each operation requires. `refusalFor` returns the authorization error for a topic; it is null without an authorizer.
-  const refusalFor = topicRefusals(parts, context, needs.deleteRecords);
+  // `requiredRights` lists the ACL rights that each operation requires. `refusalFor` returns the authorization error for a topic; it is null without an authorizer.
+  const refusalFor = topicAuthorizer(parts, context, requiredRights.deleteRecords);
   const timeoutMs = Math.max(0, context.deadlineMs - parts.clock.monotonicMs() - ANSWER_MARGIN_MS);
   const partitions = await Promise.all(
     call.partitions.map(async ({ topicId: idBytes, partition: index, beforeOffset }): Promise<pb.DeletedRecords> => {

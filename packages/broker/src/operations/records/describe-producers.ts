@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ProtocolError, type Uuid } from "@ottla/protocol";
-import { refusalById } from "../../access/checks.ts";
+import { authorizationErrorByTopicId } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
 
@@ -24,8 +24,8 @@ export function describeProducers(
   context: RequestContext,
   { topicId, partition: index }: { readonly topicId: Uuid; readonly partition: number },
 ): DescribedProducer[] | ProtocolError {
-  // Checks the client's ACLs on the topic. `needs` lists the permissions that each operation requires.
-  const refusal = refusalById(parts, context, needs.describeProducers, topicId);
+  // Checks the client's ACLs on the topic. `requiredRights` lists the permissions that each operation requires.
+  const refusal = authorizationErrorByTopicId(parts, context, requiredRights.describeProducers, topicId);
   if (refusal !== null) return refusal;
   try {
     const partition = findPartition(parts, topicId, index);

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import type { ProtocolError, Uuid } from "@ottla/protocol";
-import { refusalById } from "../../access/checks.ts";
+import { authorizationErrorByTopicId } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
 
@@ -23,8 +23,8 @@ export function epochEnd(
   context: RequestContext,
   query: EpochQuery,
 ): { epoch: number; endOffset: number } | ProtocolError {
-  // `needs` lists the permissions that each operation requires. The refusal is the authorization error for the topic, or null.
-  const refusal = refusalById(parts, context, needs.epochEnd, query.topicId);
+  // `requiredRights` lists the permissions that each operation requires. The refusal is the authorization error for the topic, or null.
+  const refusal = authorizationErrorByTopicId(parts, context, requiredRights.epochEnd, query.topicId);
   if (refusal !== null) return refusal;
   try {
     const partition = findPartition(parts, query.topicId, query.partition);

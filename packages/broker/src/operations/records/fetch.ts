@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import type { pb, ProtocolError, Uuid } from "@ottla/protocol";
-import { topicRefusals } from "../../access/checks.ts";
+import { topicAuthorizer } from "../../access/checks.ts";
 import { MemoryReservation } from "../memory-reservation.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { makeBeyondEndRetriable, viewPartition, type PartitionView } from "./partition-view.ts";
@@ -78,9 +78,9 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
   const first = request.begin === "any" && partitions.length > 1 ? parts.random.below(partitions.length) : 0;
   for (;;) {
     context.signal.throwIfAborted();
-    // The rights are checked again after each wait, because the client may have lost them meanwhile. `needs` lists the rights that each operation
+    // The rights are checked again after each wait, because the client may have lost them meanwhile. `requiredRights` lists the rights that each operation
     // requires. `refusalFor` returns the authorization error for a topic; the function is null if there is no authorizer.
-    const refusalFor = topicRefusals(parts, context, needs.fetch);
+    const refusalFor = topicAuthorizer(parts, context, requiredRights.fetch);
     // A view is a snapshot of a partition's readable offsets, or its error. `mapInTurns` spreads a long list over turns of the event loop.
     const viewAll = (): PartitionView[] | Promise<PartitionView[]> =>
       mapInTurns(parts.clock, partitions, (wanted) =>
@@ -97,7 +97,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     // leader may have taken over and have more records.
     if (views.some(({ isBeyondEnd }) => isBeyondEnd)) {
       // Waits until this broker has the controllers' latest metadata; false if they cannot be reached in time.
-      const isCurrent = await parts.link.caughtUp();
+      const isCurrent = await parts.controllerLink.caughtUp();
       views = await viewAll();
       if (!isCurrent) views = views.map(makeBeyondEndRetriable);
     }
@@ -115,7 +115,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     if (bytes >= minBytes || leftMs <= 0 || views.length === 0 || fetched.some((one, i) => mustReturnNow(one, views[i]))) {
       // Counts the bytes in the traffic statistics of each topic, and against the client's quota.
       for (let i = 0; i < fetched.length; i++) views[i]?.partition?.traffic.fetched(fetched[i]?.bytes ?? 0);
-      context.quota.use(needs.fetch.quota, bytes);
+      context.quota.use(requiredRights.fetch.quota, bytes);
       return { partitions: fetched, bytes, release: () => reservation.shrinkTo(0) };
     }
     reservation.shrinkTo(0);

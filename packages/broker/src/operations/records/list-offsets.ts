@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { topicRefusals } from "../../access/checks.ts";
+import { topicAuthorizer } from "../../access/checks.ts";
 import { type FoundOffset, listOffset } from "../../partition/reading/list-offsets.ts";
 import { type Isolation, isolationOf } from "../../partition/reading/readable.ts";
 import { recordAt } from "../../partition/reading/record-at.ts";
@@ -16,8 +16,8 @@ export async function listOffsets(
   context: RequestContext,
   { partitions, isolation }: pb.ListOffsetsCall,
 ): Promise<pb.ListOffsetsAnswer> {
-  // Gives the authorization error for a topic, if any; null without an authorizer. `needs` lists the permissions that each API requires.
-  const refusalFor = topicRefusals(parts, context, needs.listOffsets);
+  // Gives the authorization error for a topic, if any; null without an authorizer. `requiredRights` lists the permissions that each API requires.
+  const refusalFor = topicAuthorizer(parts, context, requiredRights.listOffsets);
   // `mapInTurns` spreads a long list over several turns of the event loop.
   const earlyErrors = await mapInTurns(parts.clock, partitions, ({ topicId: idBytes, partition }) => {
     const topicId = uuidFromBytes(idBytes);

@@ -1,6 +1,6 @@
 import { ProtocolError } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
-import { type Isolation, type Readable, readableEnd } from "../../partition/reading/readable.ts";
+import { type Isolation, type ReadableRange, readableEnd } from "../../partition/reading/readable.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import type { FetchPartition } from "./fetch.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
@@ -75,7 +75,7 @@ export function viewPartition(
   }
 }
 
-function viewOf(partition: Partition, readable: Readable, isolation: Isolation): PartitionView {
+function viewOf(partition: Partition, readable: ReadableRange, isolation: Isolation): PartitionView {
   const { epoch, highWatermark, lastStableOffset } = readable;
   return {
     partition,

@@ -1,7 +1,7 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { Appended } from "../../partition/environment.ts";
-import { refusalOf, topicRefusals } from "../../access/checks.ts";
+import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import { withoutStackTracesIfMany } from "../bulk.ts";
@@ -49,8 +49,8 @@ export function produce(
   context: RequestContext,
   request: ProduceRequest,
 ): ProducedPartition[] | Promise<ProducedPartition[]> {
-  // `needs.produce` names the quota (producer_byte_rate) and the ACL operations that apply to produce requests.
-  context.quota.use(needs.produce.quota, request.bytes);
+  // `requiredRights.produce` names the quota (producer_byte_rate) and the ACL operations that apply to produce requests.
+  context.quota.use(requiredRights.produce.quota, request.bytes);
   const timeoutMs = Math.min(request.timeoutMs, TIMEOUT_MAX_MS);
   // Remembers the refused batches of idempotent producers, so that a producer's later batch is not appended ahead of a refused one.
   const { refusedBatches } = parts.partitions;
@@ -123,9 +123,9 @@ function authorizationCheck(
   context: RequestContext,
   { partitions, producer }: ProduceRequest,
 ): ((topicId: Uuid) => ProtocolError | null) | null {
-  const refusalForTopic = topicRefusals(parts, context, needs.produce);
+  const refusalForTopic = topicAuthorizer(parts, context, requiredRights.produce);
   if (refusalForTopic === null || !partitions.some(({ records }) => isTransactional(records))) return refusalForTopic;
-  const refusal = refusalOf(parts, context, needs.produce, "transactionalId", producer.transactionalId);
+  const refusal = authorizationError(parts, context, requiredRights.produce, "transactionalId", producer.transactionalId);
   return refusal === null ? refusalForTopic : () => refusal;
 }
 

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
-import { requireRight, topicRefusals } from "../../access/checks.ts";
+import { requireRight, topicAuthorizer } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
@@ -13,10 +13,10 @@ export async function shareAcknowledge(
   { group, memberId, partitions, leaves, keepsAll }: pb.ShareAcknowledgeCall,
 ): Promise<pb.ShareAcknowledgeAnswer> {
   requireShareGroups(parts);
-  // `needs` lists the ACL permissions that each call requires. Those on the group are checked here, those on topics for each partition below.
-  requireRight(parts, context, needs.shareAcknowledge, "group", group);
+  // `requiredRights` lists the ACL permissions that each call requires. Those on the group are checked here, those on topics for each partition below.
+  requireRight(parts, context, requiredRights.shareAcknowledge, "group", group);
   // Returns the authorization error for a topic, if any. The function itself is null without an authorizer.
-  const refusalFor = topicRefusals(parts, context, needs.shareAcknowledge);
+  const refusalFor = topicAuthorizer(parts, context, requiredRights.shareAcknowledge);
   const answers = await Promise.all(
     partitions.map(async ({ topicId, partition: index, outcomes }): Promise<pb.SharePartitionOutcome | null> => {
       try {

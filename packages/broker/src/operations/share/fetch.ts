@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { requireRight, topicRefusals } from "../../access/checks.ts";
+import { requireRight, topicAuthorizer } from "../../access/checks.ts";
 import type { SharePartition } from "../../share-groups/share-partition.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
@@ -15,7 +15,7 @@ const NO_BYTES = new Uint8Array(0);
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION; errors of single partitions are in the answer */
 export async function shareFetch(parts: BrokerParts, context: RequestContext, call: pb.ShareFetchCall): Promise<pb.ShareFetchAnswer> {
   requireShareGroups(parts);
-  requireRight(parts, context, needs.shareFetch, "group", call.group);
+  requireRight(parts, context, requiredRights.shareFetch, "group", call.group);
   const { group, memberId, maxRecords, partitions: wanted } = call;
   if (memberId === "" || maxRecords === 0)
     throw new ProtocolError("INVALID_REQUEST", "A share fetch needs a member id, and max_records of at least 1");
@@ -30,7 +30,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
   let previouslyChecked: readonly SharePartition[] = [];
   for (;;) {
     context.signal.throwIfAborted();
-    const refusalFor = topicRefusals(parts, context, needs.shareFetch);
+    const refusalFor = topicAuthorizer(parts, context, requiredRights.shareFetch);
     const found: pb.SharedPartition[] = [];
     const checked: SharePartition[] = [];
     let isLeaderNew = false;
@@ -76,7 +76,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
     // `draining` aborts when the connection is about to close, or when requests queued behind this one hold memory that other clients need.
     const leftMs = context.draining.aborted || memberLeft.aborted ? 0 : untilMs - parts.clock.monotonicMs();
     if (found.length > 0 || leftMs <= 0 || wanted.length === 0) {
-      context.quota.use(needs.shareFetch.quota, bytes);
+      context.quota.use(requiredRights.shareFetch.quota, bytes);
       return { partitions: found, lockMs, deliveryLimit };
     }
     await waitForRecords(parts, context, memberLeft, checked, isLeaderNew ? Math.min(leftMs, NEW_LEADER_RETRY_MS) : leftMs);

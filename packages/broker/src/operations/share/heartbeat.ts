@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import { requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
@@ -14,8 +14,8 @@ export async function shareHeartbeat(
   call: pb.ShareHeartbeatCall,
 ): Promise<pb.ShareHeartbeatAnswer> {
   requireShareGroups(parts);
-  // `needs` lists the ACL operations that each call requires: here Read on the group and Describe on each topic.
-  requireRight(parts, context, needs.shareHeartbeat, "group", call.group);
-  for (const topic of call.topics) requireRight(parts, context, needs.shareHeartbeat, "topic", topic);
+  // `requiredRights` lists the ACL operations that each call requires: here Read on the group and Describe on each topic.
+  requireRight(parts, context, requiredRights.shareHeartbeat, "group", call.group);
+  for (const topic of call.topics) requireRight(parts, context, requiredRights.shareHeartbeat, "topic", topic);
   return relay(parts, context, "shareHeartbeat", call);
 }

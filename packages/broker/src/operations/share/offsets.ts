@@ -1,11 +1,18 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { runForAuthorized, mayList, refusalById, refusalOf, requireRight, topicRefusals } from "../../access/checks.ts";
+import {
+  runForAuthorized,
+  mayList,
+  authorizationErrorByTopicId,
+  authorizationError,
+  requireRight,
+  topicAuthorizer,
+} from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
-// `parts` are the broker's components; `parts.access.isOn` says whether it has an authorizer. `needs.x` is the set of permissions that the operation x
+// `parts` are the broker's components; `parts.access.isOn` says whether it has an authorizer. `requiredRights.x` is the set of permissions that the operation x
 // requires, and a refusal is the authorization error for a missing one. `relay` sends a command to the controllers and returns their reply.
 
 /** Returns the progress of a share group in the named partitions. If none are named, it covers all topics that the client may describe.
@@ -16,9 +23,9 @@ export async function describeShareOffsets(
   call: pb.DescribeShareOffsetsCall,
 ): Promise<pb.DescribeShareOffsetsAnswer> {
   requireShareGroups(parts);
-  requireRight(parts, context, needs.describeShareOffsets, "group", call.group);
+  requireRight(parts, context, requiredRights.describeShareOffsets, "group", call.group);
   for (const { topicId } of parts.access.isOn ? call.partitions : []) {
-    const refusal = refusalById(parts, context, needs.describeShareOffsets, uuidFromBytes(topicId));
+    const refusal = authorizationErrorByTopicId(parts, context, requiredRights.describeShareOffsets, uuidFromBytes(topicId));
     if (refusal !== null) throw refusal;
   }
   const answer = await relay(parts, context, "describeShareOffsets", call);
@@ -30,7 +37,7 @@ export async function describeShareOffsets(
   if (!parts.access.isOn || call.partitions.length > 0) return { partitions };
   const maySee = ({ topicId }: pb.ShareOffset): boolean => {
     const name = parts.image.topic(uuidFromBytes(topicId))?.name;
-    return name !== undefined && mayList(parts, context, needs.describeShareOffsets, "topic", name);
+    return name !== undefined && mayList(parts, context, requiredRights.describeShareOffsets, "topic", name);
   };
   return { partitions: partitions.filter(maySee) };
 }
@@ -43,8 +50,8 @@ export async function alterShareOffsets(
   { group, partitions }: pb.AlterShareOffsetsCall,
 ): Promise<pb.AlterShareOffsetsAnswer> {
   requireShareGroups(parts);
-  requireRight(parts, context, needs.alterShareOffsets, "group", group);
-  const refusalForTopic = topicRefusals(parts, context, needs.alterShareOffsets); // null without an authorizer
+  requireRight(parts, context, requiredRights.alterShareOffsets, "group", group);
+  const refusalForTopic = topicAuthorizer(parts, context, requiredRights.alterShareOffsets); // null without an authorizer
   // The first callback checks a partition, the second builds the outcome of a refused one, and the third alters those that are allowed.
   const outcomes = await runForAuthorized(
     partitions,
@@ -64,9 +71,11 @@ export async function deleteShareOffsets(
   { group, topics }: { readonly group: string; readonly topics: readonly string[] },
 ): Promise<ReadonlyMap<string, ProtocolError | null>> {
   requireShareGroups(parts);
-  requireRight(parts, context, needs.deleteShareOffsets, "group", group);
+  requireRight(parts, context, requiredRights.deleteShareOffsets, "group", group);
   // Starts with the authorization errors; null marks the topics that are allowed.
-  const outcomes = new Map(topics.map((name) => [name, refusalOf(parts, context, needs.deleteShareOffsets, "topic", name)]));
+  const outcomes = new Map(
+    topics.map((name) => [name, authorizationError(parts, context, requiredRights.deleteShareOffsets, "topic", name)]),
+  );
   if (topics.length > 0 && [...outcomes.values()].every((refusal) => refusal !== null)) return outcomes;
   const { partitions: known } = await relay(parts, context, "describeShareOffsets", { group, partitions: [] });
   const nameOf = ({ topicId }: Pick<pb.ShareOffset, "topicId">): string => parts.image.topic(uuidFromBytes(topicId))?.name ?? "";

@@ -1,4 +1,4 @@
-import { minInSync, type Topic, needs } from "@ottla/metadata";
+import { minInSync, type Topic, requiredRights } from "@ottla/metadata";
 import {
   checkTopicName,
   errorName,
@@ -12,7 +12,7 @@ import {
 } from "@ottla/protocol";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
 import { effectiveSettings } from "../../partition/settings.ts";
-import { mayList, refusalOf, topicRefusals } from "../../access/checks.ts";
+import { mayList, authorizationError, topicAuthorizer } from "../../access/checks.ts";
 import { endpointsOf } from "../cluster/addresses.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { knownLeader } from "../find-partition.ts";
@@ -31,8 +31,8 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
   const asked = [...new Set(call.names)];
   const denied = await authorizationErrors(parts, context, asked);
   const names = asked.filter((name) => !denied.has(name));
-  // `needs.metadata` names the ACL rights that this request needs. The result is null if the cluster has no authorizer.
-  const authorizationErrorById = topicRefusals(parts, context, needs.metadata);
+  // `requiredRights.metadata` names the ACL rights that this request needs. The result is null if the cluster has no authorizer.
+  const authorizationErrorById = topicAuthorizer(parts, context, requiredRights.metadata);
   const topicIds = [...new Set(call.topicIds.map(uuidFromBytes))];
   const missing = names.filter((name) => image.topicByName(name) === undefined);
   const creationErrors =
@@ -42,13 +42,13 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
   // A missing topic may have been created through another broker just now, so this broker first applies everything that the controllers have committed.
   const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;
   // `current` tells the client that this broker's metadata is up to date, so that a topic which is still unknown really does not exist.
-  const current = missing.some(unknown) && (await parts.link.caughtUp());
+  const current = missing.some(unknown) && (await parts.controllerLink.caughtUp());
   // If a leader has just died, wait briefly for its successor instead of returning the dead one.
   await parts.lostBrokers.waitForNewLeaders(() => leadersOf(parts, call, names, topicIds));
   // `mapInTurns` is like `Array.map`, but spreads a long list over several turns of the event loop, so that other requests are not blocked.
   const topics = call.allTopics
     ? [...image.topics()]
-        .filter(({ name }) => mayList(parts, context, needs.metadata, "topic", name))
+        .filter(({ name }) => mayList(parts, context, requiredRights.metadata, "topic", name))
         .map((topic) => describe(parts, topic))
     : [
         ...(await mapInTurns(parts.clock, asked, (name) => describeByName(parts, name, denied.get(name) ?? null, creationErrors))),
@@ -72,7 +72,7 @@ async function authorizationErrors(
   const denied = new Map<string, ProtocolError>();
   if (!parts.access.isOn) return denied;
   await mapInTurns(parts.clock, names, (name) => {
-    const refusal = refusalOf(parts, context, needs.metadata, "topic", name);
+    const refusal = authorizationError(parts, context, requiredRights.metadata, "topic", name);
     if (refusal !== null) denied.set(name, refusal);
   });
   return denied;

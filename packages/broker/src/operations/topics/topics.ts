@@ -1,7 +1,7 @@
-import { type Needs, needs } from "@ottla/metadata";
+import { type Requirement, requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { lowSpace } from "../../partition/errors.ts";
-import { runForAuthorized, refusalById, refusalOf } from "../../access/checks.ts";
+import { runForAuthorized, authorizationErrorByTopicId, authorizationError } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { requireCodec } from "../configs/codec-packages.ts";
 import { relay } from "../relay.ts";
@@ -9,7 +9,7 @@ import { relay } from "../relay.ts";
 const NO_ID = new Uint8Array(0);
 
 // Topics are changed by the controllers. The broker checks the client's ACLs and quota, and relays the allowed topics of each request.
-// `needs` lists the ACL permissions and the kind of quota for each call. `refusalOf` and `refusalById` return a topic's authorization error, or null.
+// `requiredRights` lists the ACL permissions and the kind of quota for each call. `refusalOf` and `authorizationErrorByTopicId` return a topic's authorization error, or null.
 // `runForAuthorized` passes the allowed topics to its last argument, and builds the results of the others with `refused`.
 
 /** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full; INVALID_CONFIG if this node lacks the codec of a topic's compression.type */
@@ -23,12 +23,17 @@ export async function createTopics(
   };
   const create = async (allowed: readonly pb.NewTopic[]): Promise<pb.CreatedTopic[]> => {
     requireSpace(parts, "create topics");
-    if (!validateOnly) requireQuota(context, needs.createTopics, sum(allowed.map((topic) => partitionCountOf(parts, topic))));
+    if (!validateOnly) requireQuota(context, requiredRights.createTopics, sum(allowed.map((topic) => partitionCountOf(parts, topic))));
     for (const { name, configs } of allowed) await requireCodec(parts, `create topic ${name}`, configs);
     return (await relay(parts, context, "createTopics", { topics: [...allowed], validateOnly })).topics;
   };
   return {
-    topics: await runForAuthorized(topics, ({ name }) => refusalOf(parts, context, needs.createTopics, "topic", name), refused, create),
+    topics: await runForAuthorized(
+      topics,
+      ({ name }) => authorizationError(parts, context, requiredRights.createTopics, "topic", name),
+      refused,
+      create,
+    ),
   };
 }
 
@@ -46,8 +51,8 @@ export async function deleteTopics(
   const isByName = ({ topicId }: RequestedTopic): boolean => topicId === NO_ID;
   const refusalFor = (each: RequestedTopic): ProtocolError | null =>
     isByName(each)
-      ? refusalOf(parts, context, needs.deleteTopics, "topic", each.name)
-      : refusalById(parts, context, needs.deleteTopics, uuidFromBytes(each.topicId));
+      ? authorizationError(parts, context, requiredRights.deleteTopics, "topic", each.name)
+      : authorizationErrorByTopicId(parts, context, requiredRights.deleteTopics, uuidFromBytes(each.topicId));
   const refused = (each: RequestedTopic, { code, message }: ProtocolError): pb.TopicOutcome => ({
     ...each,
     errorCode: code,
@@ -55,7 +60,7 @@ export async function deleteTopics(
   });
   const remove = async (allowed: readonly RequestedTopic[]): Promise<pb.TopicOutcome[]> => {
     const topics = allowed.map((each) => (isByName(each) ? image.topicByName(each.name) : image.topic(uuidFromBytes(each.topicId))));
-    requireQuota(context, needs.deleteTopics, sum(topics.map((topic) => topic?.partitions.length ?? 0)));
+    requireQuota(context, requiredRights.deleteTopics, sum(topics.map((topic) => topic?.partitions.length ?? 0)));
     const call = {
       names: allowed.filter(isByName).map(({ name }) => name),
       topicIds: allowed.filter((each) => !isByName(each)).map(({ topicId }) => topicId),
@@ -79,18 +84,23 @@ export async function createPartitions(
     if (!validateOnly)
       requireQuota(
         context,
-        needs.createPartitions,
+        requiredRights.createPartitions,
         sum(allowed.map(({ name, total }) => total - (parts.image.topicByName(name)?.partitions.length ?? total))),
       );
     return (await relay(parts, context, "createPartitions", { topics: [...allowed], validateOnly })).topics;
   };
   return {
-    topics: await runForAuthorized(topics, ({ name }) => refusalOf(parts, context, needs.createPartitions, "topic", name), refused, create),
+    topics: await runForAuthorized(
+      topics,
+      ({ name }) => authorizationError(parts, context, requiredRights.createPartitions, "topic", name),
+      refused,
+      create,
+    ),
   };
 }
 
 /** @throws ProtocolError THROTTLING_QUOTA_EXCEEDED for a client that has recently created or deleted too many partitions */
-function requireQuota({ quota }: RequestContext, { quota: kind }: Required<Pick<Needs, "quota">>, partitions: number): void {
+function requireQuota({ quota }: RequestContext, { quota: kind }: Required<Pick<Requirement, "quota">>, partitions: number): void {
   if (quota.useIfAllowed(kind, Math.max(0, partitions))) return;
   throw new ProtocolError(
     "THROTTLING_QUOTA_EXCEEDED",

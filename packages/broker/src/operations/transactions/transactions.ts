@@ -1,10 +1,10 @@
-import { LEVEL_OF_TRANSACTIONS, needs } from "@ottla/metadata";
+import { LEVEL_OF_TRANSACTIONS, requiredRights } from "@ottla/metadata";
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { mayList, refusalById, requireIdempotentWrite, requireRight } from "../../access/checks.ts";
+import { mayList, authorizationErrorByTopicId, requireIdempotentWrite, requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
-// The controllers are the transaction coordinator. These handlers check the client's rights (`needs` lists them for each operation) and `relay` a command to
+// The controllers are the transaction coordinator. These handlers check the client's rights (`requiredRights` lists them for each operation) and `relay` a command to
 // the controllers. `parts` are the components of the broker.
 
 /** How long a request waits until all partitions of the producer's last transaction have its end marker. Usually that takes milliseconds. If a
@@ -37,7 +37,7 @@ export async function initProducer(
   context: RequestContext,
   command: pb.InitProducerCommand,
 ): Promise<ProducerIdAndEpoch> {
-  requireRight(parts, context, needs.initProducerId, "transactionalId", command.transactionalId);
+  requireRight(parts, context, requiredRights.initProducerId, "transactionalId", command.transactionalId);
   requireTransactions(parts);
   // `former` is the id and epoch that the producer had so far; undefined for a new instance.
   let { former } = command;
@@ -67,10 +67,10 @@ export async function joinTransaction(parts: BrokerParts, context: RequestContex
 }
 
 function requireJoinRights(parts: BrokerParts, context: RequestContext, { producer, group, partitions }: pb.JoinTransactionCommand): void {
-  requireRight(parts, context, needs.joinTransaction, "transactionalId", producer?.transactionalId ?? "");
-  if (group !== "") requireRight(parts, context, needs.joinTransaction, "group", group);
+  requireRight(parts, context, requiredRights.joinTransaction, "transactionalId", producer?.transactionalId ?? "");
+  if (group !== "") requireRight(parts, context, requiredRights.joinTransaction, "group", group);
   for (const { topicId } of partitions) {
-    const authorizationError = refusalById(parts, context, needs.joinTransaction, uuidFromBytes(topicId));
+    const authorizationError = authorizationErrorByTopicId(parts, context, requiredRights.joinTransaction, uuidFromBytes(topicId));
     if (authorizationError !== null) throw authorizationError;
   }
 }
@@ -82,7 +82,7 @@ export async function endTransaction(
   context: RequestContext,
   { producer, commit, raiseEpoch = true }: pb.EndTransactionCall & Partial<Pick<pb.EndTransactionCommand, "raiseEpoch">>,
 ): Promise<ProducerIdAndEpoch> {
-  requireRight(parts, context, needs.endTransaction, "transactionalId", producer?.transactionalId ?? "");
+  requireRight(parts, context, requiredRights.endTransaction, "transactionalId", producer?.transactionalId ?? "");
   requireTransactions(parts);
   checkProducer(producer);
   const { ending, producerId, producerEpoch } = await relay(parts, context, "endTransaction", { producer, commit, raiseEpoch });
@@ -98,16 +98,16 @@ export async function describeTransactions(
   context: RequestContext,
   call: pb.DescribeTransactionsCall,
 ): Promise<pb.DescribeTransactionsAnswer> {
-  for (const id of call.transactionalIds) requireRight(parts, context, needs.describeTransactions, "transactionalId", id);
+  for (const id of call.transactionalIds) requireRight(parts, context, requiredRights.describeTransactions, "transactionalId", id);
   const { transactions } = await allTransactions(parts, context, call);
   if (!parts.access.isOn) return { transactions };
   const maySee = ({ topicId }: pb.TopicPartitions): boolean => {
     const name = parts.image.topic(uuidFromBytes(topicId))?.name;
-    return name !== undefined && mayList(parts, context, needs.describeTransactions, "topic", name);
+    return name !== undefined && mayList(parts, context, requiredRights.describeTransactions, "topic", name);
   };
   return {
     transactions: transactions
-      .filter(({ transactionalId }) => mayList(parts, context, needs.describeTransactions, "transactionalId", transactionalId))
+      .filter(({ transactionalId }) => mayList(parts, context, requiredRights.describeTransactions, "transactionalId", transactionalId))
       .map((each) => ({ ...each, partitions: each.partitions.filter(maySee) })),
   };
 }

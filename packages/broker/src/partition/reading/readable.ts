@@ -2,7 +2,7 @@
 export type Isolation = "read_uncommitted" | "read_committed";
 
 /** How far a partition can be read in one leader epoch. */
-export interface Readable {
+export interface ReadableRange {
   readonly epoch: number;
   readonly highWatermark: number;
   readonly lastStableOffset: number;
@@ -14,6 +14,6 @@ export function isolationOf(level: number): Isolation {
 }
 
 /** The offset up to which a reader with this isolation level may read, exclusive. */
-export function readableEnd({ highWatermark, lastStableOffset }: Omit<Readable, "epoch">, isolation: Isolation): number {
+export function readableEnd({ highWatermark, lastStableOffset }: Omit<ReadableRange, "epoch">, isolation: Isolation): number {
   return isolation === "read_committed" ? lastStableOffset : highWatermark;
 }

@@ -1,6 +1,6 @@
 import { type kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import { endpointsOf } from "../../../operations/cluster/addresses.ts";
-import { type NeedsOnTopics, refusalOf } from "../../../access/checks.ts";
+import { type TopicRequirement, authorizationError } from "../../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../../../operations/context.ts";
 import { leaderHint } from "../../../operations/find-partition.ts";
 
@@ -20,13 +20,13 @@ type NamedError = Pick<ProtocolError, "error" | "message">;
 export function errorByTopicName(
   parts: BrokerParts,
   context: RequestContext,
-  needed: NeedsOnTopics,
+  needed: TopicRequirement,
   error: NamedError,
   name: string,
 ): NamedError {
   if (error.error !== "UNKNOWN_TOPIC_ID" && error.error !== "TOPIC_AUTHORIZATION_FAILED") return error;
-  const authorizationError = refusalOf(parts, context, needed, "topic", name);
-  if (authorizationError !== null || error.error !== "UNKNOWN_TOPIC_ID") return authorizationError ?? error;
+  const denied = authorizationError(parts, context, needed, "topic", name);
+  if (denied !== null || error.error !== "UNKNOWN_TOPIC_ID") return denied ?? error;
   return {
     error: "UNKNOWN_TOPIC_OR_PARTITION",
     message: `There is no topic "${name}": it was deleted, or this broker does not know it yet; refresh the metadata`,

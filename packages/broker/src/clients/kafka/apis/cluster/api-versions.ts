@@ -2,7 +2,7 @@ import type { Frame } from "@ottla/host";
 import { LEVEL_OF_SHARE_GROUPS } from "@ottla/metadata";
 import { errors, kafka } from "@ottla/protocol";
 import type { BrokerParts } from "../../../../operations/context.ts";
-import { groupsMayHaveMembers } from "../../../../operations/groups/members.ts";
+import { supportsGroupMembers } from "../../../../operations/groups/members.ts";
 import { hasTransactions } from "../../../../operations/transactions/transactions.ts";
 import { type Api, defineApi, type KafkaParts } from "../../api.ts";
 import { kafkaFeatures } from "./kafka-features.ts";
@@ -34,7 +34,7 @@ const shareGroupApis: ReadonlySet<number> = new Set(
 function isOffered(parts: BrokerParts, apiKey: number): boolean {
   const { joinGroup, syncGroup, addPartitionsToTxn, txnOffsetCommit } = kafka.apis;
   // Keys 11 to 14: JoinGroup, Heartbeat, LeaveGroup and SyncGroup.
-  if (apiKey >= joinGroup.key && apiKey <= syncGroup.key) return groupsMayHaveMembers(parts);
+  if (apiKey >= joinGroup.key && apiKey <= syncGroup.key) return supportsGroupMembers(parts);
   // Keys 24 to 28: AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, WriteTxnMarkers and TxnOffsetCommit.
   if (apiKey >= addPartitionsToTxn.key && apiKey <= txnOffsetCommit.key) return hasTransactions(parts);
   if (shareGroupApis.has(apiKey)) return parts.image.metadataVersion >= LEVEL_OF_SHARE_GROUPS;

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, uuidFromBytes } from "@ottla/protocol";
-import { clusterRefusalOf } from "../../../../access/checks.ts";
+import { clusterAuthorizationError } from "../../../../access/checks.ts";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ResponseErrors } from "../response-errors.ts";
@@ -20,8 +20,8 @@ const PARTITION_BYTES = 25;
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeLogDirsRequest>): Promise<kafka.DescribeLogDirsResponse> {
   const { version, context, body } = request;
   const { parts } = broker;
-  // `needs` lists the permissions that each API requires. The refusal is the authorization error; null if the client has the permission on the cluster.
-  const refusal = clusterRefusalOf(parts, context, needs.describeLogDirs);
+  // `requiredRights` lists the permissions that each API requires. The refusal is the authorization error; null if the client has the permission on the cluster.
+  const refusal = clusterAuthorizationError(parts, context, requiredRights.describeLogDirs);
   if (refusal !== null)
     return { errorCode: new ResponseErrors(broker, kafka.apis.describeLogDirs, version).fromError(refusal).errorCode, results: [] };
   // A large response must wait until memory is reserved for it. For a small one `reserveMemory` returns null.

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { requireClusterRight } from "../../../../access/checks.ts";
 import { withTimeout } from "../../../../operations/context.ts";
@@ -37,8 +37,8 @@ async function changeVoters(
   timeoutMs?: number,
 ): Promise<ErrorFields> {
   try {
-    // `needs` is the table of the permissions that each operation requires; here it is ALTER on the cluster.
-    requireClusterRight(broker.parts, context, needs.changeVoters);
+    // `requiredRights` is the table of the permissions that each operation requires; here it is ALTER on the cluster.
+    requireClusterRight(broker.parts, context, requiredRights.changeVoters);
     checkCluster(broker, body.clusterId);
     const { members } = await broker.operations.call("describeQuorum", withTimeout(broker.parts, context, timeoutMs), {});
     checkDirectory(members, body);

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
@@ -13,8 +13,8 @@ export const updateFeatures = defineApi({
   handle(broker, { version, context, body }) {
     const responseErrors = new ResponseErrors(broker, kafka.apis.updateFeatures, version);
     try {
-      // `needs` is the table of the ACL operations that each API requires.
-      requireClusterRight(broker.parts, context, needs.updateFeatures);
+      // `requiredRights` is the table of the ACL operations that each API requires.
+      requireClusterRight(broker.parts, context, requiredRights.updateFeatures);
       const features = kafkaFeatures(broker.parts);
       for (const { feature, maxVersionLevel } of body.featureUpdates) requireUnchangedLevel(features, feature, maxVersionLevel);
       return { ...noError, results: body.featureUpdates.map(({ feature }) => ({ feature, ...noError })) };

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, murmur2, type pb, ProtocolError } from "@ottla/protocol";
-import { refusalOf } from "../../../../access/checks.ts";
+import { authorizationError } from "../../../../access/checks.ts";
 import { endpointsOf } from "../../../../operations/cluster/addresses.ts";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
@@ -28,7 +28,7 @@ export const findCoordinator = defineApi({
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
     const findBroker = coordinatorFinder(parts, context);
     const find = (each: string): Coordinator => {
-      const found = authorizationError(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
+      const found = keyAuthorizationError(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
       if (!(found instanceof ProtocolError)) return found;
       metrics.failed("FindCoordinator", found.code);
       const errorCode = wireCode(kafka.apis.findCoordinator.name, version, found.error);
@@ -64,10 +64,10 @@ export function isCoordinatorFor(parts: BrokerParts, context: RequestContext): (
   return (key) => (find(key)?.nodeId ?? parts.nodeId) === parts.nodeId;
 }
 
-/** Null if the client has the rights that FindCoordinator requires (`needs.findCoordinator`) on the group or transactional id, or the key type is unknown. */
-function authorizationError(parts: BrokerParts, context: RequestContext, key: string, keyType: number): ProtocolError | null {
-  if (keyType === GROUP) return refusalOf(parts, context, needs.findCoordinator, "group", key);
-  return keyType === TRANSACTION ? refusalOf(parts, context, needs.findCoordinator, "transactionalId", key) : null;
+/** Null if the client has the rights that FindCoordinator requires (`requiredRights.findCoordinator`) on the group or transactional id, or the key type is unknown. */
+function keyAuthorizationError(parts: BrokerParts, context: RequestContext, key: string, keyType: number): ProtocolError | null {
+  if (keyType === GROUP) return authorizationError(parts, context, requiredRights.findCoordinator, "group", key);
+  return keyType === TRANSACTION ? authorizationError(parts, context, requiredRights.findCoordinator, "transactionalId", key) : null;
 }
 
 function coordinatorOf(

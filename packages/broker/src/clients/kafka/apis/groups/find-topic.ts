@@ -1,6 +1,6 @@
 import type { Topic } from "@ottla/metadata";
 import type { ErrorName, ProtocolError, Uuid } from "@ottla/protocol";
-import { type NeedsOnTopics, refusalOf } from "../../../../access/checks.ts";
+import { type TopicRequirement, authorizationError } from "../../../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
 
 /** The first version of OffsetCommit and OffsetFetch that names topics by id. */
@@ -22,13 +22,13 @@ export function findTopic({ image }: BrokerParts, version: number, { name, topic
 export function topicRefusal(
   parts: BrokerParts,
   context: RequestContext,
-  needed: NeedsOnTopics,
+  needed: TopicRequirement,
   topic: Topic | undefined,
   { name }: Pick<NamedTopic, "name">,
 ): ProtocolError | null {
   // `name` is empty in a request that identifies topics by id.
   const topicName = topic?.name ?? name;
-  return topicName === "" ? null : refusalOf(parts, context, needed, "topic", topicName);
+  return topicName === "" ? null : authorizationError(parts, context, needed, "topic", topicName);
 }
 
 /** The error for a topic or a partition that does not exist. */

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
 import type { Topic } from "@ottla/metadata";
 import type { RequestContext } from "../../../../operations/context.ts";
@@ -76,7 +76,7 @@ export async function commitTopics<T extends TopicToCommit>(
   const toCommit: OffsetToCommit[] = [];
   const topics = requested.map((named) => {
     const topic = find(named);
-    const refusal = requestRefusal ?? topicRefusal(parts, context, needs.commitOffsets, topic, named);
+    const refusal = requestRefusal ?? topicRefusal(parts, context, requiredRights.commitOffsets, topic, named);
     const partitions = named.partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
       const partitionExists = topic?.partitions[partitionIndex] !== undefined;
       const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopicError(version, topic));

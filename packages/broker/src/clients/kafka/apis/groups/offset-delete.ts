@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, type pb } from "@ottla/protocol";
-import { refusalOf } from "../../../../access/checks.ts";
+import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
@@ -19,14 +19,14 @@ async function handle(
 ): Promise<kafka.OffsetDeleteResponse> {
   checkItemCount("OffsetDelete", body.topics, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countErrorAndGetCode(metrics, "OffsetDelete", version, error);
-  // `needs.deleteOffsets` lists the ACL operations that the client needs. `refusalOf` returns the authorization error, or null.
-  const refusal = refusalOf(parts, context, needs.deleteOffsets, "group", body.groupId);
+  // `requiredRights.deleteOffsets` lists the ACL operations that the client needs. `refusalOf` returns the authorization error, or null.
+  const refusal = authorizationError(parts, context, requiredRights.deleteOffsets, "group", body.groupId);
   if (refusal !== null) return { errorCode: code(refusal.error), topics: [] };
   const toDelete: pb.TopicPartition[] = [];
   let isDenied = false;
   const topics = body.topics.map(({ name, partitions }) => {
     const topic = parts.image.topicByName(name);
-    const denied = refusalOf(parts, context, needs.deleteOffsets, "topic", name);
+    const denied = authorizationError(parts, context, requiredRights.deleteOffsets, "topic", name);
     isDenied ||= denied !== null;
     const answers = partitions.map(({ partitionIndex }) => {
       if (denied !== null) return { partitionIndex, errorCode: code(denied.error) };

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { requireRight } from "../../../../access/checks.ts";
@@ -77,8 +77,8 @@ class OffsetFetchAnswers {
 
   async fetch(group: RequestedGroup): Promise<GroupOffsets> {
     try {
-      // `needs` lists the ACL permissions that each operation requires. `parts` are the broker's components, such as its metadata image and access control.
-      requireRight(this.#broker.parts, this.#context, needs.fetchOffsets, "group", group.groupId);
+      // `requiredRights` lists the ACL permissions that each operation requires. `parts` are the broker's components, such as its metadata image and access control.
+      requireRight(this.#broker.parts, this.#context, requiredRights.fetchOffsets, "group", group.groupId);
       if (group.topics === null) return { topics: await this.#allOffsets(group), errorCode: 0 };
       return { topics: await this.#requestedOffsets(group, group.topics), errorCode: 0 };
     } catch (error) {
@@ -127,7 +127,7 @@ class OffsetFetchAnswers {
     const answers = topics.map((named) => {
       const topic = findTopic(parts, this.#version, named);
       // The authorization error for this topic, or null.
-      const refusal = topicRefusal(parts, this.#context, needs.fetchOffsets, topic, named);
+      const refusal = topicRefusal(parts, this.#context, requiredRights.fetchOffsets, topic, named);
       // Only an unknown topic id is an error. An unknown name or partition is answered as "nothing committed".
       const unknown = topic === undefined && unknownTopicError(this.#version, topic) === "UNKNOWN_TOPIC_ID";
       const partitions = named.partitionIndexes.map((partition): Partition | number => {

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { assert, kafka, type pb, uuidToBytes, errorName } from "@ottla/protocol";
 import { withTimeout } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
@@ -41,12 +41,12 @@ async function handle(
       assert(result !== undefined, `${deleted.length} answers for ${partitions.length} partitions`);
       if (result.errorCode === 0) return { partitionIndex, lowWatermark: result.logStartOffset, errorCode: 0 };
       metrics.failed("DeleteRecords", result.errorCode);
-      // The operation knows topics by id, so its error is translated for a client that uses names. `needs.deleteRecords` is the required permission:
+      // The operation knows topics by id, so its error is translated for a client that uses names. `requiredRights.deleteRecords` is the required permission:
       // a client without it must not learn whether the topic exists.
       const error = errorByTopicName(
         parts,
         context,
-        needs.deleteRecords,
+        requiredRights.deleteRecords,
         { error: errorName(result.errorCode), message: result.errorMessage },
         name,
       );

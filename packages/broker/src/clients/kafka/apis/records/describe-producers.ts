@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, ProtocolError } from "@ottla/protocol";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
@@ -35,9 +35,9 @@ function handle(
           ? operations.call("describeProducers", context, { topicId, partition: partitionIndex })
           : duplicatePartitionError(name, partitionIndex);
         if (described instanceof ProtocolError) {
-          // This API names topics, so an error about a topic id is translated. A client without the ACL rights in `needs.describeProducers` does not learn
+          // This API names topics, so an error about a topic id is translated. A client without the ACL rights in `requiredRights.describeProducers` does not learn
           // whether the topic exists. `wireCode` then picks a code that this version of the API knows.
-          const error = errorByTopicName(parts, context, needs.describeProducers, described, name);
+          const error = errorByTopicName(parts, context, requiredRights.describeProducers, described, name);
           metrics.failed("DescribeProducers", described.code);
           const errorCode = wireCode(kafka.apis.describeProducers.name, version, error.error);
           return { partitionIndex, errorCode, errorMessage: texts.withinLimit(error.message), activeProducers: [] };

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { assert, batches, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
 import type { FetchAnswer, FetchedPartition } from "../../../../operations/records/fetch.ts";
@@ -206,12 +206,12 @@ function partitionResponseOf(
   };
   if (diverging !== null) return { ...row, divergingEpoch: diverging };
   if (error === null) return row;
-  // Older clients name topics by name and do not know UNKNOWN_TOPIC_ID, so `errorByTopicName` translates it; `needs.fetch` names the ACL rights that it
+  // Older clients name topics by name and do not know UNKNOWN_TOPIC_ID, so `errorByTopicName` translates it; `requiredRights.fetch` names the ACL rights that it
   // checks. `wireCode` returns the error code to send in this version of the API.
   const errorCode = wireCode(
     kafka.apis.fetch.name,
     version,
-    version < FIRST_WITH_TOPIC_IDS ? errorByTopicName(parts, context, needs.fetch, error, want.topic).error : error.error,
+    version < FIRST_WITH_TOPIC_IDS ? errorByTopicName(parts, context, requiredRights.fetch, error, want.topic).error : error.error,
   );
   const currentLeader = leaders.currentLeader(error, want.topicId, want.partition);
   return { ...row, errorCode, ...(currentLeader && { currentLeader }) };

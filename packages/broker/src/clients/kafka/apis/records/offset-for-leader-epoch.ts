@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, ProtocolError } from "@ottla/protocol";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
@@ -29,8 +29,8 @@ function handle(
         const end = operations.call("epochEnd", context, { topicId, partition, leaderEpoch: currentLeaderEpoch, epoch });
         if (!(end instanceof ProtocolError)) return { errorCode: 0, partition, leaderEpoch: end.epoch, endOffset: end.endOffset };
         metrics.failed("OffsetForLeaderEpoch", end.code);
-        // This client names topics, so UNKNOWN_TOPIC_ID has to be translated. The result depends on whether it has the ACL rights in `needs.epochEnd`.
-        const { error } = errorByTopicName(parts, context, needs.epochEnd, end, topic);
+        // This client names topics, so UNKNOWN_TOPIC_ID has to be translated. The result depends on whether it has the ACL rights in `requiredRights.epochEnd`.
+        const { error } = errorByTopicName(parts, context, requiredRights.epochEnd, end, topic);
         return { errorCode: wireCode(kafka.apis.offsetForLeaderEpoch.name, version, error), partition };
       }),
     };

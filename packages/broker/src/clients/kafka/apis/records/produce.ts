@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { assert, kafka, ProtocolError } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import type { ProducedPartition, ProduceRequest } from "../../../../operations/records/produce.ts";
@@ -88,8 +88,8 @@ async function buildResponse(
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
         metrics.failed("Produce", error.code);
-        // The client named the topic, so UNKNOWN_TOPIC_ID is translated. A client without the permission (`needs.produce`) must not learn if the topic exists.
-        const clientError = errorByTopicName(parts, context, needs.produce, error, name);
+        // The client named the topic, so UNKNOWN_TOPIC_ID is translated. A client without the permission (`requiredRights.produce`) must not learn if the topic exists.
+        const clientError = errorByTopicName(parts, context, requiredRights.produce, error, name);
         const currentLeader = leaders.currentLeader(error, topicIdOf(parts, name), index);
         partitionResponses.push({
           index,

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { refusalOf } from "../../../../access/checks.ts";
+import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { groupContext, groupError } from "../groups/group-errors.ts";
 import { checkItemCount } from "../limits.ts";
@@ -51,8 +51,8 @@ async function describeGroup(
   // The topics that the client may not describe. The response must not reveal their ids.
   const hidden = new Set<string>();
   for (const { topicName, partitions } of requested ?? []) {
-    // The authorization error, or null. `needs` is the table of the rights that each operation requires.
-    const refusal = refusalOf(parts, context, needs.describeShareOffsets, "topic", topicName);
+    // The authorization error, or null. `requiredRights` is the table of the rights that each operation requires.
+    const refusal = authorizationError(parts, context, requiredRights.describeShareOffsets, "topic", topicName);
     if (refusal !== null) hidden.add(topicName);
     const topic = parts.image.topicByName(topicName);
     for (const partitionIndex of partitions) {
@@ -103,7 +103,7 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
     const { operations, parts } = broker;
     const errors = new ResponseErrors(broker, kafka.apis.alterShareGroupOffsets, version);
     const checked = topics.map(({ topicName, partitions }) => {
-      const refusal = refusalOf(parts, context, needs.alterShareOffsets, "topic", topicName);
+      const refusal = authorizationError(parts, context, requiredRights.alterShareOffsets, "topic", topicName);
       const topic = refusal === null ? parts.image.topicByName(topicName) : undefined;
       const offsets = partitions.map(({ partitionIndex: partition, startOffset }) => {
         const partitionExists = topic?.partitions[partition] !== undefined;

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { groupConfig, ProtocolError } from "@ottla/protocol";
 import { requireRight } from "../../../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
@@ -12,8 +12,8 @@ const MEMBER_ID_MAX = 36;
  * @throws ProtocolError UNSUPPORTED_VERSION, GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
 export function checkMember(parts: BrokerParts, context: RequestContext, group: string, member: string): void {
   requireShareGroups(parts);
-  // `parts` are the broker's components. `needs` lists the permissions that each operation requires.
-  requireRight(parts, context, needs.shareFetch, "group", group);
+  // `parts` are the broker's components. `requiredRights` lists the permissions that each operation requires.
+  requireRight(parts, context, requiredRights.shareFetch, "group", group);
   if (group === "" || member === "" || member.length > MEMBER_ID_MAX)
     throw new ProtocolError(
       "INVALID_REQUEST",

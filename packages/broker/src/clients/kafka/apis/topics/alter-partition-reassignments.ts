@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb } from "@ottla/protocol";
-import { clusterRefusalOf } from "../../../../access/checks.ts";
+import { clusterAuthorizationError } from "../../../../access/checks.ts";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { reassignmentError } from "../../../../operations/cluster/invalid-calls.ts";
 import { withTimeout } from "../../../../operations/context.ts";
@@ -22,8 +22,8 @@ async function handle(
   const { operations, parts } = broker;
   const partitionCount = checkItemCount("AlterPartitionReassignments", body.topics, (topic) => topic.partitions);
   const responseErrors = new ResponseErrors(broker, kafka.apis.alterPartitionReassignments, version);
-  // The authorization error, if the client lacks the permission on the cluster that `needs` lists for this operation.
-  const refusal = clusterRefusalOf(parts, context, needs.reassignPartitions);
+  // The authorization error, if the client lacks the permission on the cluster that `requiredRights` lists for this operation.
+  const refusal = clusterAuthorizationError(parts, context, requiredRights.reassignPartitions);
   if (refusal !== null) return { ...responseErrors.fromError(refusal), responses: [] };
   const results = new PartitionResults(broker, responseErrors);
   const partitions = withoutStackTracesIfMany(partitionCount, () => validReassignments(body, results));

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { errors, kafka, type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { mayList } from "../../../../access/checks.ts";
 import { type RequestContext, withTimeout } from "../../../../operations/context.ts";
@@ -88,8 +88,8 @@ function topicResultOf(
   const outcome = responseErrors.fromResult(created);
   if (created.errorCode !== 0) return outcome;
   const topicId = topicIdOf(created);
-  // `needs` lists the ACL permissions that each operation requires. `mayList` checks them without logging a denial.
-  if (!mayList(parts, context, needs.describeConfigs, "topic", created.name))
+  // `requiredRights` lists the ACL permissions that each operation requires. `mayList` checks them without logging a denial.
+  if (!mayList(parts, context, requiredRights.describeConfigs, "topic", created.name))
     return { ...outcome, topicId, topicConfigErrorCode: errors.TOPIC_AUTHORIZATION_FAILED.code, configs: null };
   const topicOverrides = new Map(requested?.configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
   return {

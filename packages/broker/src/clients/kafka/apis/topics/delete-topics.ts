@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes, uuidToText } from "@ottla/protocol";
 import { mayList } from "../../../../access/checks.ts";
 import { withTimeout } from "../../../../operations/context.ts";
@@ -29,7 +29,7 @@ async function handle(
   // A client without the right to see a topic must not learn its name from its id. That right is Describe, as for a Metadata request.
   const nameOf = (topicId: Uuid): string | null => {
     const name = image.topic(topicId)?.name;
-    return name !== undefined && mayList(broker.parts, context, needs.metadata, "topic", name) ? name : null;
+    return name !== undefined && mayList(broker.parts, context, requiredRights.metadata, "topic", name) ? name : null;
   };
   const keyOf = ({ name, topicId }: RequestedTopic): string => name ?? nameOf(topicId) ?? `id ${topicId}`;
   const repeated = duplicates(requested.map(keyOf));

@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { errors, isInternalTopic, kafka, type pb, uuidFromBytes } from "@ottla/protocol";
 import { mayList } from "../../../../access/checks.ts";
 import { withTimeout } from "../../../../operations/context.ts";
@@ -29,8 +29,8 @@ async function handle(
   const from = body.cursor;
   // How many more partitions fit on this page.
   let room = Math.max(1, Math.min(body.responsePartitionLimit, PARTITIONS_MAX));
-  // `needs.metadata` names the permission that a Metadata request needs: DESCRIBE on the topic.
-  const maySee = (name: string): boolean => mayList(broker.parts, context, needs.metadata, "topic", name);
+  // `requiredRights.metadata` names the permission that a Metadata request needs: DESCRIBE on the topic.
+  const maySee = (name: string): boolean => mayList(broker.parts, context, requiredRights.metadata, "topic", name);
   const requested =
     body.topics.length > 0 ? body.topics.map(({ name }) => name) : [...image.topics()].map(({ name }) => name).filter(maySee);
   const names = [...new Set(requested)].filter((name) => from === null || name >= from.topicName).sort(byName);

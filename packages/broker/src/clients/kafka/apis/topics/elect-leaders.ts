@@ -1,4 +1,4 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "../../../../access/checks.ts";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
@@ -27,8 +27,8 @@ async function handle(
   const responseErrors = new ResponseErrors(broker, kafka.apis.electLeaders, version);
   const partitionResults = new PartitionResults(broker, responseErrors);
   try {
-    // `needs` is the table of the ACL operations that each API requires.
-    requireClusterRight(broker.parts, context, needs.electLeaders);
+    // `requiredRights` is the table of the ACL operations that each API requires.
+    requireClusterRight(broker.parts, context, requiredRights.electLeaders);
     if (electionType !== PREFERRED && electionType !== UNCLEAN)
       throw new ProtocolError(
         "INVALID_REQUEST",

@@ -1,7 +1,7 @@
 import type { Topic } from "@ottla/metadata";
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { kafka } from "@ottla/protocol";
-import { clusterRefusalOf } from "../../../../access/checks.ts";
+import { clusterAuthorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 
@@ -22,12 +22,12 @@ async function handle(
   // `parts` are the components of the broker: `image` is its copy of the cluster metadata, and `link` its session with the controller leader.
   const { parts } = broker;
   const { image } = parts;
-  // `needs` lists the permissions that each operation requires. The refusal is the authorization error, or null.
-  const refusal = clusterRefusalOf(parts, context, needs.listReassignments);
+  // `requiredRights` lists the permissions that each operation requires. The refusal is the authorization error, or null.
+  const refusal = clusterAuthorizationError(parts, context, requiredRights.listReassignments);
   if (refusal !== null)
     return { ...new ResponseErrors(broker, kafka.apis.listPartitionReassignments, version).fromError(refusal), topics: [] };
   // A reassignment that was just begun through another broker must be in the list, so wait until the local metadata is up to date.
-  await parts.link.caughtUp();
+  await parts.controllerLink.caughtUp();
   const topics =
     body.topics === null
       ? [...image.topics()].map((topic) => reassignmentsOf(topic, null))

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka } from "@ottla/protocol";
-import { refusalOf, requireRight } from "../../../../access/checks.ts";
+import { authorizationError, requireRight } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
@@ -13,10 +13,12 @@ export const addPartitionsToTxn = defineApi({
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { transactionalId, producerId, producerEpoch } = body;
     checkItemCount("AddPartitionsToTxn", body.topics, ({ partitions }) => partitions);
-    // `needs` lists the permissions that each operation requires; `refusalOf` returns the authorization error, or null. `parts` are the broker's components.
-    const refusal = refusalOf(parts, context, needs.joinTransaction, "transactionalId", transactionalId);
+    // `requiredRights` lists the permissions that each operation requires; `refusalOf` returns the authorization error, or null. `parts` are the broker's components.
+    const refusal = authorizationError(parts, context, requiredRights.joinTransaction, "transactionalId", transactionalId);
     const refusals = new Map(
-      body.topics.map(({ name }) => [name, refusal ?? refusalOf(parts, context, needs.joinTransaction, "topic", name)] as const),
+      body.topics.map(
+        ({ name }) => [name, refusal ?? authorizationError(parts, context, requiredRights.joinTransaction, "topic", name)] as const,
+      ),
     );
     const errorOf = (name: string, partition: number): ErrorName | null =>
       refusals.get(name)?.error ??
@@ -56,8 +58,8 @@ export const addOffsetsToTxn = defineApi({
     const { transactionalId, producerId, producerEpoch, groupId: group } = body;
     const producer = { transactionalId, producerId, producerEpoch };
     try {
-      requireRight(parts, context, needs.joinTransaction, "transactionalId", transactionalId);
-      requireRight(parts, context, needs.joinTransaction, "group", group);
+      requireRight(parts, context, requiredRights.joinTransaction, "transactionalId", transactionalId);
+      requireRight(parts, context, requiredRights.joinTransaction, "group", group);
       await operations.call("joinTransaction", transactionContext(parts, context), { producer, partitions: [], group, onlyCheck: false });
       return { errorCode: 0 };
     } catch (cause) {

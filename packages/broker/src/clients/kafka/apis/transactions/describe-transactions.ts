@@ -1,7 +1,7 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { errors, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { RE2JS } from "re2js";
-import { refusalOf } from "../../../../access/checks.ts";
+import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { isCoordinatorFor } from "../groups/find-coordinator.ts";
@@ -84,9 +84,9 @@ export const describeTransactions = defineApi({
     };
     if (transactionalIds.length === 0) return { transactionStates: [] };
     try {
-      // For each id the authorization error, or null if the client may describe it. `needs.describeTransactions` lists the required ACL operations.
+      // For each id the authorization error, or null if the client may describe it. `requiredRights.describeTransactions` lists the required ACL operations.
       const refusals = new Map(
-        transactionalIds.map((id) => [id, refusalOf(parts, context, needs.describeTransactions, "transactionalId", id)]),
+        transactionalIds.map((id) => [id, authorizationError(parts, context, requiredRights.describeTransactions, "transactionalId", id)]),
       );
       const allowed = transactionalIds.filter((id) => !refusals.get(id));
       // The operation must not be called without ids, because it would describe all transactions.

@@ -1,6 +1,6 @@
-import { needs } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, type pb, uuidToBytes } from "@ottla/protocol";
-import { clusterRefusalOf } from "../../../../access/checks.ts";
+import { clusterAuthorizationError } from "../../../../access/checks.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { findPartition } from "../../../../operations/find-partition.ts";
 import { defineApi, type KafkaParts } from "../../api.ts";
@@ -20,8 +20,8 @@ export const writeTxnMarkers = defineApi({
   async handle(broker, { version, context: clientContext, body: { markers } }) {
     checkItemCount("WriteTxnMarkers", markers, ({ topics }) => topics.flatMap(({ partitionIndexes }) => partitionIndexes));
     const context = transactionContext(broker.parts, clientContext);
-    // `needs` lists the ACL rights that each operation requires. `refusal` is the authorization error, or null if the client has the right.
-    const refusal = clusterRefusalOf(broker.parts, context, needs.abortTransaction);
+    // `requiredRights` lists the ACL rights that each operation requires. `refusal` is the authorization error, or null if the client has the right.
+    const refusal = clusterAuthorizationError(broker.parts, context, requiredRights.abortTransaction);
     const answers = [];
     for (const { producerId, producerEpoch, transactionResult, coordinatorEpoch, topics } of markers) {
       const results = [];

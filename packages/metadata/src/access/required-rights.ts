@@ -4,7 +4,7 @@ type Call = NonNullable<pb.CallRequest["call"]["case"]>;
 
 /** The permissions (ACL operations by resource type) and the quota that an operation needs. The permissions are checked for each topic, group or other
  * resource that the request names. */
-export interface Needs extends Readonly<Partial<Record<ResourceType, AccessOperation>>> {
+export interface Requirement extends Readonly<Partial<Record<ResourceType, AccessOperation>>> {
   /** The quota that the operation counts against, besides request_percentage, which applies to every request. */
   readonly quota?: QuotaKind;
   /** A permission on the cluster resource that is sufficient by itself, instead of the other permissions. */
@@ -15,7 +15,7 @@ export interface Needs extends Readonly<Partial<Record<ResourceType, AccessOpera
 
 /** The permissions that a client needs for each gRPC call and each Kafka API. For Kafka's APIs they follow Kafka's code (KafkaApis and
  * ControllerApis of 4.3), which differs from its documentation for ElectLeaders and DescribeCluster. */
-export const needs = {
+export const requiredRights = {
   produce: { topic: "write", transactionalId: "write", quota: "producer_byte_rate", apis: ["Produce"] },
   fetch: { topic: "read", quota: "consumer_byte_rate", apis: ["Fetch"] },
   listOffsets: { topic: "describe", apis: ["ListOffsets"] },
@@ -85,4 +85,4 @@ export const needs = {
   alterUsers: { cluster: "alter", apis: ["AlterUserScramCredentials"] },
   describeQuotas: { cluster: "describeConfigs", apis: ["DescribeClientQuotas"] },
   alterQuotas: { cluster: "alterConfigs", apis: ["AlterClientQuotas"] },
-} as const satisfies Readonly<Record<Call | "produce" | "fetch", Needs>> & Readonly<Record<string, Needs>>;
+} as const satisfies Readonly<Record<Call | "produce" | "fetch", Requirement>> & Readonly<Record<string, Requirement>>;
