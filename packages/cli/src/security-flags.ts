@@ -97,6 +97,7 @@ function tlsOf(flags: SecurityFlags, env: Environment): SecurityOptions {
 }
 
 function credentialsOf(flags: SecurityFlags, env: Environment): SecurityOptions {
+  // Flags override variables, so OTTLA_USER is ignored if --token-file is given.
   const user = flags.user ?? (flags.tokenFile === undefined ? env.OTTLA_USER : undefined);
   if (user !== undefined) {
     const password = fileReaderOf("--password-file", flags.passwordFile, "OTTLA_PASSWORD_FILE", env)?.() ?? env.OTTLA_PASSWORD;

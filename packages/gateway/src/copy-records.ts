@@ -36,7 +36,7 @@ export interface CopyOptions {
 /** Reads records from a topic and writes the matching ones to an HTTP response as JSON: one line or one server-sent event for each.
  * @returns the part that is left to read after `maxRecords`; null if nothing is left */
 export async function copyRecords({ ottla, reading, isEvents, output, signal, maxRecords }: CopyOptions): Promise<ReadPlan | null> {
-  // The next offset of each partition. It is also the id of each server-sent event; `position.event` is an event with only that id, the heartbeat.
+  // Tracks the next offset of each partition. These offsets form the id of each server-sent event. The heartbeat is an event with only that id.
   const position = new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit);
   const format = (record: ConsumerRecord): string =>
     isEvents ? position.advanceAndFormat(record, recordJson(record)) : `${recordJson(record)}\n`;
@@ -47,39 +47,39 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
   const writeProgress = (progress: Progress): void =>
     writeUnlessFull(isEvents ? `event: progress\ndata: ${JSON.stringify(progress)}\n\n` : `${JSON.stringify({ progress })}\n`);
   const timer = isEvents ? setInterval(() => writeUnlessFull(position.idOnlyEvent), POSITION_EVERY_MS) : undefined;
-  // The records searched, the records that matched, and the CPU time that is not yet charged to the quota.
-  let [read, found, usedMs] = [0, 0, 0];
+  let [searched, matched, unchargedMs] = [0, 0, 0];
   const chargeCpuTime = async (): Promise<void> => {
-    const ms = usedMs;
-    usedMs = 0;
+    const ms = unchargedMs;
+    unchargedMs = 0;
     if (ms > 0) await output.chargeCpuTime(ms);
   };
   try {
-    for await (const { partition, records, count: searched, next, workMs } of readBatches(ottla, reading, signal, writeProgress)) {
-      usedMs += workMs;
+    // Of the `count` records in a batch, `records` are those that match. `next` is the offset after the batch, `workMs` the CPU time of its search.
+    for await (const { partition, records, count, next, workMs } of readBatches(ottla, reading, signal, writeProgress)) {
+      unchargedMs += workMs;
       for (const rest = records.values(); ;) {
         const beganMs = performance.now();
         const text = formatNextPiece(rest, format);
-        usedMs += performance.now() - beganMs;
+        unchargedMs += performance.now() - beganMs;
         if (text === "") break;
         // Waiting for a slow reader holds up only the consumer of this request.
         await output.write(text);
       }
       position.advance(partition, next);
-      read += searched;
-      found += records.length;
-      if (usedMs >= CHARGE_EVERY_MS) await chargeCpuTime();
-      if (read >= maxRecords) break;
+      searched += count;
+      matched += records.length;
+      if (unchargedMs >= CHARGE_EVERY_MS) await chargeCpuTime();
+      if (searched >= maxRecords) break;
     }
     // The remaining CPU time is charged, too. Otherwise many short searches would use nothing of the quota.
     await chargeCpuTime();
-    return read >= maxRecords ? remainingPlan(reading, position.offsets, found) : null;
+    return searched >= maxRecords ? remainingPlan(reading, position.offsets, matched) : null;
   } finally {
     clearInterval(timer);
   }
 }
 
-/** Formats records from the iterator until the text reaches PIECE_LENGTH. Returns "" when no record is left. */
+/** Formats records from the iterator until the text reaches PIECE_LENGTH; the next call continues from there. Returns "" when no record is left. */
 function formatNextPiece(records: ArrayIterator<ConsumerRecord>, format: (record: ConsumerRecord) => string): string {
   let text = "";
   for (const record of records) {
@@ -89,12 +89,13 @@ function formatNextPiece(records: ArrayIterator<ConsumerRecord>, format: (record
   return text;
 }
 
-/** What is left to read from `offsets` on, after `found` matching records; null if the limit or the end of every partition is reached. */
-function remainingPlan(reading: ReadPlan, offsets: ReadonlyMap<number, number>, found: number): ReadPlan | null {
-  const limit = reading.limit - found;
+/** What is left to read from `offsets` on, after `matched` records were found; null if `reading.limit` or the end of every partition is reached. */
+function remainingPlan(reading: ReadPlan, offsets: ReadonlyMap<number, number>, matched: number): ReadPlan | null {
+  const limit = reading.limit - matched;
   // The starts are rebuilt from `offsets`, because a topic that is followed may have gained partitions.
   const topic = reading.starts[0]?.topic ?? "";
   const starts = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
+  // A followed topic has no `ends`. For other topics, `ends` and `starts` list the partitions in the same order.
   const isAtEnd = reading.ends !== null && reading.ends.every(({ offset }, at) => offset <= (starts[at]?.offset ?? 0));
   return limit === 0 || isAtEnd ? null : { ...reading, starts, limit };
 }

@@ -33,8 +33,8 @@ export interface EngineOptions {
   readonly votes: VoteFile;
   readonly raft: Raft;
   send(to: Voter, bytes: Uint8Array): void;
-  /** Called after each step of Raft, so that the caller can handle snapshots, leadership transfers and suspensions of voters that have lost entries. The
-   * engine has handled all other effects. */
+  /** Called after each step of Raft, for the effects that the engine leaves to its caller: sending snapshots, following a leadership transfer, and
+   * suspending a voter that has lost acknowledged entries. */
   stepped(input: Input, effects: Effects): void;
   /** Called once, when an error has stopped the engine. */
   failed(error: Error): void;
@@ -53,7 +53,7 @@ export class Engine {
   readonly #reads: Reads;
   readonly #heldMessages: HeldMessages;
   /** The id of the last write that was started. */
-  #lastPersist = 0;
+  #lastPersistId = 0;
   #ended = false;
   #stepping = false;
 
@@ -98,8 +98,9 @@ export class Engine {
   }
 
   /** Proposes an entry for the log.
+   * @param voters the voters from this entry on; null if the entry does not change them
    * @returns the index that the entry has if it is committed
-   * @throws NotLeaderError before the listener's `leading` call, after its `lost` call, and during a leadership transfer
+   * @throws NotLeaderError if this node does not lead, has not yet told the listener that it leads, or is transferring its leadership
    * @throws VoterChangeError
    * @throws LogFailedError while the log refuses appends, such as on a full disk */
   propose(data: Uint8Array, voters: Voters | null): number {
@@ -108,7 +109,8 @@ export class Engine {
     if (this.#ended || raft.role !== "leader" || this.#delivery.leadingTerm !== raft.term || raft.transferring)
       throw this.notLeader("append an entry");
     if (this.log.failure !== null) throw this.log.failure;
-    // Raft checks a change of the voters against its log. So earlier proposals are flushed to Raft first, and the change is flushed right after.
+    // Proposals are normally gathered and passed to Raft together. But Raft checks a change of the voters against its log, so that log must be up to date:
+    // flush the earlier proposals before the check, and the change itself right after it.
     if (voters !== null) {
       this.proposals.flush();
       const why = raft.voterChangeProblem(voters);
@@ -140,6 +142,7 @@ export class Engine {
     }
     this.#deliver(effects);
     this.#options.stepped(input, effects);
+    // The ticker sleeps until Raft's next deadline (`quietTicks`), which this input may have moved.
     if (input.kind !== "tick") this.#ticker.adjust();
   }
 
@@ -174,10 +177,10 @@ export class Engine {
     this.#send(effects.messages);
     const { persist } = effects;
     if (persist !== null) {
-      this.#lastPersist = persist.id;
+      this.#lastPersistId = persist.id;
       this.writer.save(persist);
     }
-    this.#heldMessages.hold(this.#lastPersist, effects.messagesAfterPersist);
+    this.#heldMessages.hold(this.#lastPersistId, effects.messagesAfterPersist);
     for (const load of effects.loads) void this.#load(load);
     for (const read of effects.reads) this.#reads.answer(read.id, read.index);
   }
@@ -201,7 +204,7 @@ export class Engine {
     for (const { to, message } of envelopes) this.#options.send(to, encodeMessage(message));
   }
 
-  /** Passes gathered proposals to Raft. They are dropped if this node no longer leads the term, like everything that is not committed. */
+  /** Passes gathered proposals to Raft. If this node no longer leads in `term`, they are dropped, as any uncommitted entry may be. */
   #append(proposals: readonly Proposal[], term: number): void {
     if (this.raft.role === "leader" && this.raft.term === term) this.step({ kind: "propose", proposals });
   }

@@ -10,8 +10,8 @@ import type { Trace } from "./trace.ts";
 
 /** The virtual time in which all replicas must be in sync after all faults have ended (the liveness targets L11 and L9 of docs/invariants.md). */
 export const HEALED_WITHIN_MS = 30_000;
-/** After this time the simulated operator forces an unclean election in partitions whose latest records only a lost node has. The controllers themselves
- * wait 10 s for replicas that are more complete. */
+/** A partition can stay without a leader if only a permanently lost node has its latest records. This long after the faults have ended, the simulated
+ * operator forces an unclean election. That is later than the 10 s for which the controllers wait for a more complete replica. */
 const UNCLEAN_ELECTION_AFTER_MS = 12_000;
 
 export interface HealingContext {
@@ -35,7 +35,7 @@ export class Healing {
   readonly figures: Figure[] = [];
   /** Batches that were damaged in every replica. */
   readonly damagedRanges: DamagedRange[] = [];
-  /** When the last fault ended. Any unavailability after that is caused by the cluster itself. */
+  /** When the last fault ended, or the operator then forced an unclean election. Any later unavailability is caused by the cluster itself. */
   healedMs = Number.POSITIVE_INFINITY;
   readonly #context: HealingContext;
   /** For each log that {@link awaitReaders} still waits for, the offset that a reader has to reach. A log is named `<topic id>-<partition>`. */
@@ -63,6 +63,7 @@ export class Healing {
       this.healedMs = clock.monotonicMs();
       void operator.electUnclean();
     };
+    // Only with both conditions can the lost node have been the only one with some acknowledged records.
     const election = isNodeLost && acknowledgesUnsynced ? clock.after(UNCLEAN_ELECTION_AFTER_MS, electUnclean) : null;
     // "L11" and "healing" are for the message of a violation: the missed target, and the event that the wait follows.
     const ms = await health.until("L11", HEALED_WITHIN_MS, "healing", () => health.recovered);
@@ -80,6 +81,7 @@ export class Healing {
     // `record` is the partition's metadata.
     const replicas = invariants.decisions.partitions.get(log)?.record.replicas ?? [];
     if (!health.healthy || committed === undefined) return;
+    // Each replica's batches of this partition.
     const copies = replicas.map((nodeId) => cluster.machine(nodeId).logs.logs.get(log)?.batches ?? []);
     const drawn = drawDamagedRange(log, committed, copies, random);
     if (drawn === null) return;
@@ -90,7 +92,7 @@ export class Healing {
     await this.heal();
   }
 
-  /** Waits until readers have received new records of these partitions.
+  /** Waits until, for each of these partitions, a reader has received a record at or after the current high watermark.
    * @throws Violation when that takes too long */
   async awaitReaders(names: readonly string[]): Promise<void> {
     const { health, invariants } = this.#context;

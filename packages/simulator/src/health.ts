@@ -3,6 +3,8 @@ import type { Cluster } from "./cluster/cluster.ts";
 import type { Invariants } from "./invariants/invariants.ts";
 import { Violation } from "./invariants/violation.ts";
 
+const NO_NODE = -1;
+
 /** Tells whether the cluster has recovered from faults, and whether a node may lose its data without a loss of acknowledged records. */
 export class Health {
   readonly #cluster: Cluster;
@@ -41,15 +43,16 @@ export class Health {
     return this.recovered && this.#leftoverLogs().length === 0;
   }
 
-  /** Whether the node may lose its data now. Only one node at a time may, because otherwise acknowledged records could be lost. */
+  /** Whether the node may lose its data now. Only one node at a time may, because otherwise acknowledged records could be lost. So after a result of true,
+   * all other nodes are refused until the cluster is healthy again. */
   mayLoseData(nodeId: number): boolean {
     if (this.healthy) this.#nodeLosingData = null;
     if (this.#cluster.machines.length === 1 || !this.#cluster.machine(nodeId).serving) return false;
     // After one node was permanently lost, the cluster needs the data of all others.
     if (this.#cluster.machines.some(({ gone }) => gone)) return false;
     if (this.#nodeLosingData !== null && this.#nodeLosingData !== nodeId) return false;
-    // While there are only two voters, because one was removed or is being replaced, both are needed.
-    if (!this.#othersAreVoters(nodeId)) return false;
+    // While another node is not a voter, because it was removed or is being replaced, the quorum cannot do without this one.
+    if (!this.#allAreVotersExcept(nodeId)) return false;
     // A node with damaged files counts as one that has lost data, even if the damage was not noticed yet.
     if (this.#cluster.machines.some((machine) => machine.damaged && machine.nodeId !== nodeId)) return false;
     this.#nodeLosingData = nodeId;
@@ -60,8 +63,7 @@ export class Health {
   canTolerateLossOf(nodeId: number): boolean {
     // `inspect` returns a controller's state, or null while the controller is closed or rebuilding its state.
     const allControllersRun = this.#cluster.machines.every(({ controller }) => (controller?.inspect() ?? null) !== null);
-    // No node has the id -1, so `#othersAreVoters` checks all nodes.
-    return allControllersRun && this.healthy && this.#othersAreVoters(-1) && this.mayLoseData(nodeId);
+    return allControllersRun && this.healthy && this.#allAreVotersExcept(NO_NODE) && this.mayLoseData(nodeId);
   }
 
   /** Waits until `reached` returns true.
@@ -86,11 +88,11 @@ export class Health {
     return this.#clock.monotonicMs() - beganMs;
   }
 
-  /** Whether all machines are voters, and all running ones other than `except` are listed as voters with their current directory id. A machine
-   * whose disk was replaced has a new directory id, and votes again only after the voter set was changed. */
-  #othersAreVoters(except: number): boolean {
+  /** Whether each running controller's voter set has one voter per machine, and lists every running controller but `except` with its current directory id.
+   * The id matters because a machine whose disk was replaced has a new one, and votes again only after the voter set was changed. */
+  #allAreVotersExcept(except: number): boolean {
     const { machines } = this.#cluster;
-    // A controller that is rebuilding its state does not vote.
+    // `inspect` returns null for a controller that is closed or rebuilding its state. Such a controller does not vote.
     if (machines.some(({ nodeId, controller }) => nodeId !== except && controller?.inspect() === null)) return false;
     const running = machines.flatMap(({ nodeId, controller }) => {
       const quorum = controller?.inspect() ?? null;
@@ -109,7 +111,8 @@ export class Health {
   /** Logs of deleted topics, and of replicas that were moved to other nodes. */
   #leftoverLogs(): string[] {
     const { partitions } = this.#invariants.decisions;
-    // A node that was restored from an old copy may keep logs of deleted topics, because it is never told again to remove them.
+    // A log is left over if a serving node has it without being one of its replicas. The exception is a deleted topic (not in `partitions`) on a node that
+    // was restored from an old copy: that node is never told again to remove the log.
     return this.#cluster.allMachines.flatMap(({ nodeId, logs, serving, restoredFromCopy, gone }) =>
       [...logs.logs.keys()]
         .filter(

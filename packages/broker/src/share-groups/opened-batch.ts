@@ -50,6 +50,7 @@ export class OpenedBatch {
     return this.#batch.length + (this.#records === this.#batch ? 0 : this.#records.length) + this.#starts.byteLength;
   }
 
+  /** Whether the offset lies in this batch, and the partition is still in the leader epoch in which the batch was read. */
   has(partition: Partition, offset: number): boolean {
     if (this.partition !== partition || this.#leaderEpoch !== partition.leaderEpoch) return false;
     return offset >= this.header.baseOffset && offset <= this.header.lastOffset;
@@ -61,13 +62,13 @@ export class OpenedBatch {
     if (offsets.length === this.recordInfos.length) return this.#batch;
     const parts: Uint8Array[] = [];
     let count = 0;
-    // `next` is an index in `offsets`, and `at` one in `recordInfos`. An offset that the batch does not contain is skipped.
+    // Each round copies one run of wanted records that are adjacent in the batch. `next` is an index in `offsets`, and `at` an index in `recordInfos`.
     for (let next = 0, at = this.#indexOf(offsets[0] ?? 0); next < offsets.length; next++) {
       const offset = offsets[next] ?? 0;
       if (this.recordInfos[at]?.offset !== offset) at = this.#indexOf(offset);
-      if (this.recordInfos[at]?.offset !== offset) continue;
+      if (this.recordInfos[at]?.offset !== offset) continue; // the batch has no record with this offset
       const first = at++;
-      // Records that follow each other are copied together.
+      // Extends the run while the batch's next record is also the next wanted one.
       while (next + 1 < offsets.length && this.recordInfos[at]?.offset === offsets[next + 1]) [next, at] = [next + 1, at + 1];
       parts.push(this.#records.subarray(this.#starts[first], this.#starts[at]));
       count += at - first;

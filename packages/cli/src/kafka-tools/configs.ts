@@ -39,6 +39,7 @@ export async function configs(args: readonly string[], context: CommandContext):
       return action === "alter" ? await setPassword(admin, name, changes, context) : await describeUsers(admin, name, context);
     const resource: ConfigResource =
       type === "topics" ? { topic: name ?? "" } : { broker: name === undefined ? "default" : wholeNumber("--entity-name", name, 0) };
+    // For the output, such as "topic orders".
     const entity = `${type.slice(0, -1)} ${name ?? "default"}`;
     if (action === "alter") await alter(admin, resource, entity, changes, context);
     else await describe(admin, resource, entity, options.has("all"), context);
@@ -90,9 +91,10 @@ async function describe(
   for (const each of shown) await terminal.write(`  ${each.name}=${each.value ?? "null"} sensitive=${each.sensitive} synonyms={}\n`);
 }
 
+/** The entity given by --entity-type and --entity-name, or by a shorthand such as --topic NAME. No name means the defaults of all brokers, or all users. */
 function entityOf(options: Options): { readonly type: "topics" | "brokers" | "users"; readonly name: string | undefined } {
-  const [short] = (["topic", "broker", "user"] as const).filter((name) => options.has(name));
-  if (short !== undefined) return { type: `${short}s`, name: options.get(short) };
+  const [shorthand] = (["topic", "broker", "user"] as const).filter((name) => options.has(name));
+  if (shorthand !== undefined) return { type: `${shorthand}s`, name: options.get(shorthand) };
   if (options.has("broker-defaults")) return { type: "brokers", name: undefined };
   const type = options.need("entity-type");
   if (type !== "topics" && type !== "brokers" && type !== "users")
@@ -112,6 +114,8 @@ function settingsIn(text: string): [name: string, value: string][] {
   ]);
 }
 
+/** Extracts the password from the first SCRAM setting, such as `SCRAM-SHA-512=[iterations=8192,password=secret]`.
+ * @throws UsageError if there is no password, or if the changes delete a setting or set one that is not for SCRAM */
 function passwordIn({ set, deleted }: Changes): string {
   const scram = [...set].filter(([name]) => name.startsWith("SCRAM-"));
   const password = /(?:^|,)password=(.*)$/s.exec(scram[0]?.[1] ?? "")?.[1];

@@ -15,12 +15,13 @@ const titles = { tree: "Tree", text: "Text", hex: "Hex" } as const;
 export function RecordDetail({ record, sendBack }: { record: DisplayRecord; sendBack(draft: Draft): void }): JSX.Element {
   const deadLetter = parseDeadLetter(record);
   const { topic, partition, offset, timestamp, key, value, valueKind, headers = [] } = record;
-  const kinds: readonly (keyof typeof titles)[] = [
+  // The ways in which this value can be shown. The first is the default. A `valueKind` of "none" is a tombstone.
+  const views: readonly (keyof typeof titles)[] = [
     ...(valueKind === "json" ? ["tree" as const] : []),
     ...(valueKind === "bytes" || valueKind === "none" ? [] : ["text" as const]),
     ...(valueKind === "none" ? [] : ["hex" as const]),
   ];
-  const [chosen, setChosen] = useState(kinds[0]);
+  const [chosen, setChosen] = useState(views[0]);
   const connection = useContext(ConnectionContext);
   return (
     <div class="detail">
@@ -44,9 +45,9 @@ export function RecordDetail({ record, sendBack }: { record: DisplayRecord; send
       </dl>
       <div class="toolbar">
         <div class="buttons left" role="group" aria-label="Show the value as">
-          {kinds.map((kind) => (
-            <button key={kind} type="button" class="small" aria-pressed={kind === chosen} onClick={() => setChosen(kind)}>
-              {titles[kind]}
+          {views.map((view) => (
+            <button key={view} type="button" class="small" aria-pressed={view === chosen} onClick={() => setChosen(view)}>
+              {titles[view]}
             </button>
           ))}
         </div>

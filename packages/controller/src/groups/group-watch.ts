@@ -83,12 +83,13 @@ export class GroupWatch implements MemberWatch {
     const nowMs = this.#clock.monotonicMs();
     const before = this.#newGroups.get(group);
     before?.timer.cancel();
-    const sinceMs = before?.generation === generation ? before.sinceMs : nowMs;
-    const waitMs = Math.min(QUIET_MS, sinceMs + this.#config.groupInitialRebalanceDelayMs - nowMs);
+    // An entry of another generation is left over from an earlier time when the group was new, so the wait starts afresh.
+    const firstJoinMs = before?.generation === generation ? before.firstJoinMs : nowMs;
+    const waitMs = Math.min(QUIET_MS, firstJoinMs + this.#config.groupInitialRebalanceDelayMs - nowMs);
     const timer = this.#clock.after(Math.max(0, waitMs), () =>
       this.#proposer.decide((draft) => this.#beginFirstGeneration(draft, group, newGroup)),
     );
-    const newGroup = { generation, sinceMs, timer };
+    const newGroup = { generation, firstJoinMs, timer };
     this.#newGroups.set(group, newGroup);
   }
 
@@ -111,6 +112,7 @@ export class GroupWatch implements MemberWatch {
     this.#timeLimits.tick();
     // Rounded up, because a timer with a fraction of a millisecond fires too early.
     const delayMs = Math.ceil(this.#timeLimits.untilNextExpiryMs);
+    // A delay of 0 means that a timeout has just expired and its handling is queued. That is left to the next tick, because a timer would fire in a busy loop.
     this.#nextTimeout = delayMs > 0 && delayMs < TICK_MS ? this.#clock.after(delayMs, () => this.#enforceTimeouts()) : null;
   }
 
@@ -142,13 +144,12 @@ export class GroupWatch implements MemberWatch {
 
 interface NewGroup {
   readonly generation: number;
-  /** When the first member joined. */
-  readonly sinceMs: number;
+  readonly firstJoinMs: number;
   /** Fires when the first generation is to begin. */
   readonly timer: Timer;
 }
 
-/** Whether the group waits for its first generation, or the first since it was empty: until then it has no protocol. */
+/** Whether the group is preparing its first generation since it was created or was last empty. Only such a group has not chosen a protocol yet. */
 function isNew({ phase, protocol }: pb.GroupRecord): boolean {
   return phase === pb.GroupRecord_Phase.PREPARING && protocol === "";
 }

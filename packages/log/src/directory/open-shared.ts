@@ -67,6 +67,7 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
     const found = new Set(entries.filter((entry) => logName.test(entry)));
     const removed = entries.filter((entry) => nameOfRemoved(entry) !== null);
     await finishRemovals(removed.map(nameOfRemoved), found, { states, marks });
+    // A log with a saved state exists even if it has no directory.
     for (const name of states.names()) found.add(name);
     const files = new OpenFiles(disk, maxOpenSegmentFiles(options), (cause) =>
       fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
@@ -96,8 +97,8 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
   }
 }
 
-/** The number of segment files that may be open: at most half of the process limit. Sockets, stores and other files need descriptors too, and without
- * any left appends fail. */
+/** The number of segment files that may be open: at most half of the process's limit on file descriptors. The other half is for sockets, stores and
+ * other files. If the process ran out of descriptors, appends would fail. */
 function maxOpenSegmentFiles({ directory, maxOpenFiles, processFilesLimit = Infinity, logger }: LogDirectoryOptions): number {
   const limit = Math.max(Math.min(maxOpenFiles, Math.floor(processFilesLimit / 2)), 1);
   if (limit < maxOpenFiles)
@@ -119,7 +120,8 @@ function nameOfRemoved(entry: string): string | null {
   return entry.endsWith(REMOVED_SUFFIX) ? entry.slice(0, -REMOVED_SUFFIX.length) : null;
 }
 
-/** Finishes removals that a power failure interrupted: deletes the marks and states of logs whose directories are already renamed. */
+/** Finishes removals that a power failure interrupted: deletes the marks and states of logs whose directories are already renamed. A name that is also
+ * in `found` is skipped: a new log with that name was created since, and the mark and state are the new log's. */
 async function finishRemovals(
   removed: readonly (string | null)[],
   found: ReadonlySet<string>,

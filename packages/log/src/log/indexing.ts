@@ -20,7 +20,7 @@ export async function indexOf(core: LogCore, segment: Segment): Promise<SegmentI
   }
   // The index may have been evicted again during the wait.
   const index = segment.index ?? (await load(core, segment));
-  // Marks the index as recently used. All logs share a memory limit for indexes, which calls back to evict this one.
+  // Marks the index as recently used. When the indexes of all logs together need too much memory, the callback evicts this one.
   core.shared.indexes.touch(segment, () => evict(core, segment));
   return index;
 }
@@ -46,26 +46,29 @@ export async function storeIndex(core: LogCore, segment: Segment): Promise<void>
 function evict(core: LogCore, segment: Segment): void {
   const { index } = segment;
   if (index === null || core.closed) return;
-  core.inBackground("write the index of a segment", evictNow(core, segment, index));
+  core.inBackground("write the index of a segment", storeAndDropIndex(core, segment, index));
 }
 
-async function evictNow(core: LogCore, segment: Segment, index: SegmentIndex): Promise<void> {
+async function storeAndDropIndex(core: LogCore, segment: Segment, index: SegmentIndex): Promise<void> {
   await storeIndex(core, segment);
-  // Later appends do not update the index. The next lookup scans the segment for their batches.
+  // This is safe even for the active segment: batches that are appended while it has no index are found by the scan in `load`.
   if (segment.index === index) segment.index = null;
 }
 
-/** Completes the index in memory, which covers the segment from `fromPosition` on. Earlier entries come from the index files, or else from a scan. */
+/** Completes the index in memory. That index has entries only from its `fromPosition` on, which for a new one is the end of the segment. The earlier
+ * entries are read from the index files. Whatever the files do not cover is rebuilt by scanning the segment. */
 async function load(core: LogCore, segment: Segment): Promise<SegmentIndex> {
   const { disk, logger } = core.shared;
   const index = (segment.index ??= new SegmentIndex(segment.writtenBytes, core.settings.indexIntervalBytes));
   const small = !segment.onDisk || isSmall(core, segment);
   const stored = small ? null : await readIndexFiles(disk, core.path, segment.base);
+  // Index files that cover more bytes than the segment has are out of date.
   const isUsable = stored !== null && stored.coveredBytes <= segment.writtenBytes;
   if (!isUsable && !small)
     logger.info({ file: core.filePath(segment) }, "The index of a segment is missing or damaged; it is rebuilt from the segment");
   const entries = isUsable ? stored.entries : [];
-  if (!small && index.fromPosition > (isUsable ? stored.coveredBytes : 0)) {
+  const coveredBytes = isUsable ? stored.coveredBytes : 0;
+  if (!small && index.fromPosition > coveredBytes) {
     const last = entries.at(-1);
     const more = await scan(core, segment, last ?? segmentStart, index.fromPosition);
     entries.push(...more);

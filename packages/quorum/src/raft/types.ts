@@ -104,13 +104,13 @@ export type Input =
   | { readonly kind: "found"; readonly voters: Voters; readonly data: Uint8Array; readonly term: number }
   /** Sets the nodes that get entries without a vote. Voters in the list remain voters. */
   | { readonly kind: "learners"; readonly learners: readonly Voter[] }
-  /** Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout the effect
-   * `lost` (leadership) or `transferFailed` follows. Has no effect on a node that does not lead. */
+  /** Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout, a later
+   * step reports the outcome in {@link Effects.lost} or {@link Effects.transferFailed}. A node that does not lead ignores this input. */
   | { readonly kind: "transfer"; readonly to: NodeId | null }
   /** The transfer of a snapshot that the effect `snapshots` asked for has succeeded or failed. */
   | { readonly kind: "snapshotEnded"; readonly peer: NodeId };
 
-/** One write to disk. Votes are written in order of id, and so are entries, but the two may be written concurrently. */
+/** One write to disk. Votes must be written in the order of `id`, and so must entries. A vote and entries may be written concurrently. */
 export interface Persist {
   /** Increases by one with each write. */
   readonly id: number;
@@ -129,8 +129,9 @@ export interface Load {
   readonly maxBytes: number;
 }
 
-/** Asks the caller to send a snapshot to a follower that lacks trimmed entries, and to report the end with `snapshotEnded`. A later request for the
- * same follower replaces this one. If `needsSnapshot` is true at the receiver, it restarts from the snapshot with a new {@link Raft}. */
+/** Asks the caller to send a snapshot to this follower, which needs entries that the leader's log no longer has. The caller reports the end of the transfer
+ * with the input `snapshotEnded`. A later request for the same follower replaces this one. The follower asks its own `Raft.needsSnapshot` whether it still
+ * needs the snapshot, and if so restarts from it with a new {@link Raft}. */
 export type SnapshotRequest = Voter;
 
 /** A voter lacks entries that it had acknowledged, because an old copy of its directory was restored. */
@@ -167,8 +168,8 @@ export interface Effects {
   readonly reads: readonly ReadAnswer[];
   /** Whether handing over leadership has failed. This node still leads and accepts proposals again. */
   readonly transferFailed: boolean;
-  /** Reports a voter that lacks entries which it had acknowledged. On the leader, that voter no longer counts in this term. On the voter itself, the
-   * node is silent from now on; the caller must restart it with an empty directory, as a new voter. */
+  /** Reports a voter that lacks entries which it had acknowledged. If this node is the leader, it no longer counts that voter in this term. If this node
+   * is that voter, it is silent from now on, and the caller must restart it with an empty directory, as a new voter. */
   readonly suspended: Suspension | null;
 }
 
@@ -207,7 +208,8 @@ export interface Restored {
   readonly lastIndex: number;
   /** The position before `firstIndex`; null when its term is unknown. For an empty log it must be known. */
   readonly base: LogPosition | null;
-  /** The voters of the checkpoint, then those of later entries, sorted by index; empty when the node knows of none. */
+  /** The voters of the checkpoint (this node's latest snapshot of the state), then those of later entries, sorted by index; empty when the node knows
+   * of none. */
   readonly voterSets: readonly VoterSet[];
   /** Where each term begins in the log, in order; empty when the log is. */
   readonly terms: readonly LogPosition[];

@@ -104,7 +104,8 @@ export class Session implements AsyncDisposable {
         onLost: (partitions) => this.#assignments.lose(partitions),
       })
       .unread(); // yields batches whose records are not decoded yet
-    this.#consumer.keepOffsets(); // the offsets must not expire: the state never does, and without offsets the program would apply all records to it again
+    // The state never expires, so the committed offsets must not either. Without them the program would apply all records to the state a second time.
+    this.#consumer.keepOffsets();
     this.#tasks = new Tasks({ layout, open: (stage, partition) => this.#opener.open(stage, partition) });
     this.#paused = new PausedInputs(this.#consumer, this.#tasks);
     this.#standbys = new Standbys({
@@ -158,7 +159,7 @@ export class Session implements AsyncDisposable {
     });
     this.#purge = new Purge(ottla, clock, layout);
 
-    // The repartition topics whose readers hold back their stream time for the writers.
+    // A task that reads one of these repartition topics does not advance its stream time past that of the tasks that write the topic.
     const { heldTopics } = this.#time;
     this.#opener = new TaskOpener({ ...options, standbys: this.#standbys, outbox, heldTopics, signal });
     this.#assignments = new Assignments({
@@ -200,8 +201,9 @@ export class Session implements AsyncDisposable {
     // A previous process with this name may have left a transaction open. Committing an empty transaction aborts that one and fences the process.
     if (transactionalId !== "") await this.#delivery.commit(() => Promise.resolve([]));
     await this.#time.open();
-    // Without the option `instanceId`, the name comes from the state directory, which only one running process can lock, so the previous member with this name
-    // has ended. `takeOver` replaces that member without waiting for its session to expire.
+    // `takeOver` replaces the previous group member with this name without waiting for its session to expire. That is safe in two cases:
+    // - With a transactional id, the previous process was fenced above.
+    // - Without the option `instanceId`, the name comes from the state directory. This process has locked that directory, so the previous one has ended.
     if (transactionalId !== "" || this.#options.settings.instanceId === null) this.#consumer.takeOver(transactionalId);
     const partitions = await this.#consumer.assignment();
     this.#standbys.start();
@@ -215,8 +217,8 @@ export class Session implements AsyncDisposable {
     try {
       await Promise.all([reading, this.#work()]);
     } catch (error) {
-      // When the group evicts this process, the first error only says that partitions were lost. `reading` fails right afterwards with the actual reason, so
-      // prefer that error.
+      // When the group evicts this process, the first error only says that partitions were lost. `reading` fails right afterwards with the actual reason.
+      // So throw the error of `reading` if it fails before the next turn of the event loop, and otherwise the first error.
       const reason = reading.then(
         () => error,
         (readError: unknown) => readError,
@@ -264,12 +266,15 @@ export class Session implements AsyncDisposable {
       this.#oldRecords.update(tasks);
       const behind = tasks.flatMap((task) => task.behind);
       const idleInMs = this.#idle.waitMs(tasks);
-      if (!this.#isHeldBack(behind) && (idleInMs <= 0 || tasks.some(hasWork))) {
-        // The transaction processes records and commits. It pauses for an input that falls behind, unless the wait for one has just timed out.
+      const isIdleTimeDue = idleInMs <= 0; // the stream time of an idle task must be advanced now
+      if (!this.#isHeldBack(behind) && (isIdleTimeDue || tasks.some(hasWork))) {
+        // Normally the transaction pauses whenever an input falls behind. But an input that is behind here has already been waited for MAX_HELD_BACK_MS, so
+        // the transaction then runs without pausing.
         const waitsForInputs = behind.length === 0;
         this.#transaction = this.#committer.commit(tasks, waitsForInputs);
         this.#purge.committed(await this.#transaction);
       } else if (behind.length > 0) {
+        // An input may only seem to be behind, because its remaining offsets hold no records.
         for (const input of behind) await this.#skipOffsetGaps(input);
         if (tasks.some(({ isBehind }) => isBehind)) await this.#tasks.waitForWork(clock, BEHIND_CHECK_MS);
       } else await this.#tasks.waitForWork(clock, Math.min(idleInMs, this.#time.sleepMs));
@@ -289,8 +294,8 @@ export class Session implements AsyncDisposable {
     const { arrivals } = input;
     const position = await positionOf(input, this.#consumer);
     if (position === null) return;
-    // The consumer may have returned records from before this position that `#read` has not buffered yet. `#read` buffers them before the next turn of the
-    // event loop.
+    // The consumer may have returned records from before `position` that `#read` has not buffered yet, and these must not be skipped. So wait one turn of
+    // the event loop, in which `#read` buffers them, and move the input only if no records have arrived.
     await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
     if (input.isEmpty && input.arrivals === arrivals) input.position = Math.max(input.position, position);
   }
@@ -303,8 +308,8 @@ export class Session implements AsyncDisposable {
       const stageInputs = inputs.filter(([, input]) => input.stage === stage);
       const count = Math.max(0, ...stageInputs.map(([, { partitions }]) => partitions));
       // With standbys, the group moves a task only to a process that is prepared for it. A stateless task needs no copy, so all processes are prepared for it.
-      const isStateless = settings.standbys > 0 && stage.stores.length === 0;
-      const prepared = isStateless ? Array.from({ length: count }, (_, partition) => partition) : this.#standbys.readyPartitionsOf(stage);
+      const allPrepared = settings.standbys > 0 && stage.stores.length === 0;
+      const prepared = allPrepared ? Array.from({ length: count }, (_, partition) => partition) : this.#standbys.readyPartitionsOf(stage);
       return { topics: stageInputs.map(([name]) => name), prepared };
     });
     this.#consumer.setTasks({ stages, keepsCopies: settings.standbys > 0 });
@@ -324,8 +329,10 @@ export class Session implements AsyncDisposable {
   }
 }
 
-/** Whether a task has work for the next transaction. A task's first transaction also commits the offsets of inputs without records; see
- * {@link Input.committed}. `nextMs` is the timestamp of the task's next record, and `isAhead` means that the task is paused for slower tasks. */
+/** Whether a task has work for the next transaction. That is so in three cases:
+ * - Its stream time has advanced, so windows may have closed.
+ * - It has a record to process (`nextMs` is that record's timestamp), and is not paused to wait for slower tasks (`isAhead`).
+ * - This process has not yet committed the position of one of its inputs. The first commit includes even inputs without records: {@link Input.committed}. */
 function hasWork({ task, inputs, isAhead, nextMs }: RunningTask): boolean {
   const needsFirstCommit = inputs.some(({ input }) => input.committed < 0 && input.position >= 0);
   return task.hasTimeAdvanced || (!isAhead && nextMs < Infinity) || needsFirstCommit;

@@ -44,7 +44,7 @@ export class Transactions {
     signal?.throwIfAborted();
     const before = this.#last;
     let end = (): void => {};
-    // This call may stop waiting before its turn. The next call must still wait for the earlier transactions.
+    // The next call waits for `before` as well as for this call, because this call may give up and end while an earlier transaction is still open.
     this.#last = Promise.all([before, new Promise<void>((resolve) => (end = resolve))]);
     try {
       await this.#waitForTurn(before, signal);
@@ -100,7 +100,7 @@ export class Transactions {
       // Waits until everything in the transaction is acknowledged.
       await transaction.complete();
     } catch (error) {
-      // The error with which the transaction had already failed, if any, such as a send that the cluster refused.
+      // The transaction may have failed before, as when the cluster refused a send. `abort` checks whether that earlier error was one of fencing.
       const refusal = transaction.failure?.error;
       transaction.fail(error);
       // A transaction in which nothing was sent is unknown to the cluster, and needs neither an abort nor a commit.
