@@ -13,7 +13,7 @@ export class OptionError extends Error {
   }
 }
 
-/** A client, producer, consumer or transaction was used after it was closed or finished, or a consumer by two readers at the same time. */
+/** A client, producer, consumer or transaction was used after it was closed or finished. Also thrown if two loops read one consumer at the same time. */
 export class ClosedError extends Error {
   constructor(action: string, what: string, state = "closed") {
     super(`Cannot ${action}: ${what} is ${state}`);
@@ -26,7 +26,7 @@ export class ConnectionError extends ProtocolError {
   readonly broker: string;
   /** Whether the request was sent. If not, it had no effect. */
   readonly sent: boolean;
-  /** The code with which the broker closed the stream, if it gave one. */
+  /** The code of the underlying network error, such as `TLS_FAILED`, or the code with which the broker closed the stream; undefined if there is none. */
   readonly reason: string | undefined;
 
   constructor(
@@ -43,6 +43,7 @@ export class ConnectionError extends ProtocolError {
   }
 }
 
+/** Two reasons have an error code of their own: another node answered at the address, or the two sides share no protocol version. */
 function errorOfReason(reason: string | undefined): ErrorName {
   return reason === "WRONG_NODE" || reason === "UNSUPPORTED_PROTOCOL" ? reason : "NETWORK_EXCEPTION";
 }

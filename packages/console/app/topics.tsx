@@ -17,7 +17,8 @@ interface Row {
   readonly replicas: number;
   /** Null if the user is not authorized to describe log directories. */
   readonly bytes: number | null;
-  readonly perSecond: number | null;
+  /** Null before the second poll, and if the user is not authorized to describe log directories. */
+  readonly recordsPerSecond: number | null;
 }
 
 interface PageData {
@@ -40,7 +41,7 @@ function rowsOf({ topics, disks }: PageData, rates: ReadonlyMap<string, number> 
       partitions: partitions.length,
       replicas: partitions[0]?.replicas.length ?? 0,
       bytes: sizes.get(name) ?? null,
-      perSecond: rates && partitions.reduce((sum, { partition }) => sum + (rates.get(partitionKey(name, partition)) ?? 0), 0),
+      recordsPerSecond: rates && partitions.reduce((sum, { partition }) => sum + (rates.get(partitionKey(name, partition)) ?? 0), 0),
     }))
     .sort((a, b) => a.name.localeCompare(b.name));
 }
@@ -92,7 +93,7 @@ export function TopicsView(): JSX.Element {
               </th>
               <td class="number">{count(row.partitions)}</td>
               <td class="number">{count(row.replicas)}</td>
-              <td class="number">{row.perSecond === null ? "" : count(Math.round(row.perSecond))}</td>
+              <td class="number">{row.recordsPerSecond === null ? "" : count(Math.round(row.recordsPerSecond))}</td>
               <td class="number">{row.bytes === null ? "" : bytes(row.bytes)}</td>
             </tr>
           ))}

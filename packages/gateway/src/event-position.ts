@@ -7,8 +7,8 @@ const MAX_PARTITIONS_IN_LONG_ID = 32;
 /** The read position of an EventSource, encoded in the id of each event, such as `0:15,1:22,left:7`: the next offset of each partition, and how many
  * records may still follow if there is a limit. The browser sends the last id when it connects again, and misses nothing.
  *
- * Servers and proxies limit the length of a header, so the id for many partitions is shorter: it lists only the offsets, in the order of the
- * partitions and in base 36, with nothing for 0. `all:f.m..1` stands for `0:15,1:22,2:0,3:1`. */
+ * Servers and proxies limit the length of a header, so with many partitions the id has a short form. It lists only the offsets, in the order of the
+ * partitions, in base 36 and separated by dots. Offset 0 is written as the empty string. `all:f.m..1` stands for `0:15,1:22,2:0,3:1`. */
 export class EventPosition {
   /** The next offset of each partition. */
   readonly #offsets: Map<number, number>;
@@ -16,7 +16,7 @@ export class EventPosition {
   /** A cache of the short id: the text before and after the offset of the last event's partition. Usually the next event changes only that offset. */
   #shortIdCache: { readonly partition: number; readonly before: string; readonly after: string } | null = null;
 
-  /** @param left the most records that may still follow */
+  /** @param left the most records that may still follow; Infinity without a limit */
   constructor(offsets: ReadonlyMap<number, number>, left: number) {
     this.#offsets = new Map(offsets);
     this.#left = left;
@@ -28,7 +28,7 @@ export class EventPosition {
 
   /** An event without data, for which the browser only remembers the id. */
   get idOnlyEvent(): string {
-    return `id: ${this.#idAfter(0)}\n\n`;
+    return `id: ${this.#currentId(0)}\n\n`;
   }
 
   /** Advances past a record, and returns its server-sent event.
@@ -36,7 +36,7 @@ export class EventPosition {
   advanceAndFormat({ partition, offset }: Pick<ConsumerRecord, "partition" | "offset">, json: string): string {
     this.advance(partition, offset + 1);
     this.#left--;
-    return `id: ${this.#idAfter(partition)}\ndata: ${json}\n\n`;
+    return `id: ${this.#currentId(partition)}\ndata: ${json}\n\n`;
   }
 
   advance(partition: number, next: number): void {
@@ -45,8 +45,8 @@ export class EventPosition {
   }
 
   /** Returns the event id for the current position.
-   * @param partition the partition that advanced last */
-  #idAfter(partition: number): string {
+   * @param partition the partition that is likely to advance next, for `#shortIdCache`; it does not affect the id */
+  #currentId(partition: number): string {
     const left = this.#left === Infinity ? "" : `,left:${this.#left}`;
     if (this.#offsets.size <= MAX_PARTITIONS_IN_LONG_ID) return `${Array.from(this.#offsets, (pair) => pair.join(":")).join()}${left}`;
     if (this.#shortIdCache?.partition !== partition) {
@@ -66,7 +66,8 @@ function shortOffset(offset: number): string {
   return offset === 0 ? "" : offset.toString(36);
 }
 
-/** The last event of a response that is complete. A browser connects again even then; this id tells the node that nothing is left to send. */
+/** The last event of a response that is complete. A browser reconnects even after a complete response, and sends this id back. From it the node learns that
+ * nothing is left to send. */
 export const lastEvent = "id: left:0\n\n";
 
 /** Where an earlier request stopped. */

@@ -3,8 +3,8 @@ import { DiskError, type DirectoryLock, type Disk, type Logger } from "@ottla/ho
 import { freeReserves } from "@ottla/log";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.ts";
 
-/** The free space that a node needs to start, because it writes locks, checkpoints and the states of its logs. On a full disk this much is released from the
- * reserve files, which set space aside for that case (reserve.space). */
+/** The free space that a node needs to start, because it writes locks, checkpoints and the states of its logs. A node keeps reserve files that set disk space
+ * aside (reserve.space). If less than this is free at the start, it gives back reserved space until there is enough. */
 const START_BYTES = 1 << 20;
 
 /** The explanation and remedy for each error code of the disk. */
@@ -118,10 +118,11 @@ async function lockDirectory(disk: Disk, path: string): Promise<DirectoryLock> {
 }
 
 function unusable(path: string, error: DiskError): Error {
-  // EIO is not in `remedies`, so that `explain` leaves such errors unchanged: they name the file that failed.
-  const otherwise =
+  // The remedy for EIO is here and not in `remedies`, because `explain` replaces every error that `remedies` lists. An EIO error later in the start must
+  // keep its own message, which names the file that failed.
+  const fallback =
     error.code === "EIO" ? "its disk has failed: check the system log and repair the disk" : "make it writable for this user";
-  return new Error(`Cannot use data directory ${path}: ${error.code}; ${remedies.get(error.code) ?? otherwise} or set another data.dir`, {
+  return new Error(`Cannot use data directory ${path}: ${error.code}; ${remedies.get(error.code) ?? fallback} or set another data.dir`, {
     cause: error,
   });
 }

@@ -16,7 +16,7 @@ export class Mask {
   readonly #masksKeys: boolean;
   /** The paths that have matched no record so far. */
   readonly #unused: Set<string>;
-  /** How many values were not a JSON object or list. */
+  /** How many values were not a valid JSON object or list. */
   #unsearched = 0;
 
   /** @param paths dotted paths into JSON values, such as `address.street`; a path that reaches an array applies to each item
@@ -55,6 +55,7 @@ export class Mask {
     const text = Buffer.from(value).toString(encoding);
     const errors: ParseError[] = [];
     const root = /^\s*[{[]/.test(text) ? parseTree(text, errors) : undefined;
+    // Invalid JSON is masked as far as it could be parsed, but still counts for the warning.
     if (root === undefined || errors.length > 0) this.#unsearched++;
     if (root === undefined) return value;
     const matches = this.#paths.flatMap((path) => {
@@ -75,11 +76,13 @@ export class Mask {
    * @param source the original JSON text of the node */
   #maskedJson({ type, value }: Node, source: string): string {
     if (type === "string") return JSON.stringify(this.#replacement(Buffer.from(String(value))));
-    // A number becomes a number, so that the programs that read it still can. Long ids are taken from the source, because parsing rounds them.
+    // A number is replaced by a number, so that programs can still parse the field. An integer is hashed as it is written in `source`, because the parsed
+    // `value` of a large integer is rounded, and different ids would get the same pseudonym.
     return this.#numericPseudonym(Buffer.from(WHOLE_NUMBER.test(source) ? source : String(value)));
   }
 
-  /** The pseudonym for a record key or a string. An integer becomes an integer, so the key 42 still equals the number 42 in a value. */
+  /** The pseudonym for a record key or a string. Text that is an integer gets a numeric pseudonym, so that the key "42" and the number 42 in a value
+   * still match after masking. */
   #replacement(content: Buffer): string {
     if (WHOLE_NUMBER.test(content.toString("latin1"))) return this.#numericPseudonym(content);
     return `masked-${this.#digest(content).toString("hex").slice(0, HEX_DIGITS)}`;

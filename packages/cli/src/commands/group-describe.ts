@@ -32,6 +32,7 @@ export function describeCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         const groups = named.length > 0 ? named : (await admin.listGroups({ signal: context.signal })).map(({ group }) => group).toSorted();
+        // The list is also empty if this user may not see any group; that case is reported as an error.
         if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
         const described = await admin.describeGroups(groups, { signal: context.signal });
         const namesOf = (isShareGroup: boolean): string[] =>
@@ -149,6 +150,7 @@ export function membersCommand(context: CommandContext): Command {
     });
 }
 
+/** `target` is the partitions that the member will have once the rebalance is over. */
 function memberRemarks({ instanceId, assigned, target }: GroupMember): string[] {
   const next = partitionList(target);
   return [

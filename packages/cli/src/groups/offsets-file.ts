@@ -37,7 +37,7 @@ export async function readOffsetsFile(path: string, group: string): Promise<Topi
   if (bytes.subarray(0, 4).equals(Buffer.from("PK\u0003\u0004")))
     throw new InputError(`${path} is a spreadsheet workbook; save it as CSV and pass that file instead`);
   const rows = await parseRows(textOf(bytes), path);
-  // The index of the header row; -1 if the file has none.
+  // The index of the header row; -1 if the file has none. Rows above the header are skipped.
   const header = rows.findIndex(({ cells }) => columnAt(cells, "topic") >= 0 && columnAt(cells, "partition") >= 0);
   const [first] = rows;
   if (first === undefined) throw new InputError(`${path} has no offsets; ${expectedFormat}`);
@@ -65,7 +65,7 @@ export async function readOffsetsFile(path: string, group: string): Promise<Topi
 
 function textOf(bytes: Buffer): string {
   const marked = bomEncoding(bytes)?.name;
-  // Without a byte-order mark, the text has zero bytes only if it is UTF-16, because the names of topics are ASCII.
+  // Without a byte-order mark, guess from the first character, which is ASCII. In UTF-16 one of its two bytes is zero; UTF-8 text has no zero bytes.
   const guessed = bytes[0] === 0 ? "utf-16be" : bytes[1] === 0 ? "utf-16le" : "utf-8";
   return new TextDecoder(marked ?? guessed).decode(bytes);
 }
@@ -122,7 +122,7 @@ function widthOf(cells: readonly string[]): number {
 }
 
 function wholeNumber(text: string, what: string, place: string): number {
-  // Some tools write 3.0 for 3 if another cell of the column is empty.
+  // Accepts 3.0 for 3: some tools turn a whole column into floating-point numbers if one of its cells is empty.
   const value = /^\d+(\.0)?$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(value)) return value;
   // Matches scientific notation, such as 1.23E+11.

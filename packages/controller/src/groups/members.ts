@@ -34,9 +34,10 @@ export function requireMember(
     if (instance && instance.memberId !== memberId) throw fencedInstance(groupId, instanceId);
   }
   if (!group || !member) throw unknownMember(groupId, memberId);
-  // `member.consumer` is set in a group whose partitions the controllers assign (KIP-848). There each member has its own epoch, `member.generation`.
-  // `group.record` is the group's metadata record. Only members of the classic protocol have `protocols`.
+  // In a group whose partitions the controllers assign (KIP-848), each member has `consumer` set and has its own epoch, `member.generation`.
+  // In a classic group, all members share the generation in the group's metadata record.
   const expected = member.consumer ? member.generation : group.record.generation;
+  // A client of the classic protocol can join a KIP-848 group too. Only such clients have `protocols`, and they expect ILLEGAL_GENERATION.
   if (generation !== undefined && generation !== expected)
     throw new ProtocolError(
       member.consumer && member.protocols.length === 0 ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION",

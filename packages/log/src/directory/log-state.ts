@@ -14,12 +14,12 @@ export interface LogState {
   readonly segments: readonly SegmentSummary[];
   /** The ranges of offsets whose bytes are damaged or missing. */
   readonly damage: readonly DamageRange[];
-  /** Whether unsynced batches may have been acknowledged; see `RelaxedDurability`. */
+  /** Whether unsynced batches may have been acknowledged, as the flush policies `interval` and `os` allow. If so, a crash may lose acknowledged records. */
   readonly relaxedDurability: boolean;
   readonly compaction: CompactionState;
 }
 
-/** The kinds of record in the state journal: the state of a log, and the removal of a log. */
+/** States are saved as records in a journal file. The first byte of a record is its kind: the state of a log, or the removal of a log. */
 const STATE = 1;
 const REMOVED = 2;
 /** The encoded size of one entry of each list. */
@@ -54,8 +54,8 @@ export function encodeState(name: string, state: LogState): Uint8Array {
   return fields.done();
 }
 
-/** `cleanings` are the finished compactions, `sparseTo` is the offset below which compaction may have removed records from batches, and `swap` is the
- * compacted segment that is replacing older ones right now. */
+/** `cleanings` are the finished compactions. Compaction may have removed tombstones below the offset `tombstonesRemovedTo`, and records from within batches
+ * below the offset `sparseTo`. `swap` is the compacted segment that is replacing older ones right now; -1 is written if there is none. */
 function encodeCompaction(fields: FieldWriter, { cleanings, tombstonesRemovedTo, sparseTo, swap }: CompactionState): void {
   fields
     .i64(tombstonesRemovedTo)

@@ -44,13 +44,13 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
   const ofListeners = new Map<string, ListenerSettings>();
   const listenerEntries = new Map<string, ConfigEntry>();
   const { listeners } = values as unknown as NodeConfig;
-  // The same setting can appear under two names, because an environment variable cannot tell dots from underscores. Sorting lets the source with the
-  // highest precedence win.
+  // The underscores of an environment variable are read as dots, so a setting of the listener SASL_SSL can have two entries: `sasl.ssl` from a variable,
+  // and `sasl_ssl` from the file or a flag. The entries are applied in ascending precedence, so that the highest overwrites the other.
   for (const entry of [...collected.entries.values()].sort((one, other) => precedence[one.source] - precedence[other.source])) {
     const found = listenerSetting(entry.name);
     if (found === null) continue;
     const { key, setting } = found;
-    // In a variable's name the listener SASL_SSL arrives as `sasl.ssl`, so it is matched against the configured listeners.
+    // Turns a variable's `sasl.ssl` back into `sasl_ssl`, by comparing it with the names of the configured listeners.
     const listener = entry.source === "environment" ? listenerOfVariable(found.listener, listeners) : found.listener;
     parseEntry(
       entry,
@@ -94,6 +94,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
 function unencryptedKeyFiles(config: NodeConfig): string[] {
   const listenerConfigs = [...config.ofListeners.keys()].map((name) => configOfListener(config, name));
   return [config, ...listenerConfigs].flatMap((each) => {
+    // A PKCS12 keystore contains the key. With PEM, the key is in ssl.key.location if that is set, and otherwise in the keystore file.
     const password = each.sslKeystoreType === "PKCS12" ? each.sslKeystorePassword : each.sslKeyPassword;
     const file = each.sslKeystoreType === "PEM" && each.sslKeyLocation !== "" ? each.sslKeyLocation : each.sslKeystoreLocation;
     return file !== "" && password.isEmpty ? [file] : [];
@@ -117,8 +118,8 @@ function parseEntry(
 
 const allSettings = Object.entries(nodeSettings) as [NodeKey, Setting<unknown>][];
 
-/** Finds the entry that applies to a setting with several units. As in Kafka the finest unit wins, whatever its source: log.retention.ms before .minutes before
- * .hours. */
+/** Finds the entry that applies to a setting, with a function that parses it; null if the setting is not set. Some settings also have names in larger units
+ * (`coarser`). As in Kafka the finest unit wins, whatever its source: log.retention.ms before .minutes before .hours. */
 function entryInFinestUnit(
   name: string,
   setting: Setting<unknown>,

@@ -38,10 +38,11 @@ const injections: Record<FaultKind, Injection> = {
   async freeze({ node, forMs }, { cluster, clock }) {
     const machine = cluster.machine(node);
     machine.freeze();
+    // The simulated network stalls all traffic to and from a frozen process, and closes its sessions once their keepalives time out.
     cluster.links.processFrozen(machine.hostName);
     await delay(clock, forMs);
     machine.thaw();
-    // Updates the simulated network, which stalls all traffic to and from a frozen process.
+    // Lets the stalled traffic flow again.
     cluster.links.apply();
   },
   ...networkFaults,
@@ -89,6 +90,7 @@ const injections: Record<FaultKind, Injection> = {
     if (!mayLoseData(node)) return;
     const machine = cluster.machine(node);
     machine.kill();
+    // The invariants and `mayLoseData` now treat this node as one that has lost data, even before the node notices the damage.
     machine.damaged = true;
     await delay(clock, forMs);
     // The callback changes the disk before the node starts.
@@ -108,6 +110,7 @@ const injections: Record<FaultKind, Injection> = {
     await delay(clock, forMs);
     if (random.below(2) === 0) machine.wallOffsetMs = 0;
   },
+  // A machine is `serving` if its node has started and is not frozen.
   async "rolling restart"(_, { cluster, clock, random }) {
     for (const machine of cluster.machines) {
       if (!machine.serving) continue;

@@ -11,8 +11,8 @@ import { ProgramProcess } from "./program-process.ts";
 import { drawResults, type Result } from "./results.ts";
 import { inputSources } from "./sources.ts";
 
-/** The time limit for correct results after the input has ended. Within it the session of a dead process has to time out, its state must be restored, and the
- * remaining input processed. */
+/** The results must be correct this long after the input has ended. That leaves time for the session of a dead process to time out, and for another process
+ * to restore its state and process the remaining input. */
 const COMPLETE_WITHIN_MS = 90_000;
 const COMPARE_EVERY_MS = 2_000;
 const MAX_FINDINGS = 5;
@@ -32,8 +32,9 @@ export class StreamsLoad {
   /** Measured durations with their limits, for the report of the run. */
   readonly figures: Figure[] = [];
   readonly #options: StreamsLoadOptions;
-  /** The program's one to three random computations, each with its output topic and a function that computes the expected content. */
-  readonly #results: readonly Result[];
+  /** The program's one to three random computations, each with its output topic, a description (`text`), the steps that it adds to the program
+   * (`part`), and a function that computes the expected content. */
+  readonly #computations: readonly Result[];
   readonly #writer: InputWriter;
   /** A finding (a violated invariant) for each time that the program has exited with an error (E2). */
   readonly #exitFindings: SimulationReport["findings"][number][] = [];
@@ -43,11 +44,12 @@ export class StreamsLoad {
   constructor(options: StreamsLoadOptions) {
     this.#options = options;
     const { cluster, clock, random, trace } = options;
-    this.#results = drawResults(inputSources(), random);
-    for (const { topic, text } of this.#results) trace.note(`${topic} is ${text}`);
+    this.#computations = drawResults(inputSources(), random);
+    for (const { topic, text } of this.#computations) trace.note(`${topic} is ${text}`);
     this.#writer = new InputWriter(connect(cluster, trace, "writer"), clock, random.fork());
   }
 
+  /** How often the writer of the input and the program met each error message. */
   get errors(): ReadonlyMap<string, number> {
     return new Map([this.#writer, ...this.#processes].flatMap(({ errors }) => [...errors]));
   }
@@ -57,7 +59,7 @@ export class StreamsLoad {
     this.#partitions = 2 + random.below(2);
     await this.#withClient(async (ottla) => {
       // The four input topics, and the output topics.
-      const names = [clicks, purchases, users, readings, ...this.#results.map(({ topic }) => ({ name: topic }))].map(({ name }) => name);
+      const names = [clicks, purchases, users, readings, ...this.#computations.map(({ topic }) => ({ name: topic }))].map(({ name }) => name);
       await ottla.admin().createTopics(names.map((name) => ({ name, partitions: this.#partitions, configs: topicSettings })));
     });
     await this.#writer.start();
@@ -69,7 +71,7 @@ export class StreamsLoad {
           machine,
           commitMs,
           random: random.fork(),
-          program: this.#results.map(({ part }) => part),
+          program: this.#computations.map(({ part }) => part),
           onEnded: (error) =>
             void this.#exitFindings.push({ kind: "E2", text: `the program ended at ${machine.hostName}: ${messageOf(error)}` }),
         }),
@@ -86,8 +88,8 @@ export class StreamsLoad {
     await this.#writer.stop();
   }
 
-  /** Waits until the results are as expected, and closes the program.
-   * @returns the differences that are left after that */
+  /** Waits until the results are as expected or the time limit has passed. Then stops the program and compares once more.
+   * @returns the program's exits with an error (E2), and the first few differences of that last comparison (E1) */
   async finish(): Promise<SimulationReport["findings"]> {
     const { clock } = this.#options;
     return this.#withClient(async (ottla) => {
@@ -100,8 +102,8 @@ export class StreamsLoad {
       const states = this.#processes.map(({ state }) => state).join("; ");
       this.figures.push({ target: "E1 all results once the input has ended", limitMs, ms: clock.monotonicMs() - beganMs });
       await Promise.all(this.#processes.map((process) => process.stop()));
-      const left = await this.#compare(ottla, input);
-      const shown = left.slice(0, MAX_FINDINGS).map((text, at) => (at === 0 ? `${text}; at the time limit, ${states}` : text));
+      const stillWrong = await this.#compare(ottla, input);
+      const shown = stillWrong.slice(0, MAX_FINDINGS).map((text, at) => (at === 0 ? `${text}; at the time limit, ${states}` : text));
       return [...this.#exitFindings, ...shown.map((text) => ({ kind: "E1", text }))];
     });
   }
@@ -109,9 +111,9 @@ export class StreamsLoad {
   async #compare(ottla: Ottla, input: Input): Promise<string[]> {
     const found = await readResults(
       ottla,
-      this.#results.map((result) => result.topic),
+      this.#computations.map((result) => result.topic),
     );
-    return this.#results.flatMap((result) => differences(result, result.expected(input), found.get(result.topic) ?? new Map()));
+    return this.#computations.flatMap((result) => differences(result, result.expected(input), found.get(result.topic) ?? new Map()));
   }
 
   async #withClient<T>(work: (ottla: Ottla) => Promise<T>): Promise<T> {
@@ -132,7 +134,8 @@ async function readResults(ottla: Ottla, names: readonly string[]): Promise<Read
   return new Map(Array.from(entries, ([name, all]) => [name, valuesOf(all)]));
 }
 
-/** Describes the keys whose values differ. A key without values equals one whose latest value is null. */
+/** Describes the keys whose values differ. With `comparesAllValues`, all values of a key are compared, in any order. Otherwise only the latest is, and a
+ * key without values counts as null. */
 function differences({ topic, text, comparesAllValues }: Result, expected: Values, found: Values): string[] {
   const shown = (values: readonly string[] = []): string => (comparesAllValues ? values.toSorted().join(", ") : (values.at(-1) ?? "null"));
   return [...new Set([...expected.keys(), ...found.keys()])].flatMap((key) => {

@@ -86,8 +86,8 @@ export class Stream<V, K = string> {
     });
   }
 
-  /** Changes each value with an asynchronous function, such as a call to a service. Records with the same key stay in order. After a failure, the function may be called again for
-   * records whose transaction was aborted.
+  /** Changes each value with an asynchronous function, such as a call to a service. Records with the same key stay in order. After a failure, the function
+   * may be called again for records whose transaction was aborted.
    * @param change gets a signal that aborts after `timeout`; the record then counts as failed */
   mapAsync<W>(
     change: (value: V, record: StreamRecord<V, K>, signal: AbortSignal) => Promise<W>,
@@ -123,8 +123,8 @@ export class Stream<V, K = string> {
     return new Stream({ ...this.parts, step, needsRepartition: this.parts.needsRepartition || other.parts.needsRepartition });
   }
 
-  /** Splits the stream: each record goes to the first branch whose condition it meets, or to `rest` if it meets none. Avoid branch names that are integers,
-   * such as `100`: JavaScript orders such keys before all others, the smallest first. */
+  /** Splits the stream: each record goes to the first branch whose condition it meets, or to `rest` if it meets none. The conditions are tested in the
+   * order of the object's keys. So avoid branch names that are integers, such as `100`: JavaScript puts such keys before all others, the smallest first. */
   branch<const B extends string>(
     conditions: Readonly<Record<B, (value: V, record: StreamRecord<V, K>) => boolean>>,
   ): Record<B | "rest", Stream<V, K>> {
@@ -156,6 +156,7 @@ export class Stream<V, K = string> {
   /** Groups records by key, to count them or to compute something from their values. */
   group(): Grouped<V, K> {
     const { name, keys, values } = this.parts;
+    // The repartition topic is named after the aggregation's result, which is not known yet, so `Grouped` repartitions later.
     return new Grouped({ name, keys, values, repartition: (result) => this.#repartitioned(`${result}-input`).parts.step });
   }
 
@@ -223,7 +224,9 @@ export class Stream<V, K = string> {
     return this;
   }
 
-  /** @param emitsUnmatched for each side, whether its records are also emitted without a match */
+  /** Implements all overloads of the joins.
+   * @param options the arguments after `other`: (pair, within) for a stream, (key, pair) for a global table, and (pair) or (key, pair) for a table
+   * @param emitsUnmatched for each side, whether its records are also emitted without a match */
   #join(
     kind: string,
     other: unknown,
@@ -244,7 +247,8 @@ export class Stream<V, K = string> {
     const keyed = key === undefined ? (this as Stream<V, unknown>) : this.keyBy(key, table.keys);
     checkSameKeyCodec(keyed.parts, table);
     const { parts } = keyed.#repartitioned(`${this.parts.name}-by-${table.name}`);
-    // `needsKey`: a record without a key counts as dropped, unless the key comes from the user's function, which may return null on purpose.
+    // With `needsKey`, an inner join counts a record without a key in the statistics of dropped records. The user's key function may return null on
+    // purpose, so such records are not counted.
     const step = streamTableJoin({ kind, input: parts.step, table, isOuter, needsKey: key === undefined, pair });
     return new Stream({ ...parts, step, values: json() });
   }
@@ -285,11 +289,10 @@ export class Stream<V, K = string> {
     const { parts } = this;
     if (!parts.needsRepartition) return this;
     const topic = { name, key: parts.keys, value: parts.values, isInternal: true };
-    // `after` links the step that reads the topic to the step that writes it.
-    const after = writeTo(parts.step, topic);
+    const writer = writeTo(parts.step, topic);
     return new Stream({
       ...parts,
-      step: new Step({ kind: "from", reads: topic, after, convert: unchanged, open: passValues }),
+      step: new Step({ kind: "from", reads: topic, after: writer, convert: unchanged, open: passValues }),
       needsRepartition: false,
     });
   }
@@ -301,7 +304,7 @@ export class Stream<V, K = string> {
 
   /** Appends a step.
    * @param open creates the step's worker for one task; the worker's `take` is called with each record
-   * @param convert computes the step's output; only for stateless steps with exactly one output for each record */
+   * @param convert the same step as a plain function from input record to output record; only for stateless steps with exactly one output for each record */
   #append<W>(kind: string, values: Codec<W>, open: (context: StepContext) => Worker, convert?: Step["convert"]): Stream<W, K> {
     return new Stream({ ...this.parts, step: new Step({ kind, inputs: [this.parts.step], convert: convert ?? undefined, open }), values });
   }
@@ -331,6 +334,7 @@ export function stream(
   return new Stream({ name: topic.name, step, keys: topic.key, values: topic.value, needsRepartition: false });
 }
 
+/** The stream of a table's new values; deletions are left out. The stream uses `topicKeys`, a windowed table's separate codec for keys in topics. */
 function changesOf({ parts: { name, step: input, keys, topicKeys = keys, values } }: Table<unknown, unknown>): Stream<unknown, unknown> {
   const step = new Step({
     kind: "changes",

@@ -2,15 +2,15 @@ import { type Admin, type CallOptions, type CreatedTopic, OptionError, type Topi
 import type { Plan, Stage } from "../program/plan.ts";
 import { LostTopicError, MissingTopicError } from "./errors.ts";
 
-/** The topics of a running stream-processing program. Internal topics are those that it creates to repartition records.
- * The full name of an internal topic is prefixed with the program's id; the names in {@link Plan.topicNames} are not. */
+/** The topics of a running stream-processing program. External topics are the inputs that the user provides. The program creates two kinds itself:
+ * internal topics, which repartition records, and changelogs. The full name of such a topic begins with the program's id; the names in {@link Plan} do not. */
 export interface Layout {
   /** All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. `name` is the name without the prefix. */
   readonly inputs: ReadonlyMap<
     string,
     { readonly stage: Stage; readonly name: string; readonly partitions: number; readonly isInternal: boolean }
   >;
-  /** The topic ids of the inputs that are not internal, by topic name. */
+  /** The topic ids of the external topics, by their names. */
   readonly readTopics: ReadonlyMap<string, string>;
   fullName(topic: { readonly topic: string; readonly isInternal: boolean }): string;
   /** The topic ids of internal topics and changelogs, by their full names. */
@@ -29,8 +29,8 @@ export interface Changelog {
 /** How long compaction keeps the tombstones of a changelog. */
 export const TOMBSTONE_RETENTION_MS = 7 * 86_400_000;
 
-/** Output keeps the timestamps of the input. Internal topics and changelogs must accept any timestamp that the input topic accepted, even if a broker's clock
- * is behind. */
+/** The records that a program writes keep the timestamps of its input. So internal topics and changelogs must accept any timestamp that the input topic
+ * accepted, even one that is in the future by their leader's clock. */
 const anyTimestamp = { "message.timestamp.type": "CreateTime", "message.timestamp.after.max.ms": "9223372036854775807" };
 /** Internal topics have unlimited retention, whatever the cluster's defaults: their records may have old timestamps, and the program itself deletes them
  * once they are processed (see `Purge`). */
@@ -108,7 +108,8 @@ function partitionsOf(stage: Stage, counts: ReadonlyMap<string, number>): number
   return largest.partitions;
 }
 
-/** @throws MissingTopicError */
+/** Describes the topics `names`. The topics of global tables, `globals`, are only checked to exist.
+ * @throws MissingTopicError */
 async function describeExisting(admin: Admin, names: ReadonlySet<string>, globals: ReadonlySet<string>): Promise<TopicDescription[]> {
   const existing = new Set(await admin.listTopics());
   const missing = [...names, ...globals].filter((name) => !existing.has(name));
@@ -123,6 +124,8 @@ interface OwnTopic {
   readonly configs: Readonly<Record<string, string>>;
 }
 
+/** Creates those of the topics that do not exist yet, and returns all of them.
+ * @throws OptionError if an existing one has another partition count */
 async function createOwnTopics(admin: Admin, topics: readonly OwnTopic[]): Promise<readonly CreatedTopic[]> {
   if (topics.length === 0) return [];
   const created = await admin.createTopics(topics, { ifNotExists: true });

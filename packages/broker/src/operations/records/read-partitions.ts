@@ -28,7 +28,9 @@ export async function readPartitions(
     const view = views[i];
     assert(wanted !== undefined && view !== undefined, `partition ${i} of ${views.length}`);
     const limit = Math.min(wanted.maxBytes, maxBytes - bytes);
-    const reading = readOne(parts, wanted, view, limit, bytes === 0);
+    // The first partition that returns records may exceed the limit, so that every fetch makes progress.
+    const mayExceedLimit = bytes === 0;
+    const reading = readOne(parts, wanted, view, limit, mayExceedLimit);
     // Cached records are returned without a promise, because awaiting one would cost a turn of the event loop.
     const result = reading instanceof Promise ? await reading : reading;
     fetched[i] = result;
@@ -42,31 +44,29 @@ function readOne(
   wanted: FetchPartition,
   view: PartitionView,
   limit: number,
-  isFirst: boolean,
+  mayExceedLimit: boolean,
 ): FetchedPartition | Promise<FetchedPartition> {
   const { partition, end } = view;
   if (view.error !== null || partition === null) return errorResult(parts, wanted, view.error);
-  // `diverging` is set if the client's last fetched epoch shows that its records diverge from this log (KIP-595).
-  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !isFirst))
+  // Answer without records if the client's records diverge from this log (KIP-595), if there is nothing new for it to read, or if the limit is used up.
+  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !mayExceedLimit))
     return successResult(view, wanted.fetchOffset, null);
   const options = { from: wanted.fetchOffset, until: end, maxBytes: Math.max(1, limit) };
   const recent = partition.log.readCached(options);
   if (recent !== null) {
-    const read = ifWithinLimit(recent, limit, isFirst);
+    const read = ifWithinLimit(recent, limit, mayExceedLimit);
     // Cached records are copied, because the log may reuse their memory before the response is sent.
     return successResult(view, wanted.fetchOffset, read && copyReadResult(read));
   }
   return readRecords(partition, options.from, options.until, options.maxBytes).then(
-    (stored) => successResult(view, wanted.fetchOffset, ifWithinLimit(stored, limit, isFirst)),
+    (stored) => successResult(view, wanted.fetchOffset, ifWithinLimit(stored, limit, mayExceedLimit)),
     (error: unknown) => errorResult(parts, wanted, asProtocolError(error)),
   );
 }
 
-/** The result of a read if it fits the limit, else null. A log returns at least one batch, however large. The first partition with records may exceed
- * the limit, so that every fetch makes progress.
- * @param isFirst whether no other partition has returned records yet */
-function ifWithinLimit(read: ReadResult, limit: number, isFirst: boolean): ReadResult | null {
-  return read.bytes > limit && !isFirst ? null : read;
+/** The result of a read if it may be sent, else null. A read can exceed the limit because a log returns at least one batch, however large. */
+function ifWithinLimit(read: ReadResult, limit: number, mayExceedLimit: boolean): ReadResult | null {
+  return read.bytes > limit && !mayExceedLimit ? null : read;
 }
 
 function successResult(

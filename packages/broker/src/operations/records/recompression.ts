@@ -25,8 +25,8 @@ interface PreparedBatch {
 }
 
 /** Recompresses batches whose codec differs from their topic's compression.type. For compacted topics it also decompresses all compressed batches, to check
- * that each record has a key. The batches of a partition keep their order: while one is being recompressed, later ones wait. The number of waiting batches
- * is bounded by the memory budget for requests, because each of them holds a part of it. */
+ * that each record has a key. The batches of a partition keep their order: while one is being recompressed, later ones wait. The queue needs no limit of its
+ * own, because every waiting batch counts against the broker's memory budget for requests. */
 export class Recompression {
   readonly #parts: Pick<BrokerParts, "clock" | "codecs" | "logger">;
   readonly #slots = new Slots(RECOMPRESSING_MAX);
@@ -40,17 +40,17 @@ export class Recompression {
 
   /** Recompresses or checks a batch if necessary, and appends it after the earlier ones of its partition.
    * @param append appends the batch; called when it is the batch's turn
-   * @returns null when the batch can be appended at once, as it is */
+   * @returns null if the batch needs no work and no earlier batch is pending; `append` is then not called, and the caller appends the batch itself */
   appendInOrder<T>(partition: Partition, batch: Uint8Array, append: (ready: PreparedBatch) => T): Promise<T> | null {
     const previousAppend = this.#queues.get(partition);
     const codec = codecOf(batch);
-    const wanted = codec === null ? null : compressionFor(codec, partition.settings);
+    const target = codec === null ? null : compressionFor(codec, partition.settings);
     const checksKeys = codec !== null && codec !== "none" && isCompacted(partition.settings);
-    if (previousAppend === undefined && wanted === null && !checksKeys) return null;
+    if (previousAppend === undefined && target === null && !checksKeys) return null;
     const ready =
-      wanted === null && !checksKeys
+      target === null && !checksKeys
         ? { records: batch, refusal: null }
-        : this.#slots.run(() => this.#prepare(partition, batch, wanted, checksKeys));
+        : this.#slots.run(() => this.#prepare(partition, batch, target, checksKeys));
     const appended = Promise.all([ready, previousAppend]).then(([prepared]) => append(prepared));
     const queueTail = appended
       .catch(() => {})
@@ -61,7 +61,8 @@ export class Recompression {
     return appended;
   }
 
-  async #prepare(partition: Partition, batch: Uint8Array, wanted: Compression | null, checksKeys: boolean): Promise<PreparedBatch> {
+  /** @param target the compression to convert the batch to; null to keep its own */
+  async #prepare(partition: Partition, batch: Uint8Array, target: Compression | null, checksKeys: boolean): Promise<PreparedBatch> {
     try {
       validateBatch(batch, { maxBytes: partition.settings.maxMessageBytes });
       const keyless = checksKeys ? await keylessRecords(batch, this.#parts.codecs) : [];
@@ -71,17 +72,18 @@ export class Recompression {
       if (!(error instanceof ProtocolError)) throw error;
       return { records: batch, refusal: error };
     }
-    return wanted === null ? { records: batch, refusal: null } : this.#recompress(partition, batch, wanted);
+    return target === null ? { records: batch, refusal: null } : this.#recompress(partition, batch, target);
   }
 
-  async #recompress(partition: Partition, batch: Uint8Array, wanted: Compression): Promise<PreparedBatch> {
+  async #recompress(partition: Partition, batch: Uint8Array, target: Compression): Promise<PreparedBatch> {
     try {
-      return { records: await recompress(batch, wanted, this.#parts.codecs), refusal: null };
+      return { records: await recompress(batch, target, this.#parts.codecs), refusal: null };
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       if (error.error !== "UNSUPPORTED_COMPRESSION_TYPE") return { records: batch, refusal: error };
-      // This node lacks the codec's package, although the node that accepted the setting has it. Storing the batch unchanged is better than rejecting it.
-      this.#warn(partition, wanted, error);
+      // A codec's npm package is not installed on this node, although it may be on the node that accepted the topic's compression.type.
+      // Storing the batch unchanged is better than rejecting it.
+      this.#warn(partition, target, error);
       return { records: batch, refusal: null };
     }
   }
