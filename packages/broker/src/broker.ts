@@ -67,7 +67,7 @@ export class Broker implements AsyncDisposable {
   readonly #directory: LogDirectory;
   readonly #replication: Replication;
   readonly #partitions: Partitions;
-  /** Registers with the controllers and applies their metadata to the partitions. Its `link` is the connection to the controllers. */
+  /** Registers with the controllers and applies their metadata to the partitions. */
   readonly #membership: Membership;
   readonly #retention: Retention;
   readonly #compactor: Compactor;

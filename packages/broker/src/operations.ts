@@ -50,8 +50,8 @@ type Call = NonNullable<pb.CallRequest["call"]["case"]>;
 type CallOf<Name extends Call> = Extract<pb.CallRequest["call"], { case: Name }>["value"];
 type AnswerTo<Name extends Call> = Extract<pb.CallResponse["answer"], { case: Name }>["value"];
 
-/** Every call of client.proto, under its name. `requiredRights` is the table of the rights and the quota of each operation. A `relayOperation` only forwards its call
- * to the controllers, after the validation that is its second argument. */
+/** Every call of client.proto, under its name. A `relayOperation` only forwards its call to the controllers. Its optional second argument
+ * validates the call first. */
 const calls = {
   metadata: { needs: requiredRights.metadata, answer: metadata },
   createTopics: { needs: requiredRights.createTopics, answer: createTopics },
@@ -99,7 +99,7 @@ const calls = {
   updateFeatures: { needs: requiredRights.updateFeatures, answer: relayOperation("updateFeatures", checkFeature) },
 
   describeAcls: { needs: requiredRights.describeAcls, answer: describeAcls },
-  // Every client may ask about its own rights.
+  // Every client may ask about its own rights, which an empty `principal` stands for.
   explainAccess: { needs: ({ principal }) => (principal === "" ? {} : requiredRights.explainAccess), answer: explainAccess },
   createAcls: { needs: requiredRights.createAcls, answer: relayOperation("createAcls") },
   deleteAcls: { needs: requiredRights.deleteAcls, answer: relayOperation("deleteAcls") },
@@ -180,9 +180,9 @@ function answerCall<C extends Call>(
 function execute<Request, Answer>(
   parts: BrokerParts,
   context: RequestContext,
-  { needs: needed, answer }: Operation<Request, Answer>,
+  { needs, answer }: Operation<Request, Answer>,
   request: Request,
 ): Answer {
-  requireClusterRight(parts, context, typeof needed === "function" ? needed(request) : needed);
+  requireClusterRight(parts, context, typeof needs === "function" ? needs(request) : needs);
   return answer(parts, context, request);
 }

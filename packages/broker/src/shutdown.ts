@@ -22,7 +22,7 @@ export interface ShutdownParts {
   readonly deadlineMs: number;
   readonly clients: ClientConnections;
   readonly shareGroups: ShareGroups;
-  /** Registers the broker with the controllers and follows the cluster metadata. Its `link` is the connection to the controllers. */
+  /** Registers the broker with the controllers and follows the cluster metadata. */
   readonly membership: Membership;
   readonly retention: Retention;
   readonly compactor: Compactor;
@@ -63,7 +63,7 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
       );
     await membership.announceShutdown(deadlineMs);
   } else {
-    // Other brokers take over as soon as the session with the controllers ends, and a broken disk may delay everything else.
+    // End the session with the controllers first, so that other brokers take over at once. A broken disk may delay the steps below.
     await controllerLink.close();
   }
   clients.close();

@@ -3,8 +3,8 @@ import { ANONYMOUS, CLUSTER_RESOURCE, ProtocolError, type Uuid, uuidToText } fro
 import type { BrokerParts } from "../operations/context.ts";
 import type { AccessOperation, RequestingClient, ResourceType } from "./access.ts";
 
-/** `Needs` lists the rights (ACL operations) that a broker operation requires, by resource type. This type is the resource types in such a list, except
- * the cluster, which has no resource name. */
+/** A `Requirement` maps resource types to the right (ACL operation) that is needed on each. These are the resource types in `N`, except the cluster,
+ * which has no resource name. */
 type NamedType<N extends Requirement> = Exclude<keyof N & ResourceType, "cluster">;
 /** The components of the broker that the checks use: `access` evaluates the ACLs (`isOn` is false without an authorizer), `image` is the cluster metadata. */
 type Parts = Pick<BrokerParts, "access" | "image">;
@@ -79,8 +79,8 @@ export function mayList<N extends Requirement>(
 /** The rights of an operation that names topics. */
 export type TopicRequirement = Requirement & Required<Pick<Requirement, "topic">>;
 
-/** Like {@link authorizationError}, for a topic given by its id. An unknown id is not refused, because that reveals nothing. The message contains the topic's name
- * only if the client may describe the topic. */
+/** Like {@link authorizationError}, for a topic given by its id. An unknown id passes, because saying that it is unknown reveals nothing. The message
+ * contains the topic's name only if the client may describe the topic. */
 export function authorizationErrorByTopicId(
   parts: Parts,
   context: RequestingClient,
@@ -96,7 +96,7 @@ export function authorizationErrorByTopicId(
 }
 
 /** Returns a function like {@link authorizationErrorByTopicId}, which caches its result for each topic of one request.
- * @returns null without an authorizer */
+ * @returns null if the cluster has no authorizer */
 export function topicAuthorizer(
   parts: Parts,
   context: RequestingClient,
@@ -113,18 +113,18 @@ export function topicAuthorizer(
 }
 
 /** Executes a request for its authorized items only, and merges their results with those of the refused items.
- * @param refusalFor returns the authorization error of an item, if any; is itself null without an authorizer
+ * @param authorizationErrorFor null if the cluster has no authorizer: all items are then allowed
  * @param refused builds the result of a refused item
  * @param run carries out the request, and returns results in the order of its items; it is not called when all items are refused
  * @returns the results in the order of the items */
 export async function runForAuthorized<T, R>(
   items: readonly T[],
-  refusalFor: ((item: T) => ProtocolError | null) | null,
+  authorizationErrorFor: ((item: T) => ProtocolError | null) | null,
   refused: (item: T, refusal: ProtocolError) => R,
   run: (allowed: readonly T[]) => Promise<R[]>,
 ): Promise<R[]> {
-  if (refusalFor === null || items.length === 0) return run(items);
-  const refusals = items.map(refusalFor);
+  if (authorizationErrorFor === null || items.length === 0) return run(items);
+  const refusals = items.map(authorizationErrorFor);
   const allowed = items.filter((_, at) => refusals[at] === null);
   const results = allowed.length === 0 ? [] : await run(allowed);
   // There are no results for refused items, so the results have an index of their own.

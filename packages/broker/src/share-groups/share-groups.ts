@@ -29,7 +29,7 @@ interface FetchingMember {
 /** Keeps a {@link SharePartition} for each share group and partition that this broker leads: loads it at the first fetch, expires its locks, writes its
  * changes to the controllers, and evicts it when it is idle. */
 export class ShareGroups {
-  /** Called each time a group is opened at a partition. Only simulations set this. */
+  /** Called each time a share partition is loaded. Only simulations set this. */
   observeLocks: ((partition: Partition) => LockObserver) | null = null;
   readonly #parts: ShareParts;
   readonly #writer: ProgressWriter;
@@ -42,7 +42,7 @@ export class ShareGroups {
   #timer: Timer | null = null;
   #closed = false;
 
-  /** @param parts the components of the broker that share groups use; `link` is its connection to the controllers */
+  /** @param parts the components of the broker that share groups use */
   constructor(parts: ShareParts & DeadLetterParts) {
     this.#parts = parts;
     this.#writer = new ProgressWriter(parts.controllerLink);
@@ -62,21 +62,21 @@ export class ShareGroups {
   }
 
   /** Resolves once the controllers have committed all changes that were made in the share partition up to now. Retries while they are unreachable.
-   * @throws ProtocolError that closed the partition, or REQUEST_TIMED_OUT if it is unknown at the deadline whether the changes are committed */
-  async write(partition: SharePartition, deadlineMs: number): Promise<void> {
+   * @throws ProtocolError that closed the share partition, or REQUEST_TIMED_OUT if it is unknown at the deadline whether the changes are committed */
+  async write(share: SharePartition, deadlineMs: number): Promise<void> {
     for (;;) {
       try {
-        return await this.#writer.write(partition);
+        return await this.#writer.write(share);
       } catch (error) {
-        if (!partition.isOpen || this.#parts.clock.monotonicMs() + RETRY_MS > deadlineMs) throw error;
+        if (!share.isOpen || this.#parts.clock.monotonicMs() + RETRY_MS > deadlineMs) throw error;
         await delay(this.#parts.clock, RETRY_MS);
       }
     }
   }
 
   /** Starts to write the changes of a share partition to the controllers, without waiting. If that fails, a later write includes them. */
-  writeSoon(partition: SharePartition): void {
-    this.#writer.write(partition).catch(() => {});
+  writeSoon(share: SharePartition): void {
+    this.#writer.write(share).catch(() => {});
   }
 
   /** Call this with each fetch of a member. It watches the connection, so that the member's records are released at once when its process dies.
@@ -88,9 +88,10 @@ export class ShareGroups {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#lastFetch.set(group, { member, atMs: nowMs });
     if (known?.connection === connection) return known.left.signal;
-    // The group may have been empty, and an empty group can be reset or deleted without this broker being told.
+    // If this member is new and no other has fetched recently, the group may have been empty. An empty group can be reset or deleted without this
+    // broker being told, so its share partitions must check with the controllers.
     if (known === undefined && (before === undefined || nowMs - before.atMs > FETCH_GAP_MAX_MS))
-      for (const partition of this.#open.values()) if (partition.group === group) partition.requestResetCheck();
+      for (const share of this.#open.values()) if (share.group === group) share.requestResetCheck();
     const fetching = { connection, left: new AbortController() };
     this.#members.set(key, fetching);
     const onEnd = (): void => {
@@ -99,7 +100,7 @@ export class ShareGroups {
       // Only a connection that was reset means that the process has died. A timeout may be caused by a paused process or by the network.
       const reason = connection.reason instanceof NetworkError ? connection.reason.reason : null;
       if (reason?.kind !== "reset" || reason.code === "ETIMEDOUT") return;
-      for (const partition of this.#open.values()) if (partition.group === group) partition.releaseMember(member);
+      for (const share of this.#open.values()) if (share.group === group) share.releaseMember(member);
     };
     connection.addEventListener("abort", onEnd, { once: true });
     return fetching.left.signal;
@@ -107,18 +108,18 @@ export class ShareGroups {
 
   /** Extends the locks of all records that a member holds. */
   renew(group: string, member: string): void {
-    for (const partition of this.#open.values()) if (partition.group === group) partition.renew(member);
+    for (const share of this.#open.values()) if (share.group === group) share.renew(member);
   }
 
   /** Releases the records of a member that has left, and ends its waiting fetch.
-   * @param hasBegun whether the member may have begun to process the records, so that their delivery is counted */
-  leave(group: string, member: string, hasBegun = false): void {
+   * @param countsAsDelivery whether the member may have begun to process the records, so that their delivery counts rise */
+  leave(group: string, member: string, countsAsDelivery = false): void {
     this.#members.get(memberKey(group, member))?.left.abort();
     this.#forget(group, member);
-    for (const partition of this.#open.values()) {
-      if (partition.group !== group) continue;
-      if (hasBegun) partition.releaseMember(member);
-      else partition.releaseMemberUntouched(member);
+    for (const share of this.#open.values()) {
+      if (share.group !== group) continue;
+      if (countsAsDelivery) share.releaseMember(member);
+      else share.releaseMemberUntouched(member);
     }
   }
 
@@ -137,7 +138,7 @@ export class ShareGroups {
     this.#closed = true;
     this.#timer?.cancel();
     this.#deadLetters.close();
-    for (const partition of this.#open.values()) partition.close(shuttingDown());
+    for (const share of this.#open.values()) share.close(shuttingDown());
     this.#open.clear();
   }
 
@@ -167,19 +168,19 @@ export class ShareGroups {
     return coalescedTimer(this.#parts.clock, TICK_MS, () => {
       const nowMs = this.#parts.clock.monotonicMs();
       const wallMs = this.#parts.clock.wallMs();
-      for (const [key, partition] of this.#open) {
+      for (const [key, share] of this.#open) {
         // `isBusy` means that there is something to check, such as a locked or delayed record. `tick` expires locks and returns whether to write now.
         // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
-        if (partition.isOpen && partition.isBusy && partition.tick(nowMs, wallMs)) this.writeSoon(partition);
+        if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
         // "Dead" records are those that the group has given up. `collect` starts to write them to the dead-letter topic.
-        if (partition.hasDead) this.#deadLetters.collect(partition, () => this.writeSoon(partition));
-        if (partition.isOpen && partition.idleMs(nowMs) < EVICT_AFTER_MS) continue;
-        if (partition.isOpen && partition.hasUnreported) {
-          // The controllers have not confirmed all changes. Write before dropping the partition, or the next fetch would load a state without them.
-          this.writeSoon(partition);
+        if (share.hasDead) this.#deadLetters.collect(share, () => this.writeSoon(share));
+        if (share.isOpen && share.idleMs(nowMs) < EVICT_AFTER_MS) continue;
+        if (share.isOpen && share.hasUnreported) {
+          // The controllers have not confirmed all changes. Write before dropping the share partition, or the next fetch would load a state without them.
+          this.writeSoon(share);
           continue;
         }
-        partition.close(idleOrNotLeader());
+        share.close(idleOrNotLeader());
         this.#open.delete(key);
       }
       this.#timer = this.#open.size === 0 || this.#closed ? null : this.#tickLater();

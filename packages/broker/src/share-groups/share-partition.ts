@@ -29,8 +29,8 @@ interface WriteFence {
   readonly leaderEpoch: number;
   /** How many times an administrator has reset the group's offsets. */
   readonly reset: number;
-  /** The sequence number of this leader's last write. Only the first write after a group was created or reset has 1, so the controllers can refuse the writes
-   * for a deleted group of the same name. */
+  /** The sequence number of this leader's last write. The first write after a group was created or reset has the number 1. If the controllers have no
+   * write of the group yet and get a higher number, that write belongs to a deleted group of the same name, and they refuse it. */
   write: number;
 }
 
@@ -50,7 +50,7 @@ export class SharePartition implements Reader {
   /** Whether the records of each key are delivered in order. An unfinished record then blocks its key: later records with that key are not delivered. */
   readonly #keepsOrder: boolean;
   /** Fetches that wait for records, the longest waiting first. */
-  readonly #waiting = new Set<() => void>();
+  readonly #waitingFetches = new Set<() => void>();
   /** When locks and the start of the log were last checked. */
   #checkedMs = 0;
   /** When a member last fetched. */
@@ -80,24 +80,25 @@ export class SharePartition implements Reader {
   static async open(parts: ShareParts, group: string, partition: Partition, timeoutMs: number): Promise<SharePartition> {
     const { epoch: leaderEpoch } = partition.requireLeader(NO_CLIENT_EPOCH);
     const groupPartition = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
-    // `link` is the connection to the controllers. Records below `progress.end` are finished, except those in `blocks`, which each cover a range of offsets.
+    // Records below `progress.end` are finished, except those in `blocks`, which each cover a range of offsets.
     const { progress, blocks, configs } = await parts.controllerLink.command("readShareProgress", groupPartition, timeoutMs);
     const groupOverrides = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
     const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(parts.config, groupOverrides);
     const source = { partition, isolation, keepsOrder: shareOrder === "key" };
     const { reset = 0, write = 0 } = progress ?? {};
-    // A new leader epoch numbers its writes anew. It begins with 2 if the group has written before, because 1 is reserved for the group's first write.
+    // The same leader epoch continues its numbering of writes. A new epoch starts again: with 1 if the group has no write yet, otherwise with 2.
     const fence = { leaderEpoch, reset, write: progress?.leaderEpoch === leaderEpoch ? write : Math.min(write, 1) };
     // An end of -1 means that the group's offsets were deleted, so it starts like a new group.
     const hasBegun = progress !== undefined && progress.end >= 0;
     const deliveries = await (hasBegun
       ? restoreDeliveries(parts, source, progress, blocks)
       : initialDeliveries(parts, source, shareAutoOffsetReset));
+    // The group has no write yet, so make the first write store its start offset.
     if (write === 0) deliveries.markStartUnreported();
     return new SharePartition(parts, group, source, fence, deliveries);
   }
 
-  /** Whether this broker still leads the partition in the same epoch, and {@link close} was not called, as it is after a refused write. */
+  /** Whether this broker still leads the partition in the same epoch, and {@link close} was not called. A refused write also calls `close`. */
   get isOpen(): boolean {
     return this.#closed === null && this.partition.leaderEpoch === this.#fence.leaderEpoch;
   }
@@ -128,7 +129,7 @@ export class SharePartition implements Reader {
   /** Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the dead-letter topic, or blocks its key. */
   get isBusy(): boolean {
     const { lockedCount, waiting, hasDead, hasBlockedKeys } = this.#deliveries;
-    return lockedCount > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waiting.size > 0;
+    return lockedCount > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waitingFetches.size > 0;
   }
 
   /** How long ago a member last fetched; 0 while the partition is busy. */
@@ -182,7 +183,7 @@ export class SharePartition implements Reader {
     const held = (some: readonly AcquiredRecord[]): AcquiredRecord[] => some.filter((one) => this.#deliveries.isHeld(one));
     try {
       // `count` of the records fit into `maxBytes`. `gone` has the offsets among them that compaction or retention has removed.
-      const { parts, bytes, count, gone } = await this.#parts.records.readAcquired(this.partition, taken, maxBytes);
+      const { parts: batches, bytes, count, gone } = await this.#parts.records.readAcquired(this.partition, taken, maxBytes);
       if (isAbandoned()) return null;
       kept = count;
       const read = held(taken.slice(0, count));
@@ -191,7 +192,7 @@ export class SharePartition implements Reader {
       if (given.length === 0) return null;
       const runs = runsOfTaken(given);
       this.observer?.acquired(member, runs, lockEndMs);
-      return { records: Buffer.concat(parts, bytes), taken: runs, count: given.length };
+      return { records: Buffer.concat(batches, bytes), taken: runs, count: given.length };
     } finally {
       for (const { offset } of held(taken.slice(kept))) this.#deliveries.releaseUntouched(offset, offset);
     }
@@ -213,7 +214,8 @@ export class SharePartition implements Reader {
         leaderEpoch,
       };
       const { progress } = await this.#parts.controllerLink.command("readShareProgress", groupPartition, RESET_CHECK_TIMEOUT_MS);
-      // This leader has written at least once. If no write is stored, the group was deleted meanwhile.
+      // A different `reset` means that the offsets were reset. No stored write means that the group was deleted, because at least one write was
+      // stored by the time this share partition was opened.
       if (progress?.reset === reset && progress.write > 0) return;
       this.close(
         new ProtocolError(
@@ -257,6 +259,7 @@ export class SharePartition implements Reader {
       else this.#deliveries.release(first, last, limits, pauseMs > 0 ? nowMs + pauseMs : 0, untouched);
     }
     this.wakeNext();
+    // Renewals and untouched releases change only locks, which are not stored.
     return outcomes.some(({ kind, untouched }) => kind !== pb.ShareOutcome_Kind.RENEW && !untouched);
   }
 
@@ -307,18 +310,19 @@ export class SharePartition implements Reader {
 
   /** Calls `wake` once there may be records. */
   wait(wake: () => void): void {
-    this.#waiting.add(wake);
+    this.#waitingFetches.add(wake);
   }
 
   stopWaiting(wake: () => void): void {
-    this.#waiting.delete(wake);
+    this.#waitingFetches.delete(wake);
   }
 
-  /** Wakes the fetch that has waited longest, if there may be records. After taking its records, that fetch wakes the next one. */
+  /** Wakes the fetch that has waited longest, if there may be records or this share partition is closed. After taking its records, that fetch wakes
+   * the next one. */
   wakeNext(): void {
     if (this.#closed === null && !this.mayHaveRecords) return;
-    for (const wake of this.#waiting) {
-      this.#waiting.delete(wake);
+    for (const wake of this.#waitingFetches) {
+      this.#waitingFetches.delete(wake);
       return wake();
     }
   }
@@ -330,7 +334,7 @@ export class SharePartition implements Reader {
 
   /** Wakes all waiting fetches, because the leadership, the log or the topic has changed. */
   changed(): void {
-    for (const wake of [...this.#waiting]) wake();
+    for (const wake of [...this.#waitingFetches]) wake();
   }
 
   /** Returns the changes since the last call, to be written to the controllers; null if there are none. */
@@ -360,7 +364,8 @@ export class SharePartition implements Reader {
 
   /** Whether a fetch could acquire records now. */
   get mayHaveRecords(): boolean {
-    if (this.#deliveries.lockedCount >= this.#limits().taken) return false;
+    const maxLocks = this.#limits().taken;
+    if (this.#deliveries.lockedCount >= maxLocks) return false;
     return this.#deliveries.availableCount > 0 || this.#search.mayFindMore;
   }
 

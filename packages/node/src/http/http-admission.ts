@@ -59,7 +59,6 @@ export class HttpAdmission {
       const identity = await authentication.identify(authorization, certificate, { peer, host, listener: "HTTP" });
       // `alias` is a second principal that ACLs may name: the one that Kafka would derive from the client's certificate.
       const { principal = null, alias } = identity ?? {};
-      // `requiredRights` lists the permissions that each operation requires. The result is null if the client has the permission on the cluster.
       const refusal = clusterAuthorizationError({ access: this.#access }, { principal, alias, peer }, requiredRights.readMetrics);
       if (refusal === null) return null;
       return principal === null ? unauthenticated : { status: 403, text: refusal.message };

@@ -34,10 +34,10 @@ export function endpointsOf(parts: BrokerParts, context: RequestContext, nodeIds
   });
 }
 
-/** The broker that is reported to Kafka's clients as the controller. It must be one of the listed brokers, because Kafka's tools send their admin requests to
- * it. Any broker will do, because it relays those requests to the controllers, unless it has lost contact with them. */
+/** The broker that is reported to Kafka's clients as the controller. It must be one of `brokers`, because Kafka's tools send their admin
+ * requests to it. Any broker will do, because brokers relay those requests to the controllers. But this broker does not name itself while it has lost
+ * contact with the controllers. */
 export function controllerAmong(brokers: readonly { readonly nodeId: number }[], { image, nodeId, controllerLink }: BrokerParts): number {
-  // `link` is this broker's connection to the controllers.
   const connected = controllerLink.contact.lost ? brokers.filter((broker) => broker.nodeId !== nodeId) : brokers;
   const listed = (id: number): boolean => connected.some((broker) => broker.nodeId === id);
   if (listed(image.controllerId)) return image.controllerId;

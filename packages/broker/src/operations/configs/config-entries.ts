@@ -40,7 +40,6 @@ export function configEntries(
 ): ConfigEntry[] {
   const { image, nodeId } = parts;
   if (type === pb.ResourceType.RESOURCE_TOPIC) {
-    // `requiredRights` is the table of the ACL operations that each request requires.
     requireRight(parts, context, requiredRights.describeConfigs, "topic", name);
     const topic = image.topicByName(name);
     const first = topic?.partitions[0];
@@ -86,6 +85,7 @@ export function topicConfigEntries(
     if (clusterValue !== undefined && clusterValue !== defaultValue)
       synonyms.push({ name: brokerName, value: clusterValue, source: configSource.cluster });
     const node = nodeValues.get(name);
+    // The node's configuration applies only if the cluster has no value at all.
     if (clusterValue === undefined && node?.source === pb.ConfigSource.SOURCE_STATIC)
       synonyms.push({ name: brokerName, value: node.value ?? null, source: configSource.node });
     synonyms.push({ name: brokerName, value: defaultValue, source: configSource.default });
@@ -159,7 +159,8 @@ function nodeEntries(parts: BrokerParts): ConfigEntry[] {
     const ownSynonym = { name, value, source: row.source === pb.ConfigSource.SOURCE_STATIC ? configSource.node : configSource.default };
     const clusterValue = clusterConfigs.get(topicSettingName(name));
     const synonyms: ConfigSynonym[] = [ownSynonym];
-    // The cluster's value takes precedence over the configuration of the node.
+    // The cluster's value takes precedence over the configuration of the node. But the metadata of every cluster contains the defaults, so the
+    // cluster's value does not count as set if the node uses its default and the two are equal.
     const isSetByCluster = clusterValue !== undefined && (clusterValue !== value || ownSynonym.source !== configSource.default);
     if (isSetByCluster) synonyms.unshift({ name, value: clusterValue, source: configSource.cluster });
     const brokerValue = perBrokerLogSettings.has(name) ? brokerConfigs.get(name) : undefined;

@@ -35,10 +35,9 @@ const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
 
 /** The authorization error if the changes set a dead-letter topic to which the client may not write; otherwise null. The right is checked here because the
  * brokers later write to that topic without an authorization check. */
-function deadLetterTopicRefusal(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
+function deadLetterAuthorizationError(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
   for (const { name, value = "" } of changes) {
     if (name !== "errors.deadletterqueue.topic.name" || value === "") continue;
-    // `requiredRights` lists the permissions that each operation requires.
     const refusal = authorizationError(parts, context, requiredRights.produce, "topic", value);
     if (refusal !== null) return refusal;
   }
@@ -52,12 +51,12 @@ export async function alterConfigs(
   context: RequestContext,
   { resources, validateOnly }: pb.AlterConfigsCall,
 ): Promise<pb.AlterConfigsAnswer> {
-  const refusalFor = ({ type, name, changes }: pb.AlterResource): ProtocolError | null => {
+  const authorizationErrorFor = ({ type, name, changes }: pb.AlterResource): ProtocolError | null => {
     if (type === pb.ResourceType.RESOURCE_TOPIC) return authorizationError(parts, context, requiredRights.alterConfigs, "topic", name);
     if (type === pb.ResourceType.RESOURCE_GROUP)
       return (
         authorizationError(parts, context, requiredRights.alterGroupConfigs, "group", name) ??
-        deadLetterTopicRefusal(parts, context, changes)
+        deadLetterAuthorizationError(parts, context, changes)
       );
     return clusterAuthorizationError(parts, context, requiredRights.alterBrokerConfigs);
   };
@@ -68,5 +67,5 @@ export async function alterConfigs(
     for (const { name, changes } of allowed) await requireCodec(parts, `alter the settings of "${name}"`, changes);
     return (await relay(parts, context, "alterConfigs", { resources: [...allowed], validateOnly })).resources;
   };
-  return { resources: await runForAuthorized(resources, refusalFor, refused, alter) };
+  return { resources: await runForAuthorized(resources, authorizationErrorFor, refused, alter) };
 }

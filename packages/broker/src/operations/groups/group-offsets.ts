@@ -12,8 +12,8 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { checkProducer } from "../transactions/transactions.ts";
 
-// The controllers store committed offsets. Brokers check the rights and relay the request. `requiredRights.x` lists the ACL rights that operation x requires, and
-// a refusal is an authorization error. `parts` holds the broker's components; `parts.access.isOn` says whether ACLs are enforced.
+// The controllers store committed offsets. Brokers check the rights and relay the request.
+// `parts` holds the broker's components; `parts.access.isOn` says whether ACLs are enforced.
 
 /** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
 export async function commitOffsets(
@@ -25,11 +25,11 @@ export async function commitOffsets(
   if (refusal !== null) throw refusal;
   // Throws if the producer id or epoch is negative.
   checkProducer(call.transaction);
-  // `refusals` gives the refusal for a topic id, if there is one. It is itself null if ACLs are not enforced.
-  const refusals = topicAuthorizer(parts, context, requiredRights.commitOffsets);
-  const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
+  // Null if ACLs are not enforced.
+  const authorizer = topicAuthorizer(parts, context, requiredRights.commitOffsets);
+  const authorizationErrorFor = authorizer && (({ topicId }: pb.TopicPartition) => authorizer(uuidFromBytes(topicId)));
   const commit = (offsets: readonly pb.OffsetCommit[]): Promise<pb.OffsetOutcome[]> => relayCommit(parts, context, call, offsets);
-  return { offsets: await runForAuthorized(call.offsets, refusalFor, refusedOffset, commit) };
+  return { offsets: await runForAuthorized(call.offsets, authorizationErrorFor, refusedOffset, commit) };
 }
 
 /** The authorization error if the client may not commit offsets for the group or in the transaction; otherwise null. The rights on the topics are checked
@@ -39,10 +39,10 @@ export function commitRefusal(
   context: RequestContext,
   { group, transaction }: Pick<pb.CommitOffsetsCall, "group" | "transaction">,
 ): ProtocolError | null {
-  const transactionRefusal = transaction
+  const transactionError = transaction
     ? authorizationError(parts, context, requiredRights.commitOffsets, "transactionalId", transaction.transactionalId)
     : null;
-  return transactionRefusal ?? authorizationError(parts, context, requiredRights.commitOffsets, "group", group);
+  return transactionError ?? authorizationError(parts, context, requiredRights.commitOffsets, "group", group);
 }
 
 function refusedOffset({ topicId, partition }: pb.TopicPartition, { code, message }: ProtocolError): pb.OffsetOutcome {
@@ -123,9 +123,9 @@ export async function deleteOffsets(
   { group, partitions }: pb.DeleteOffsetsCall,
 ): Promise<pb.DeleteOffsetsAnswer> {
   requireRight(parts, context, requiredRights.deleteOffsets, "group", group);
-  const refusals = topicAuthorizer(parts, context, requiredRights.deleteOffsets);
-  const refusalFor = refusals && (({ topicId }: pb.TopicPartition) => refusals(uuidFromBytes(topicId)));
+  const authorizer = topicAuthorizer(parts, context, requiredRights.deleteOffsets);
+  const authorizationErrorFor = authorizer && (({ topicId }: pb.TopicPartition) => authorizer(uuidFromBytes(topicId)));
   const remove = async (allowed: readonly pb.TopicPartition[]): Promise<pb.OffsetOutcome[]> =>
     (await relay(parts, context, "deleteOffsets", { group, partitions: [...allowed] })).offsets;
-  return { offsets: await runForAuthorized(partitions, refusalFor, refusedOffset, remove) };
+  return { offsets: await runForAuthorized(partitions, authorizationErrorFor, refusedOffset, remove) };
 }

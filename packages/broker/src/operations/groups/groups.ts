@@ -5,7 +5,7 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { supportsGroupMembers } from "./members.ts";
 
-// `relay` sends a command to the controllers, which keep the groups, and returns their answer. `requiredRights` lists the ACL rights that each operation requires.
+// `relay` sends a command to the controllers, which keep the groups, and returns their answer.
 // `access.isOn` is false if no authorizer is configured.
 
 /** Lists the groups that the client may describe. */
@@ -72,13 +72,13 @@ export async function findGroups(
   for (const id of groups) {
     const { group: record, members = [] } = describedById.get(id) ?? {};
     const foundGroup = { listed: listed.get(id), record, members };
-    if (foundGroup.listed || record) found.set(id, topicRefusal(parts, context, members) ?? foundGroup);
+    if (foundGroup.listed || record) found.set(id, assignedTopicError(parts, context, members) ?? foundGroup);
   }
   return found;
 }
 
 /** The authorization error if a member is assigned a topic that the client may not describe; otherwise null. As in Kafka, the whole group is then refused. */
-function topicRefusal(parts: BrokerParts, context: RequestContext, members: readonly pb.GroupMemberRecord[]): ProtocolError | null {
+function assignedTopicError(parts: BrokerParts, context: RequestContext, members: readonly pb.GroupMemberRecord[]): ProtocolError | null {
   if (!parts.access.isOn) return null;
   for (const { consumer } of members)
     for (const { topicId } of [...(consumer?.assigned ?? []), ...(consumer?.target ?? [])]) {

@@ -6,7 +6,7 @@ import { relay } from "../relay.ts";
 
 // The controllers are the group coordinator. While a member waits for other members, its broker keeps resending the command. If the resends stop, the
 // controllers consider the member gone.
-// `relay` sends a command to the controllers and returns their reply. `requiredRights.x` lists the ACL permissions that the call x requires.
+// `relay` sends a command to the controllers and returns their reply.
 // `LEVEL_OF_…` is the metadata.version that introduced a feature.
 
 /** False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support group membership. */
@@ -50,6 +50,7 @@ export async function consumerHeartbeat(
   const { subscription, held, tasks, rack, rebalanceTimeoutMs } = call;
   // An absent, empty or zero field means "unchanged", so such a plain heartbeat only keeps the session alive.
   const isPlain = (subscription ?? held ?? tasks) === undefined && rack === "" && rebalanceTimeoutMs === 0;
+  // It can be batched with those of other members, unless the member is joining or leaving (its epoch is not positive) or wants to wait for a change.
   if (memberEpoch > 0 && isPlain && waitMs === 0) {
     const heartbeatIntervalMs = await sendPlainHeartbeat(parts, { group, memberId, generation: memberEpoch, instanceId, isConsumer: true });
     if (heartbeatIntervalMs !== null) return { memberId, memberEpoch, heartbeatIntervalMs, assignment: undefined };
@@ -74,8 +75,8 @@ export async function heartbeatGroup(parts: BrokerParts, context: RequestContext
 }
 
 /** Sends a heartbeat that changes nothing about the member, together with those of other members.
- * @returns the time until the next heartbeat of a consumer; null if something has changed for the member, or the cluster's
- * metadata.version has no batched heartbeats; a full heartbeat must then be sent */
+ * @returns the time until the next heartbeat of a consumer. Null means that a full heartbeat must be sent: something has changed for the member, or
+ * the cluster's metadata.version has no batched heartbeats. */
 function sendPlainHeartbeat({ image, controllerLink, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
   if (image.metadataVersion < LEVEL_OF_MANY_GROUPS) return null;
   // Throws if this broker has lost contact with the controllers.

@@ -14,15 +14,14 @@ export async function deleteRecords(
   context: RequestContext,
   call: pb.DeleteRecordsCall,
 ): Promise<pb.DeleteRecordsAnswer> {
-  // `requiredRights` lists the ACL rights that each operation requires. `refusalFor` returns the authorization error for a topic; it is null without an authorizer.
-  const refusalFor = topicAuthorizer(parts, context, requiredRights.deleteRecords);
+  const authorizationErrorFor = topicAuthorizer(parts, context, requiredRights.deleteRecords);
   const timeoutMs = Math.max(0, context.deadlineMs - parts.clock.monotonicMs() - ANSWER_MARGIN_MS);
   const partitions = await Promise.all(
     call.partitions.map(async ({ topicId: idBytes, partition: index, beforeOffset }): Promise<pb.DeletedRecords> => {
       const ids = { topicId: idBytes, partition: index };
       const topicId = uuidFromBytes(idBytes);
       try {
-        const refusal = refusalFor?.(topicId) ?? null;
+        const refusal = authorizationErrorFor?.(topicId) ?? null;
         if (refusal !== null) throw refusal;
         const logStartOffset = await findPartition(parts, topicId, index).deleteRecords(beforeOffset, timeoutMs);
         return { ...ids, errorCode: 0, errorMessage: "", logStartOffset, leader: undefined };

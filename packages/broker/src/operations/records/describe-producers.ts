@@ -24,7 +24,6 @@ export function describeProducers(
   context: RequestContext,
   { topicId, partition: index }: { readonly topicId: Uuid; readonly partition: number },
 ): DescribedProducer[] | ProtocolError {
-  // Checks the client's ACLs on the topic. `requiredRights` lists the permissions that each operation requires.
   const refusal = authorizationErrorByTopicId(parts, context, requiredRights.describeProducers, topicId);
   if (refusal !== null) return refusal;
   try {

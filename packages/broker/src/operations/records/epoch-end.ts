@@ -23,7 +23,6 @@ export function epochEnd(
   context: RequestContext,
   query: EpochQuery,
 ): { epoch: number; endOffset: number } | ProtocolError {
-  // `requiredRights` lists the permissions that each operation requires. The refusal is the authorization error for the topic, or null.
   const refusal = authorizationErrorByTopicId(parts, context, requiredRights.epochEnd, query.topicId);
   if (refusal !== null) return refusal;
   try {

@@ -78,9 +78,8 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
   const first = request.begin === "any" && partitions.length > 1 ? parts.random.below(partitions.length) : 0;
   for (;;) {
     context.signal.throwIfAborted();
-    // The rights are checked again after each wait, because the client may have lost them meanwhile. `requiredRights` lists the rights that each operation
-    // requires. `refusalFor` returns the authorization error for a topic; the function is null if there is no authorizer.
-    const refusalFor = topicAuthorizer(parts, context, requiredRights.fetch);
+    // The rights are checked again after each wait, because the client may have lost them meanwhile.
+    const authorizationErrorFor = topicAuthorizer(parts, context, requiredRights.fetch);
     // A view is a snapshot of a partition's readable offsets, or its error. `mapInTurns` spreads a long list over turns of the event loop.
     const viewAll = (): PartitionView[] | Promise<PartitionView[]> =>
       mapInTurns(parts.clock, partitions, (wanted) =>
@@ -89,7 +88,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
           context,
           wanted,
           wanted.fromLeader === true ? "" : request.rack,
-          refusalFor === null ? null : refusalFor(wanted.topicId),
+          authorizationErrorFor === null ? null : authorizationErrorFor(wanted.topicId),
         ),
       );
     let views = await viewAll();
@@ -99,6 +98,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
       // Waits until this broker has the controllers' latest metadata; false if they cannot be reached in time.
       const isCurrent = await parts.controllerLink.caughtUp();
       views = await viewAll();
+      // If the leadership cannot be confirmed, the client gets a retriable error instead, and keeps its position.
       if (!isCurrent) views = views.map(makeBeyondEndRetriable);
     }
     const reserved = reserveMemory(parts, context, partitions, views, maxBytes);

@@ -16,12 +16,11 @@ export async function listOffsets(
   context: RequestContext,
   { partitions, isolation }: pb.ListOffsetsCall,
 ): Promise<pb.ListOffsetsAnswer> {
-  // Gives the authorization error for a topic, if any; null without an authorizer. `requiredRights` lists the permissions that each API requires.
-  const refusalFor = topicAuthorizer(parts, context, requiredRights.listOffsets);
+  const authorizationErrorFor = topicAuthorizer(parts, context, requiredRights.listOffsets);
   // `mapInTurns` spreads a long list over several turns of the event loop.
   const earlyErrors = await mapInTurns(parts.clock, partitions, ({ topicId: idBytes, partition }) => {
     const topicId = uuidFromBytes(idBytes);
-    return refusalFor?.(topicId) ?? missingReplicaError(parts, topicId, partition);
+    return authorizationErrorFor?.(topicId) ?? missingReplicaError(parts, topicId, partition);
   });
   const listed: pb.ListedOffset[] = [];
   for (const [i, query] of partitions.entries()) {

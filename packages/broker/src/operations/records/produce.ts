@@ -49,15 +49,14 @@ export function produce(
   context: RequestContext,
   request: ProduceRequest,
 ): ProducedPartition[] | Promise<ProducedPartition[]> {
-  // `requiredRights.produce` names the quota (producer_byte_rate) and the ACL operations that apply to produce requests.
   context.quota.use(requiredRights.produce.quota, request.bytes);
   const timeoutMs = Math.min(request.timeoutMs, TIMEOUT_MAX_MS);
   // Remembers the refused batches of idempotent producers, so that a producer's later batch is not appended ahead of a refused one.
   const { refusedBatches } = parts.partitions;
-  const refusalFor = authorizationCheck(parts, context, request);
+  const authorizationErrorFor = produceAuthorizer(parts, context, request);
   // Each batch goes through these steps: authorization, the check of the producer's transaction, recompression, and the append itself.
   const produceOne = (wanted: ProducePartition): ProducedPartition | Promise<ProducedPartition> => {
-    const denied = refusalFor === null ? null : refusalFor(wanted.topicId);
+    const denied = authorizationErrorFor === null ? null : authorizationErrorFor(wanted.topicId);
     // An unauthorized batch is not added to `refusedBatches`: otherwise its client could block another producer by sending that producer's id.
     if (denied !== null) return { error: denied, outcome: "not-appended", leader: undefined };
     const partition = wanted.refusal === null ? parts.partitions.get(wanted.topicId, wanted.partition) : undefined;
@@ -117,16 +116,17 @@ export function produce(
   return outcomes.every(isResolved) ? outcomes : Promise.all(outcomes.map((outcome) => Promise.resolve(outcome)));
 }
 
-/** Returns a function that gives the authorization error for a topic, if there is one; null without an authorizer. */
-function authorizationCheck(
+/** Like {@link topicAuthorizer}, but if the request has a transactional batch and the client may not use the transactional id, every topic gets that
+ * error. Null if the cluster has no authorizer. */
+function produceAuthorizer(
   parts: BrokerParts,
   context: RequestContext,
   { partitions, producer }: ProduceRequest,
 ): ((topicId: Uuid) => ProtocolError | null) | null {
-  const refusalForTopic = topicAuthorizer(parts, context, requiredRights.produce);
-  if (refusalForTopic === null || !partitions.some(({ records }) => isTransactional(records))) return refusalForTopic;
-  const refusal = authorizationError(parts, context, requiredRights.produce, "transactionalId", producer.transactionalId);
-  return refusal === null ? refusalForTopic : () => refusal;
+  const authorizer = topicAuthorizer(parts, context, requiredRights.produce);
+  if (authorizer === null || !partitions.some(({ records }) => isTransactional(records))) return authorizer;
+  const idDenied = authorizationError(parts, context, requiredRights.produce, "transactionalId", producer.transactionalId);
+  return idDenied === null ? authorizer : () => idDenied;
 }
 
 function isResolved(outcome: ProducedPartition | Promise<ProducedPartition>): outcome is ProducedPartition {

@@ -13,14 +13,12 @@ export async function shareAcknowledge(
   { group, memberId, partitions, leaves, keepsAll }: pb.ShareAcknowledgeCall,
 ): Promise<pb.ShareAcknowledgeAnswer> {
   requireShareGroups(parts);
-  // `requiredRights` lists the ACL permissions that each call requires. Those on the group are checked here, those on topics for each partition below.
   requireRight(parts, context, requiredRights.shareAcknowledge, "group", group);
-  // Returns the authorization error for a topic, if any. The function itself is null without an authorizer.
-  const refusalFor = topicAuthorizer(parts, context, requiredRights.shareAcknowledge);
+  const authorizationErrorFor = topicAuthorizer(parts, context, requiredRights.shareAcknowledge);
   const answers = await Promise.all(
     partitions.map(async ({ topicId, partition: index, outcomes }): Promise<pb.SharePartitionOutcome | null> => {
       try {
-        const refusal = refusalFor?.(uuidFromBytes(topicId)) ?? null;
+        const refusal = authorizationErrorFor?.(uuidFromBytes(topicId)) ?? null;
         if (refusal !== null) throw refusal;
         const sharePartition = await parts.shareGroups.open(group, findPartition(parts, uuidFromBytes(topicId), index));
         // `acknowledge` returns whether the new state must be written to the controllers before the response.

@@ -14,7 +14,6 @@ export async function shareHeartbeat(
   call: pb.ShareHeartbeatCall,
 ): Promise<pb.ShareHeartbeatAnswer> {
   requireShareGroups(parts);
-  // `requiredRights` lists the ACL operations that each call requires: here Read on the group and Describe on each topic.
   requireRight(parts, context, requiredRights.shareHeartbeat, "group", call.group);
   for (const topic of call.topics) requireRight(parts, context, requiredRights.shareHeartbeat, "topic", topic);
   return relay(parts, context, "shareHeartbeat", call);

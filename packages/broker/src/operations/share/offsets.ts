@@ -12,8 +12,8 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
-// `parts` are the broker's components; `parts.access.isOn` says whether it has an authorizer. `requiredRights.x` is the set of permissions that the operation x
-// requires, and a refusal is the authorization error for a missing one. `relay` sends a command to the controllers and returns their reply.
+// `parts` are the broker's components; `parts.access.isOn` says whether it has an authorizer.
+// `relay` sends a command to the controllers and returns their reply.
 
 /** Returns the progress of a share group in the named partitions. If none are named, it covers all topics that the client may describe.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND */
@@ -51,11 +51,11 @@ export async function alterShareOffsets(
 ): Promise<pb.AlterShareOffsetsAnswer> {
   requireShareGroups(parts);
   requireRight(parts, context, requiredRights.alterShareOffsets, "group", group);
-  const refusalForTopic = topicAuthorizer(parts, context, requiredRights.alterShareOffsets); // null without an authorizer
+  const authorizer = topicAuthorizer(parts, context, requiredRights.alterShareOffsets); // null if ACLs are not enforced
   // The first callback checks a partition, the second builds the outcome of a refused one, and the third alters those that are allowed.
   const outcomes = await runForAuthorized(
     partitions,
-    refusalForTopic && (({ topicId }) => refusalForTopic(uuidFromBytes(topicId))),
+    authorizer && (({ topicId }) => authorizer(uuidFromBytes(topicId))),
     ({ topicId, partition }, { code, message }): pb.OffsetOutcome => ({ topicId, partition, errorCode: code, errorMessage: message }),
     async (allowed) => (await relay(parts, context, "alterShareOffsets", { group, partitions: [...allowed] })).partitions,
   );

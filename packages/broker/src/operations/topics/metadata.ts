@@ -24,14 +24,13 @@ const CREATED_MAX = 1000;
 const NO_ID = new Uint8Array(0);
 
 /** Describes topics. Named topics that do not exist are auto-created first, if the request and the configuration allow it.
- * @param parts the components of this broker; `parts.link` is its connection to the controllers */
+ * @param parts the components of this broker */
 export async function metadata(parts: BrokerParts, context: RequestContext, call: pb.MetadataCall): Promise<pb.MetadataAnswer> {
   const { image, config } = parts;
   // A topic that is named repeatedly is described only once: a small request must not cause a response of gigabytes.
   const asked = [...new Set(call.names)];
   const denied = await authorizationErrors(parts, context, asked);
   const names = asked.filter((name) => !denied.has(name));
-  // `requiredRights.metadata` names the ACL rights that this request needs. The result is null if the cluster has no authorizer.
   const authorizationErrorById = topicAuthorizer(parts, context, requiredRights.metadata);
   const topicIds = [...new Set(call.topicIds.map(uuidFromBytes))];
   const missing = names.filter((name) => image.topicByName(name) === undefined);
@@ -39,9 +38,9 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
     call.allowAutoCreation && config.autoCreateTopicsEnable && missing.length > 0
       ? await withoutStackTracesIfMany(missing.length, () => autoCreate(parts, context, missing))
       : new Map<string, ProtocolError>();
-  // A missing topic may have been created through another broker just now, so this broker first applies everything that the controllers have committed.
   const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;
-  // `current` tells the client that this broker's metadata is up to date, so that a topic which is still unknown really does not exist.
+  // An unknown topic may have been created through another broker just now, so this broker first applies everything that the controllers have committed.
+  // `current` tells the client that this has succeeded, so that a topic which is still unknown really does not exist.
   const current = missing.some(unknown) && (await parts.controllerLink.caughtUp());
   // If a leader has just died, wait briefly for its successor instead of returning the dead one.
   await parts.lostBrokers.waitForNewLeaders(() => leadersOf(parts, call, names, topicIds));

@@ -9,7 +9,6 @@ import { relay } from "../relay.ts";
 const NO_ID = new Uint8Array(0);
 
 // Topics are changed by the controllers. The broker checks the client's ACLs and quota, and relays the allowed topics of each request.
-// `requiredRights` lists the ACL permissions and the kind of quota for each call. `refusalOf` and `authorizationErrorByTopicId` return a topic's authorization error, or null.
 // `runForAuthorized` passes the allowed topics to its last argument, and builds the results of the others with `refused`.
 
 /** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full; INVALID_CONFIG if this node lacks the codec of a topic's compression.type */
@@ -49,7 +48,7 @@ export async function deleteTopics(
     ...topicIds.map((topicId) => ({ name: "", topicId })),
   ];
   const isByName = ({ topicId }: RequestedTopic): boolean => topicId === NO_ID;
-  const refusalFor = (each: RequestedTopic): ProtocolError | null =>
+  const authorizationErrorFor = (each: RequestedTopic): ProtocolError | null =>
     isByName(each)
       ? authorizationError(parts, context, requiredRights.deleteTopics, "topic", each.name)
       : authorizationErrorByTopicId(parts, context, requiredRights.deleteTopics, uuidFromBytes(each.topicId));
@@ -67,7 +66,7 @@ export async function deleteTopics(
     };
     return (await relay(parts, context, "deleteTopics", call)).topics;
   };
-  return { topics: await runForAuthorized(asked, refusalFor, refused, remove) };
+  return { topics: await runForAuthorized(asked, authorizationErrorFor, refused, remove) };
 }
 
 /** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full */

@@ -4,8 +4,8 @@ import { mayList, authorizationErrorByTopicId, requireIdempotentWrite, requireRi
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
-// The controllers are the transaction coordinator. These handlers check the client's rights (`requiredRights` lists them for each operation) and `relay` a command to
-// the controllers. `parts` are the components of the broker.
+// The controllers are the transaction coordinator. These handlers check the client's rights and `relay` a command to the controllers.
+// `parts` are the components of the broker.
 
 /** How long a request waits until all partitions of the producer's last transaction have its end marker. Usually that takes milliseconds. If a
  * partition has no leader it may take longer, and the producer's next transaction then waits. */
@@ -70,8 +70,8 @@ function requireJoinRights(parts: BrokerParts, context: RequestContext, { produc
   requireRight(parts, context, requiredRights.joinTransaction, "transactionalId", producer?.transactionalId ?? "");
   if (group !== "") requireRight(parts, context, requiredRights.joinTransaction, "group", group);
   for (const { topicId } of partitions) {
-    const authorizationError = authorizationErrorByTopicId(parts, context, requiredRights.joinTransaction, uuidFromBytes(topicId));
-    if (authorizationError !== null) throw authorizationError;
+    const refusal = authorizationErrorByTopicId(parts, context, requiredRights.joinTransaction, uuidFromBytes(topicId));
+    if (refusal !== null) throw refusal;
   }
 }
 

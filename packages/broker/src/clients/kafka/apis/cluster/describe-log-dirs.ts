@@ -20,7 +20,6 @@ const PARTITION_BYTES = 25;
 async function handle(broker: KafkaParts, request: KafkaRequest<kafka.DescribeLogDirsRequest>): Promise<kafka.DescribeLogDirsResponse> {
   const { version, context, body } = request;
   const { parts } = broker;
-  // `requiredRights` lists the permissions that each API requires. The refusal is the authorization error; null if the client has the permission on the cluster.
   const refusal = clusterAuthorizationError(parts, context, requiredRights.describeLogDirs);
   if (refusal !== null)
     return { errorCode: new ResponseErrors(broker, kafka.apis.describeLogDirs, version).fromError(refusal).errorCode, results: [] };

@@ -37,7 +37,6 @@ async function changeVoters(
   timeoutMs?: number,
 ): Promise<ErrorFields> {
   try {
-    // `requiredRights` is the table of the permissions that each operation requires; here it is ALTER on the cluster.
     requireClusterRight(broker.parts, context, requiredRights.changeVoters);
     checkCluster(broker, body.clusterId);
     const { members } = await broker.operations.call("describeQuorum", withTimeout(broker.parts, context, timeoutMs), {});
@@ -61,6 +60,7 @@ function checkCluster({ parts }: KafkaParts, requested: string | null): void {
 /** Kafka identifies a voter by node id and directory id. A node whose directory was replaced is another voter, so a request for the old one is refused. */
 function checkDirectory(members: readonly pb.QuorumMember[], { voterId, voterDirectoryId }: Voter): void {
   const member = members.find(({ nodeId }) => nodeId === voterId);
+  // There is nothing to compare if the request names no directory, or if the node or its directory is not known.
   if (voterDirectoryId === ANY_DIRECTORY || member === undefined || member.directoryId.length === 0) return;
   const directoryId = uuidFromBytes(member.directoryId);
   if (directoryId !== voterDirectoryId)

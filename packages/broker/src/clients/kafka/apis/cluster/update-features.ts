@@ -13,7 +13,6 @@ export const updateFeatures = defineApi({
   handle(broker, { version, context, body }) {
     const responseErrors = new ResponseErrors(broker, kafka.apis.updateFeatures, version);
     try {
-      // `requiredRights` is the table of the ACL operations that each API requires.
       requireClusterRight(broker.parts, context, requiredRights.updateFeatures);
       const features = kafkaFeatures(broker.parts);
       for (const { feature, maxVersionLevel } of body.featureUpdates) requireUnchangedLevel(features, feature, maxVersionLevel);

@@ -58,13 +58,14 @@ export function coordinatorFinder(parts: BrokerParts, context: RequestContext): 
   };
 }
 
-/** Returns a test of whether this broker is the coordinator of a group or transactional id, and so includes it in list responses. */
+/** Returns a test of whether this broker is the coordinator of a group or transactional id, and so includes it in list responses. If there is
+ * no coordinator, this broker includes it too. */
 export function isCoordinatorFor(parts: BrokerParts, context: RequestContext): (key: string) => boolean {
   const find = coordinatorFinder(parts, context);
   return (key) => (find(key)?.nodeId ?? parts.nodeId) === parts.nodeId;
 }
 
-/** Null if the client has the rights that FindCoordinator requires (`requiredRights.findCoordinator`) on the group or transactional id, or the key type is unknown. */
+/** Null if the client is authorized for the group or transactional id. Also null for an unknown key type, which {@link coordinatorOf} refuses. */
 function keyAuthorizationError(parts: BrokerParts, context: RequestContext, key: string, keyType: number): ProtocolError | null {
   if (keyType === GROUP) return authorizationError(parts, context, requiredRights.findCoordinator, "group", key);
   return keyType === TRANSACTION ? authorizationError(parts, context, requiredRights.findCoordinator, "transactionalId", key) : null;

@@ -19,17 +19,16 @@ async function handle(
 ): Promise<kafka.OffsetDeleteResponse> {
   checkItemCount("OffsetDelete", body.topics, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countErrorAndGetCode(metrics, "OffsetDelete", version, error);
-  // `requiredRights.deleteOffsets` lists the ACL operations that the client needs. `refusalOf` returns the authorization error, or null.
-  const refusal = authorizationError(parts, context, requiredRights.deleteOffsets, "group", body.groupId);
-  if (refusal !== null) return { errorCode: code(refusal.error), topics: [] };
+  const groupDenied = authorizationError(parts, context, requiredRights.deleteOffsets, "group", body.groupId);
+  if (groupDenied !== null) return { errorCode: code(groupDenied.error), topics: [] };
   const toDelete: pb.TopicPartition[] = [];
-  let isDenied = false;
+  let isAnyTopicDenied = false;
   const topics = body.topics.map(({ name, partitions }) => {
     const topic = parts.image.topicByName(name);
-    const denied = authorizationError(parts, context, requiredRights.deleteOffsets, "topic", name);
-    isDenied ||= denied !== null;
+    const topicDenied = authorizationError(parts, context, requiredRights.deleteOffsets, "topic", name);
+    isAnyTopicDenied ||= topicDenied !== null;
     const answers = partitions.map(({ partitionIndex }) => {
-      if (denied !== null) return { partitionIndex, errorCode: code(denied.error) };
+      if (topicDenied !== null) return { partitionIndex, errorCode: code(topicDenied.error) };
       if (topic?.partitions[partitionIndex] === undefined) return { partitionIndex, errorCode: code("UNKNOWN_TOPIC_OR_PARTITION") };
       // The error code is not known yet. `at` is the partition's index in `toDelete`, and in the response of the controllers.
       return { partitionIndex, at: toDelete.push({ topicId: topic.idBytes, partition: partitionIndex }) - 1 };
@@ -40,7 +39,9 @@ async function handle(
     const call = { group: body.groupId, partitions: toDelete };
     // With nothing to delete, the controllers are still asked about the group itself, unless the client was denied a topic.
     const { offsets } =
-      isDenied && toDelete.length === 0 ? { offsets: [] } : await operations.call("deleteOffsets", groupContext(parts, context), call);
+      isAnyTopicDenied && toDelete.length === 0
+        ? { offsets: [] }
+        : await operations.call("deleteOffsets", groupContext(parts, context), call);
     // -1 is UNKNOWN_SERVER_ERROR.
     const codeAt = (at: number): number => code(itemError(offsets[at]?.errorCode ?? -1));
     return {

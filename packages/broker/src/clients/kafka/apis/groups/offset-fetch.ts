@@ -60,7 +60,7 @@ function topicsOfSingleGroup({ topics }: kafka.OffsetFetchRequest): RequestedGro
   return topics === null ? null : topics.map(({ name, partitionIndexes }) => ({ name, partitionIndexes, topicId: NO_TOPIC_ID }));
 }
 
-/** Looks up the committed offsets for the groups of one request. */
+/** Looks up the committed offsets for the groups of one request. `broker.parts` are the broker's components, such as its metadata image. */
 class OffsetFetchAnswers {
   readonly #broker: KafkaParts;
   readonly #context: RequestContext;
@@ -77,7 +77,6 @@ class OffsetFetchAnswers {
 
   async fetch(group: RequestedGroup): Promise<GroupOffsets> {
     try {
-      // `requiredRights` lists the ACL permissions that each operation requires. `parts` are the broker's components, such as its metadata image and access control.
       requireRight(this.#broker.parts, this.#context, requiredRights.fetchOffsets, "group", group.groupId);
       if (group.topics === null) return { topics: await this.#allOffsets(group), errorCode: 0 };
       return { topics: await this.#requestedOffsets(group, group.topics), errorCode: 0 };
@@ -126,7 +125,6 @@ class OffsetFetchAnswers {
     // A number is a placeholder for an offset to look up: it is the index in `toFetch`, and in the response of the controllers.
     const answers = topics.map((named) => {
       const topic = findTopic(parts, this.#version, named);
-      // The authorization error for this topic, or null.
       const refusal = topicRefusal(parts, this.#context, requiredRights.fetchOffsets, topic, named);
       // Only an unknown topic id is an error. An unknown name or partition is answered as "nothing committed".
       const unknown = topic === undefined && unknownTopicError(this.#version, topic) === "UNKNOWN_TOPIC_ID";
@@ -173,6 +171,7 @@ class OffsetFetchAnswers {
 /** The consumer that sends the request, if it uses the protocol of KIP-848. It gets an error if it is no longer a member, because other members then read
  * its partitions. */
 function memberOfRequest({ memberId, memberEpoch = -1 }: RequestedGroup): pb.GroupMember | undefined {
+  // Older versions have no `memberId`. In newer ones, a client that is not a member sends null and a negative epoch.
   if (memberId === undefined || (memberId === null && memberEpoch < 0)) return undefined;
   return memberOf({ memberId: memberId ?? "", groupInstanceId: null, generationId: memberEpoch });
 }

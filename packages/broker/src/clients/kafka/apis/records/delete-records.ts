@@ -41,8 +41,8 @@ async function handle(
       assert(result !== undefined, `${deleted.length} answers for ${partitions.length} partitions`);
       if (result.errorCode === 0) return { partitionIndex, lowWatermark: result.logStartOffset, errorCode: 0 };
       metrics.failed("DeleteRecords", result.errorCode);
-      // The operation knows topics by id, so its error is translated for a client that uses names. `requiredRights.deleteRecords` is the required permission:
-      // a client without it must not learn whether the topic exists.
+      // The operation knows topics by id, so its error is translated for a client that uses names.
+      // An unauthorized client must not learn whether the topic exists.
       const error = errorByTopicName(
         parts,
         context,

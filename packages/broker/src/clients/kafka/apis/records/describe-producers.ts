@@ -35,8 +35,8 @@ function handle(
           ? operations.call("describeProducers", context, { topicId, partition: partitionIndex })
           : duplicatePartitionError(name, partitionIndex);
         if (described instanceof ProtocolError) {
-          // This API names topics, so an error about a topic id is translated. A client without the ACL rights in `requiredRights.describeProducers` does not learn
-          // whether the topic exists. `wireCode` then picks a code that this version of the API knows.
+          // This API names topics, so an error about a topic id is translated. An unauthorized client must not learn whether the topic exists.
+          // `wireCode` then picks a code that this version of the API knows.
           const error = errorByTopicName(parts, context, requiredRights.describeProducers, described, name);
           metrics.failed("DescribeProducers", described.code);
           const errorCode = wireCode(kafka.apis.describeProducers.name, version, error.error);
@@ -47,7 +47,7 @@ function handle(
           producerEpoch: epoch,
           lastSequence,
           lastTimestamp: lastActiveMs,
-          // This field carries the number of the producer's last ended transaction. Kafka's tool sends it back in WriteTxnMarkers to abort the next one.
+          // This field carries the number of the producer's last ended transaction. Kafka's tool sends it back in WriteTxnMarkers to abort the open one.
           coordinatorEpoch: lastEnded,
           currentTxnStartOffset: openSince,
         }));

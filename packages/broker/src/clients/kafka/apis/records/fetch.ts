@@ -118,6 +118,7 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
     sessions.remove(sessionId);
     return noSession(sessionId);
   }
+  // `use` applies the request's changes to the session. It returns false if that exceeds the limit on cached partitions; the session is then removed.
   if (!sessions.use(session, () => session.update(topics, forgottenTopicsData, idOf))) return noSession(sessionId);
   if (session.size === 0) {
     sessions.remove(sessionId);
@@ -138,7 +139,7 @@ function respond(
   { partitions }: FetchAnswer,
 ): kafka.FetchResponse {
   if (session !== null && session.epoch !== epochAfter(sessionEpoch)) {
-    // Another request of the session has arrived meanwhile, and the client may no longer wait for this one.
+    // Another request of the session has arrived meanwhile, so the client has probably stopped waiting for this response.
     const error = wrongEpoch(session.id, sessionEpoch, session.epoch);
     metrics.failed("Fetch", error.code);
     return { errorCode: error.code, sessionId: 0, responses: [] };
@@ -152,8 +153,10 @@ function respond(
     const [want, fetched] = [wanted[i], partitions[i]];
     assert(want !== undefined && fetched !== undefined, `${partitions.length} answers for ${wanted.length} partitions`);
     const result = version < FIRST_WITH_ZSTD ? refuseZstd(version, want, fetched) : fetched;
-    // An incremental response leaves out the partitions that have nothing new. A full response lists them all.
-    if (!want.rememberSent(result) && session !== null) continue;
+    const hasNews = want.rememberSent(result);
+    // An incremental response leaves out the partitions that have nothing new. A full response (without a session) lists them all.
+    if (!hasNews && session !== null) continue;
+    // A partition that has returned records is read last in the next fetch, so that the others get their turn.
     if (result.bytes > 0) session?.putLast(want);
     if (want.topic !== topic) {
       ({ topic } = want);
@@ -206,8 +209,8 @@ function partitionResponseOf(
   };
   if (diverging !== null) return { ...row, divergingEpoch: diverging };
   if (error === null) return row;
-  // Older clients name topics by name and do not know UNKNOWN_TOPIC_ID, so `errorByTopicName` translates it; `requiredRights.fetch` names the ACL rights that it
-  // checks. `wireCode` returns the error code to send in this version of the API.
+  // Older clients name topics by name and do not know UNKNOWN_TOPIC_ID, so `errorByTopicName` translates it.
+  // `wireCode` returns the error code to send in this version of the API.
   const errorCode = wireCode(
     kafka.apis.fetch.name,
     version,

@@ -54,8 +54,8 @@ async function handle(
       if (refusal === null && errorCode === 0) return { partitionIndex, errorCode, offset, timestamp: foundMs, leaderEpoch };
       metrics.failed("ListOffsets", refusal?.code ?? errorCode);
       const error = refusal ?? { error: errorName(errorCode), message: errorMessage };
-      // The operation works with topic ids, so its error is translated for a client that sent a name. `requiredRights.listOffsets` is the required permission:
-      // a client without it gets the same error whether the topic exists or not.
+      // The operation works with topic ids, so its error is translated for a client that sent a name.
+      // An unauthorized client gets the same error whether the topic exists or not.
       const clientError = errorByTopicName(parts, context, requiredRights.listOffsets, error, name);
       return { partitionIndex, errorCode: wireCode(kafka.apis.listOffsets.name, version, clientError.error), timestamp: -1, offset: -1 };
     }),

@@ -29,7 +29,7 @@ function handle(
         const end = operations.call("epochEnd", context, { topicId, partition, leaderEpoch: currentLeaderEpoch, epoch });
         if (!(end instanceof ProtocolError)) return { errorCode: 0, partition, leaderEpoch: end.epoch, endOffset: end.endOffset };
         metrics.failed("OffsetForLeaderEpoch", end.code);
-        // This client names topics, so UNKNOWN_TOPIC_ID has to be translated. The result depends on whether it has the ACL rights in `requiredRights.epochEnd`.
+        // This client names topics, so UNKNOWN_TOPIC_ID has to be translated. An unauthorized client must not learn whether the topic exists.
         const { error } = errorByTopicName(parts, context, requiredRights.epochEnd, end, topic);
         return { errorCode: wireCode(kafka.apis.offsetForLeaderEpoch.name, version, error), partition };
       }),

@@ -88,7 +88,7 @@ async function buildResponse(
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
         metrics.failed("Produce", error.code);
-        // The client named the topic, so UNKNOWN_TOPIC_ID is translated. A client without the permission (`requiredRights.produce`) must not learn if the topic exists.
+        // The client named the topic, so UNKNOWN_TOPIC_ID is translated. An unauthorized client must not learn whether the topic exists.
         const clientError = errorByTopicName(parts, context, requiredRights.produce, error, name);
         const currentLeader = leaders.currentLeader(error, topicIdOf(parts, name), index);
         partitionResponses.push({

@@ -51,7 +51,6 @@ async function describeGroup(
   // The topics that the client may not describe. The response must not reveal their ids.
   const hidden = new Set<string>();
   for (const { topicName, partitions } of requested ?? []) {
-    // The authorization error, or null. `requiredRights` is the table of the rights that each operation requires.
     const refusal = authorizationError(parts, context, requiredRights.describeShareOffsets, "topic", topicName);
     if (refusal !== null) hidden.add(topicName);
     const topic = parts.image.topicByName(topicName);
@@ -64,6 +63,7 @@ async function describeGroup(
   try {
     const wantsAllTopics = requested === null;
     const call = { group: groupId, partitions: wanted };
+    // To the controllers an empty list means all partitions, so they are not asked if no named partition is valid.
     const found =
       wantsAllTopics || wanted.length > 0
         ? (await operations.call("describeShareOffsets", groupContext(parts, context), call)).partitions
@@ -71,6 +71,7 @@ async function describeGroup(
     const ends = await endOffsetsOf(parts, found);
     for (const offset of found) {
       const topic = parts.image.topic(uuidFromBytes(offset.topicId));
+      // A negative start offset means that the group has no progress in the partition. That is reported only if the request names the partition.
       if (!topic || (wantsAllTopics && offset.startOffset < 0)) continue;
       add(topic.name, {
         partitionIndex: offset.partition,

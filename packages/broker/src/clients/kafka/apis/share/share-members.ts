@@ -9,10 +9,10 @@ import type { ShareSessions } from "./share-sessions.ts";
 const MEMBER_ID_MAX = 36;
 
 /** Checks that the cluster supports share groups, that the client may read from this group, and that both ids are valid.
+ * @param parts the broker's components
  * @throws ProtocolError UNSUPPORTED_VERSION, GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
 export function checkMember(parts: BrokerParts, context: RequestContext, group: string, member: string): void {
   requireShareGroups(parts);
-  // `parts` are the broker's components. `requiredRights` lists the permissions that each operation requires.
   requireRight(parts, context, requiredRights.shareFetch, "group", group);
   if (group === "" || member === "" || member.length > MEMBER_ID_MAX)
     throw new ProtocolError(

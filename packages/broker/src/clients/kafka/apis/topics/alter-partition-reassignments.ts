@@ -22,7 +22,6 @@ async function handle(
   const { operations, parts } = broker;
   const partitionCount = checkItemCount("AlterPartitionReassignments", body.topics, (topic) => topic.partitions);
   const responseErrors = new ResponseErrors(broker, kafka.apis.alterPartitionReassignments, version);
-  // The authorization error, if the client lacks the permission on the cluster that `requiredRights` lists for this operation.
   const refusal = clusterAuthorizationError(parts, context, requiredRights.reassignPartitions);
   if (refusal !== null) return { ...responseErrors.fromError(refusal), responses: [] };
   const results = new PartitionResults(broker, responseErrors);

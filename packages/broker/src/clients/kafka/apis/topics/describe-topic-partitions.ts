@@ -29,7 +29,6 @@ async function handle(
   const from = body.cursor;
   // How many more partitions fit on this page.
   let room = Math.max(1, Math.min(body.responsePartitionLimit, PARTITIONS_MAX));
-  // `requiredRights.metadata` names the permission that a Metadata request needs: DESCRIBE on the topic.
   const maySee = (name: string): boolean => mayList(broker.parts, context, requiredRights.metadata, "topic", name);
   const requested =
     body.topics.length > 0 ? body.topics.map(({ name }) => name) : [...image.topics()].map(({ name }) => name).filter(maySee);

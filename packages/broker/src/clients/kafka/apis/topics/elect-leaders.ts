@@ -27,7 +27,6 @@ async function handle(
   const responseErrors = new ResponseErrors(broker, kafka.apis.electLeaders, version);
   const partitionResults = new PartitionResults(broker, responseErrors);
   try {
-    // `requiredRights` is the table of the ACL operations that each API requires.
     requireClusterRight(broker.parts, context, requiredRights.electLeaders);
     if (electionType !== PREFERRED && electionType !== UNCLEAN)
       throw new ProtocolError(

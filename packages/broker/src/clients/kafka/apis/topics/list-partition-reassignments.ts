@@ -19,10 +19,9 @@ async function handle(
   broker: KafkaParts,
   { version, context, body }: KafkaRequest<kafka.ListPartitionReassignmentsRequest>,
 ): Promise<kafka.ListPartitionReassignmentsResponse> {
-  // `parts` are the components of the broker: `image` is its copy of the cluster metadata, and `link` its session with the controller leader.
+  // `parts` are the components of the broker: `image` is its copy of the cluster metadata.
   const { parts } = broker;
   const { image } = parts;
-  // `requiredRights` lists the permissions that each operation requires. The refusal is the authorization error, or null.
   const refusal = clusterAuthorizationError(parts, context, requiredRights.listReassignments);
   if (refusal !== null)
     return { ...new ResponseErrors(broker, kafka.apis.listPartitionReassignments, version).fromError(refusal), topics: [] };

@@ -6,22 +6,22 @@ import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
-/** Handles Kafka's AddPartitionsToTxn request. Versions 4 and later are not supported, because only Kafka's brokers send them. */
+/** Handles Kafka's AddPartitionsToTxn request. Versions 4 and later are not supported, because only Kafka's brokers send them.
+ * `parts` are the broker's components. */
 export const addPartitionsToTxn = defineApi({
   api: kafka.apis.addPartitionsToTxn,
   versions: [0, 3],
   async handle({ operations, parts, metrics }, { version, context, body }) {
     const { transactionalId, producerId, producerEpoch } = body;
     checkItemCount("AddPartitionsToTxn", body.topics, ({ partitions }) => partitions);
-    // `requiredRights` lists the permissions that each operation requires; `refusalOf` returns the authorization error, or null. `parts` are the broker's components.
-    const refusal = authorizationError(parts, context, requiredRights.joinTransaction, "transactionalId", transactionalId);
-    const refusals = new Map(
+    const idDenied = authorizationError(parts, context, requiredRights.joinTransaction, "transactionalId", transactionalId);
+    const deniedByTopic = new Map(
       body.topics.map(
-        ({ name }) => [name, refusal ?? authorizationError(parts, context, requiredRights.joinTransaction, "topic", name)] as const,
+        ({ name }) => [name, idDenied ?? authorizationError(parts, context, requiredRights.joinTransaction, "topic", name)] as const,
       ),
     );
     const errorOf = (name: string, partition: number): ErrorName | null =>
-      refusals.get(name)?.error ??
+      deniedByTopic.get(name)?.error ??
       (parts.image.topicByName(name)?.partitions[partition] === undefined ? "UNKNOWN_TOPIC_OR_PARTITION" : null);
     // As in Kafka, either all partitions are added or none. If one is invalid, the valid ones get OPERATION_NOT_ATTEMPTED.
     const areAllValid = body.topics.every(({ name, partitions }) => partitions.every((partition) => errorOf(name, partition) === null));

@@ -84,11 +84,10 @@ export const describeTransactions = defineApi({
     };
     if (transactionalIds.length === 0) return { transactionStates: [] };
     try {
-      // For each id the authorization error, or null if the client may describe it. `requiredRights.describeTransactions` lists the required ACL operations.
-      const refusals = new Map(
+      const authorizationErrors = new Map(
         transactionalIds.map((id) => [id, authorizationError(parts, context, requiredRights.describeTransactions, "transactionalId", id)]),
       );
-      const allowed = transactionalIds.filter((id) => !refusals.get(id));
+      const allowed = transactionalIds.filter((id) => !authorizationErrors.get(id));
       // The operation must not be called without ids, because it would describe all transactions.
       const { transactions } =
         allowed.length === 0
@@ -100,7 +99,7 @@ export const describeTransactions = defineApi({
       const byTransactionalId = new Map(transactions.map((each) => [each.transactionalId, each]));
       return {
         transactionStates: transactionalIds.map((transactionalId) => {
-          const refusal = refusals.get(transactionalId);
+          const refusal = authorizationErrors.get(transactionalId);
           if (refusal) return failed(transactionalId, refusal.code);
           const found = byTransactionalId.get(transactionalId);
           if (!found) return failed(transactionalId, errors.TRANSACTIONAL_ID_NOT_FOUND.code);

@@ -20,7 +20,6 @@ export const writeTxnMarkers = defineApi({
   async handle(broker, { version, context: clientContext, body: { markers } }) {
     checkItemCount("WriteTxnMarkers", markers, ({ topics }) => topics.flatMap(({ partitionIndexes }) => partitionIndexes));
     const context = transactionContext(broker.parts, clientContext);
-    // `requiredRights` lists the ACL rights that each operation requires. `refusal` is the authorization error, or null if the client has the right.
     const refusal = clusterAuthorizationError(broker.parts, context, requiredRights.abortTransaction);
     const answers = [];
     for (const { producerId, producerEpoch, transactionResult, coordinatorEpoch, topics } of markers) {
@@ -28,8 +27,9 @@ export const writeTxnMarkers = defineApi({
       for (const { name, partitionIndexes } of topics) {
         const partitions = [];
         for (const partitionIndex of partitionIndexes) {
-          // A commit (`transactionResult` is true) is refused. `coordinatorEpoch` is not an epoch here: Ottla numbers each producer's transactions,
-          // DescribeProducers returns the number of the last ended one in that field, and the tool sends it back. The open one has the next number.
+          // Only aborts are accepted: `transactionResult` is true for a commit.
+          // `coordinatorEpoch` is not an epoch here. Ottla numbers each producer's transactions. DescribeProducers returns the number of the last ended
+          // transaction in that field (-1 if there is none), and the tool sends it back.
           const error =
             refusal?.error ??
             (transactionResult
@@ -46,7 +46,7 @@ export const writeTxnMarkers = defineApi({
 });
 
 /** Aborts a producer's open transaction in one partition, and returns the error code for the response.
- * @param producer its `number` is that of the producer's last ended transaction */
+ * @param producer its `number` is that of the producer's last ended transaction; the open transaction has the next number */
 async function abort(
   { operations, parts }: KafkaParts,
   context: RequestContext,
