@@ -36,7 +36,7 @@ export function decodeMessage({ term, message }: pb.RaftMessage): Message {
   }
 }
 
-/** Encodes the voters of an entry for the log, which stores them beside the entry's data. */
+/** Encodes the new voters of an entry that changes the membership. The log stores them beside the entry's data. */
 export function encodeVoters(voters: Voters): Uint8Array {
   return pb.RaftVoters.encode(votersToProto(voters));
 }
@@ -91,18 +91,18 @@ function encodeEntry({ index, term, data, voters }: Entry): pb.RaftEntry {
   return { index, term, data, voters: voters === null ? undefined : votersToProto(voters) };
 }
 
-/** Checks that entries follow each other without gaps and that their terms never decrease.
+/** Checks that the entries follow each other without gaps, and that their terms neither decrease nor exceed the leader's `term`.
  * @throws ProtocolError INVALID_REQUEST */
 function requireOrder(term: number, request: pb.AppendRequest): void {
   let index = request.previousIndex;
-  let last = request.previousTerm;
+  let lastTerm = request.previousTerm;
   for (const entry of request.entries) {
-    if (entry.index !== index + 1 || entry.term < last || entry.term > term)
+    if (entry.index !== index + 1 || entry.term < lastTerm || entry.term > term)
       throw new ProtocolError(
         "INVALID_REQUEST",
-        `Cannot accept entry (${entry.index}, term ${entry.term}) after (${index}, term ${last}) from a leader of term ${term}: indexes must increase by one, and terms must neither decrease nor exceed the term of the leader`,
+        `Cannot accept entry (${entry.index}, term ${entry.term}) after (${index}, term ${lastTerm}) from a leader of term ${term}: indexes must increase by one, and terms must neither decrease nor exceed the term of the leader`,
       );
     index = entry.index;
-    last = entry.term;
+    lastTerm = entry.term;
   }
 }

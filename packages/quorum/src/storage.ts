@@ -42,7 +42,7 @@ export async function openStorage(options: QuorumOptions, on: { progress(): void
   throw log.status === "rejected" ? log.reason : votes.status === "rejected" ? votes.reason : new Error("unreachable");
 }
 
-/** Refuses to start if the vote file is missing, or if the log does not continue from the checkpoint. */
+/** Refuses to start if there are entries but no vote file, or if the log does not continue from the checkpoint (the saved state of the controller). */
 function requireComplete(options: QuorumOptions, log: EntryLog, hasVote: boolean, votePath: string): void {
   const { index } = options.restored.applied;
   if (!hasVote && (log.lastIndex > 0 || index > 0))
@@ -57,15 +57,17 @@ function requireComplete(options: QuorumOptions, log: EntryLog, hasVote: boolean
     );
 }
 
-/** Refuses to start the only voter of a cluster with another directory id than before, because then no leader could be elected. The vote file proves
- * that this controller is that voter. The log alone does not: a controller that returned with an empty disk may have received the log only up to a
- * point where its lost directory was the only voter. */
+/** Refuses to start if this controller is the only voter of its cluster and its directory id has changed. A voter is identified by its node id and
+ * directory id, so the controller would not count as that voter, and no leader could be elected. */
 function requireSameDirectoryId(
   { nodeId, directoryId, directory }: QuorumOptions,
   [voter, ...others]: Voters,
   { restored: { votedFor } }: VoteFile,
 ): void {
   if (voter === undefined || others.length > 0 || voter.nodeId !== nodeId || voter.directoryId === directoryId) return;
+  // The only voter has this node's id, but another directory id. That is harmless if this node returned with an empty disk and is still copying the
+  // log: it may have reached an old entry in which its lost directory was the only voter. So refuse only if the vote file holds a vote for that voter,
+  // which shows that this is still the voter's own directory.
   if (votedFor?.nodeId !== nodeId || votedFor.directoryId !== voter.directoryId) return;
   throw new Error(
     `Cannot start the controller: it is the only voter of its cluster, with directory id ${uuidToText(voter.directoryId as Uuid)}, but ${directory}/directory-id says ${uuidToText(directoryId)}; write the voter's directory id into that file`,
@@ -75,11 +77,12 @@ function requireSameDirectoryId(
 /** Finishes the installation of a snapshot from the leader, by dropping the log entries that it replaces.
  * `installed` says whether the restored checkpoint is such a snapshot, and `applied` is the last entry that the checkpoint includes. */
 async function finishSnapshotInstall({ restored: { installed, applied } }: QuorumOptions, log: EntryLog): Promise<void> {
+  // A log that begins right after the snapshot has nothing to drop.
   if (!installed || log.firstIndex === applied.index + 1) return;
   const logHasSnapshotIndex = log.firstIndex <= applied.index && applied.index <= log.lastIndex;
   // A log that has the snapshot's last entry with the same term agrees with the snapshot, and is kept (Raft §7).
   if (logHasSnapshotIndex && log.terms.findLast(({ index }) => index <= applied.index)?.term === applied.term) return;
-  // A log that begins even later lacks entries, which `requireComplete` reports.
+  // Drop the whole log, unless there is a gap between the snapshot and the log's first entry. `requireComplete` reports such a gap.
   if (log.firstIndex <= applied.index + 1) await log.resetTo(applied.index);
 }
 

@@ -37,14 +37,14 @@ const withoutValue = new Set(["overprovisioned", "lock-memory"]);
 const RPC_PORT = 33_145;
 
 /** Translates the flags of `redpanda start` into KAFKA_… and OTTLA_… environment variables.
- * @returns the environment of the node, and a notice that lists the flags without effect (null if there are none)
+ * @returns the environment of the node, and a note that lists the flags without effect (null if there are none)
  * @throws UsageError for a flag that is unknown, or that Ottla cannot honour */
 export function redpandaEnvironment(
   args: readonly string[],
   env: Environment,
 ): { readonly env: Environment; readonly note: string | null } {
   const given = new Map<string, string[]>();
-  // Compose files write a flag and its value as one word, which Redpanda's image splits.
+  // Compose files may put a flag and its value into one argument, such as "--smp 1". Redpanda's image splits those, and so does this.
   const words = args.flatMap((word) => word.split(/\s+/)).filter((word) => word !== "");
   for (let at = 0; at < words.length; at += 1) {
     const [, name = "", , attached] = /^--?([\w-]+)(=(.*))?$/.exec(words[at] ?? "") ?? [];
@@ -52,9 +52,9 @@ export function redpandaEnvironment(
     if (meaning === undefined) throw new UsageError(`"${words[at]}" is not a flag of redpanda start that Ottla supports`);
     if (typeof meaning === "object" && "refused" in meaning) throw new UsageError(`--${name} is refused: ${meaning.refused}`);
     const next = words[at + 1];
-    const hasValue = attached === undefined && !withoutValue.has(name) && next !== undefined && !next.startsWith("--");
-    given.set(name, [...(given.get(name) ?? []), attached ?? (hasValue ? next : "true")]);
-    if (hasValue) at += 1;
+    const nextIsValue = attached === undefined && !withoutValue.has(name) && next !== undefined && !next.startsWith("--");
+    given.set(name, [...(given.get(name) ?? []), attached ?? (nextIsValue ? next : "true")]);
+    if (nextIsValue) at += 1;
   }
   const variables = Object.fromEntries(
     [...given].flatMap(([name, values]) => {
@@ -88,18 +88,19 @@ function protocolsOf(variables: Readonly<Record<string, string>>): Record<string
 function clusterOf(given: ReadonlyMap<string, readonly string[]>): Record<string, string> {
   const withPort = (address: string): string => (/:\d+$/.test(address) ? address : `${address}:${RPC_PORT}`);
   const addressesOf = (name: string): string[] => (given.get(name) ?? []).flatMap((text) => text.split(",")).map(withPort);
-  const [own] = [...addressesOf("advertise-rpc-addr"), ...addressesOf("rpc-addr")];
-  const [first] = addressesOf("seeds");
-  const port = /\d+$/.exec(own ?? "")?.[0] ?? String(RPC_PORT);
-  if (first === undefined)
-    return own === undefined ? {} : { OTTLA_NODE_LISTENERS: `0.0.0.0:${port}`, OTTLA_NODE_ADVERTISED_LISTENERS: own };
-  if (own === undefined) throw new UsageError("--seeds requires --advertise-rpc-addr, the address at which other nodes reach this one");
-  const isFirst = first === own;
+  const [ownAddress] = [...addressesOf("advertise-rpc-addr"), ...addressesOf("rpc-addr")];
+  const [firstSeed] = addressesOf("seeds");
+  const port = /\d+$/.exec(ownAddress ?? "")?.[0] ?? String(RPC_PORT);
+  if (firstSeed === undefined)
+    return ownAddress === undefined ? {} : { OTTLA_NODE_LISTENERS: `0.0.0.0:${port}`, OTTLA_NODE_ADVERTISED_LISTENERS: ownAddress };
+  if (ownAddress === undefined)
+    throw new UsageError("--seeds requires --advertise-rpc-addr, the address at which other nodes reach this one");
+  const isFirstSeed = firstSeed === ownAddress;
   return {
-    KAFKA_NODE_ID: given.get("node-id")?.[0] ?? idIn(own),
+    KAFKA_NODE_ID: given.get("node-id")?.[0] ?? idIn(ownAddress),
     OTTLA_NODE_LISTENERS: `0.0.0.0:${port}`,
-    OTTLA_NODE_ADVERTISED_LISTENERS: own,
-    ...(isFirst ? {} : { KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: first }),
+    OTTLA_NODE_ADVERTISED_LISTENERS: ownAddress,
+    ...(isFirstSeed ? {} : { KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: firstSeed }),
   };
 }
 

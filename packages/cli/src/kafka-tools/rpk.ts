@@ -19,7 +19,7 @@ const flagNames: Readonly<Record<string, string>> = {
   k: "key",
   g: "group",
 };
-/** Flags that take no value. */
+/** Flags that take no value. `e`, `w` and `a` are rpk's short forms of --exit-when-healthy, --watch and --print-all. */
 const withoutValue = new Set(["if-not-exists", "exit-when-healthy", "watch", "e", "w", "detailed", "summary", "print-partitions", "a"]);
 
 interface ParsedArgs {
@@ -55,13 +55,13 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
   const { words, flags } = parse(args);
   const [subject = "", verb = "", ...names] = words;
   // The settings given as `-X name=value`.
-  const set = new Map((flags.get("set") ?? []).map((text) => text.split("=", 2) as [name: string, value: string]));
+  const settings = new Map((flags.get("set") ?? []).map((text) => text.split("=", 2) as [name: string, value: string]));
   const servers =
-    flags.get("brokers")?.[0] ?? set.get("brokers") ?? context.env.RPK_BROKERS ?? context.env.REDPANDA_BROKERS ?? "localhost:9092";
+    flags.get("brokers")?.[0] ?? settings.get("brokers") ?? context.env.RPK_BROKERS ?? context.env.REDPANDA_BROKERS ?? "localhost:9092";
   const cluster = ["--bootstrap-server", servers];
   // Turns each value of the rpk flag `name` into the Kafka tool's `option`.
   const passed = (name: string, option: string): string[] => (flags.get(name) ?? []).flatMap((value) => [option, value]);
-  const user = flags.get("user")?.[0] ?? set.get("user");
+  const user = flags.get("user")?.[0] ?? settings.get("user");
   if (user !== undefined)
     throw new UsageError("Ottla's rpk does not support authentication; use the ottla command with OTTLA_USER and OTTLA_PASSWORD");
   switch (`${subject} ${verb}`) {
@@ -113,7 +113,7 @@ export async function rpk(args: readonly string[], context: CommandContext): Pro
   }
 }
 
-/** @throws UsageError for a flag that would change the records, and that the emulation cannot follow */
+/** @throws UsageError for a flag that would change the records, and that the emulation does not support */
 function checkProduceFlags(flags: ParsedArgs["flags"]): void {
   // The format `%v\n` is rpk's default: each line is a value.
   const hasOwnFormat = flags.get("format")?.some((format) => format !== "%v\\n" && format !== "%v\n") ?? false;
@@ -130,6 +130,7 @@ function startOptions(flags: ParsedArgs["flags"]): string[] {
   throw new UsageError(`--offset ${offset} is not supported by Ottla's rpk; use start or end, or ottla consume --from`);
 }
 
+/** Translates rpk's --replicas, in which -1 means the cluster's default. */
 function replicas(flags: ParsedArgs["flags"]): string[] {
   const [given] = flags.get("replicas") ?? [];
   return given === undefined || given === "-1" ? [] : ["--replication-factor", given];

@@ -34,7 +34,7 @@ interface PendingRequest {
 }
 
 const MAX_UNANSWERED = 10_000;
-const API_VERSIONS = 18;
+const API_VERSIONS_KEY = 18;
 
 /** Decodes the requests and answers of one connection, and pairs them by correlation id. */
 export class MessageDecoder {
@@ -67,7 +67,7 @@ export class MessageDecoder {
     }
   }
 
-  /** @returns the event; and the API, version and correlation id, which the proxy needs to encode the answer again with other addresses */
+  /** @returns the event; and the API, version and correlation id, which the proxy needs to re-encode an answer whose broker addresses it replaces */
   answer(frame: Uint8Array): { event: WireEvent; api?: kafka.Api; version?: number; correlationId?: number } {
     const correlationId = frame.length < 4 ? undefined : new DataView(frame.buffer, frame.byteOffset).getInt32(0);
     const pending = correlationId === undefined ? undefined : this.#pending.get(correlationId);
@@ -105,7 +105,7 @@ function readAnswer(api: kafka.Api, version: number, frame: Uint8Array): unknown
   try {
     return kafka.decodeResponse(api, version, frame).body;
   } catch (error) {
-    if (api.key !== API_VERSIONS) throw error;
+    if (api.key !== API_VERSIONS_KEY) throw error;
     return kafka.decodeResponse(api, 0, frame).body;
   }
 }

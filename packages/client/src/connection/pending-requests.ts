@@ -13,7 +13,7 @@ export interface RequestOptions {
   readonly what: string;
   /** {@link SUSPECT_AFTER_MS} by default. */
   readonly suspectAfterMs?: number | undefined;
-  /** Called when flow control allows the next request. */
+  /** Called when this request has been written, and flow control allows writing the next one. */
   readonly onWritten?: () => void;
 }
 
@@ -42,8 +42,8 @@ export class PendingRequests<A> {
     return this.#requests.entries();
   }
 
-  /** Adds a request, which stays until it is answered or fails. It fails by itself only when its signal aborts.
-   * @param timedOut called when the timeout expires; it must call {@link fail}
+  /** Adds a request, which stays until it is answered or fails. An abort of its signal fails it.
+   * @param timedOut called when the timeout expires. The timeout alone does not fail the request: `timedOut` must call {@link fail}
    * @returns the correlation id */
   add(
     options: RequestOptions,
@@ -85,7 +85,8 @@ export class PendingRequests<A> {
     request.reject(error);
   }
 
-  /** By how much the broker's silence exceeds `suspectAfterMs` of a pending request. Negative if it does not yet; null without pending requests.
+  /** By how much the most overdue request is overdue. A request is overdue once the broker has been silent for its `suspectAfterMs` while it waits.
+   * Negative if no request is overdue yet; null without pending requests.
    * @param lastFrameMs the monotonic time of the last frame from the broker */
   overdueMs(nowMs: number, lastFrameMs: number): number | null {
     let overdueMs: number | null = null;
@@ -93,7 +94,7 @@ export class PendingRequests<A> {
       const { suspectAfterMs = SUSPECT_AFTER_MS } = options;
       const silentMs = nowMs - Math.max(startedMs, lastFrameMs);
       overdueMs = Math.max(overdueMs ?? Number.NEGATIVE_INFINITY, silentMs - suspectAfterMs);
-      // Later requests with at least the default `suspectAfterMs` cannot be more overdue than this one, so the search can end here.
+      // Stop at the first request with the default `suspectAfterMs`. No caller sets a shorter one, so no later request can be more overdue.
       if (suspectAfterMs <= SUSPECT_AFTER_MS) break;
     }
     return overdueMs;

@@ -55,8 +55,8 @@ export class Commits {
     const earlier = this.#lastCommit;
     const withEpochs = offsets.map(withEpoch);
     const stored = abortable(earlier, limits.signal).then(() => this.#store(withEpochs, limits));
-    // If this call is aborted before its turn, the next one must still wait for the earlier commits.
-    this.#lastCommit = stored.catch(() => earlier); // the caller gets the error
+    // If this commit is aborted before its turn, `earlier` may still be running, so the next commit must wait for `earlier` instead.
+    this.#lastCommit = stored.catch(() => earlier); // the caller gets the error through `stored`
     return stored;
   }
 
@@ -87,7 +87,7 @@ export class Commits {
     }
   }
 
-  /** Commits the processed offsets of the partitions, except those that are committed already.
+  /** Commits each partition's `processed` offset, unless it is not known yet (-1) or is committed already. Does nothing during {@link runTransaction}.
    * @throws AdminError naming each offset that was refused; ProtocolError */
   async storeProcessed(partitions: readonly Partition[], limits: CallLimits = {}): Promise<void> {
     if (this.#inTransaction) return;
@@ -104,19 +104,20 @@ export class Commits {
     return new Map(fetched.flatMap(([partition, { offset }]) => (offset < 0 ? [] : [[partition, offset]])));
   }
 
-  /** Reads the committed offsets into the partitions, and whether an open transaction may replace them. */
+  /** Fetches the committed offsets and notes them in the partitions. A partition is marked unstable while an open transaction has a pending offset for it. */
   async refreshCommitted(partitions: readonly Partition[], limits: CallLimits): Promise<void> {
     const nowMs = this.#cluster.host.clock.monotonicMs();
     for (const [partition, { offset, leaderEpoch, pending }] of await this.#fetch(partitions, limits)) {
       partition.noteCommitted(offset, leaderEpoch);
+      // Refreshes the metadata if the offset was committed with a newer leader epoch than this client knows.
       this.#cluster.metadata.noteEpoch(partition.topic.id, partition.partition, leaderEpoch);
       partition.unstableSinceMs = pending ? (partition.unstableSinceMs ?? nowMs) : null;
     }
   }
 
-  /** Checks that partitions may begin at their committed offsets. While an open transaction commits later offsets, the records in between may have been
-   * processed already. The wait for the transaction is logged at once, and then at most every minute for all partitions together.
-   * @throws ProtocolError UNSTABLE_OFFSET_COMMIT; INVALID_TXN_STATE once the wait has lasted longer than a transaction may stay open */
+  /** Throws if {@link refreshCommitted} has marked one of the partitions unstable. Reading must not start at its committed offset yet: if the open
+   * transaction commits, the records up to its pending offset would be processed twice. Also logs a warning, at most once a minute.
+   * @throws ProtocolError UNSTABLE_OFFSET_COMMIT: refresh and try again; INVALID_TXN_STATE once a partition has been unstable for over `MAX_UNSTABLE_MS` */
   requireStable(partitions: readonly Partition[]): void {
     const unstable = partitions.filter(({ unstableSinceMs }) => unstableSinceMs !== null);
     if (unstable.length === 0) return;
@@ -210,6 +211,7 @@ export class Commits {
       }
       const limit = deadline(this.#cluster.host.clock, this.#cluster.requestTimeoutMs, "Waiting for the group's new epoch", limits.signal);
       try {
+        // The field `generation` holds the member epoch.
         await committer?.waitForEpochChange(member?.generation ?? 0, limit.signal);
       } finally {
         limit.cancel();

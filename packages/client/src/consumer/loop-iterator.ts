@@ -9,7 +9,7 @@ export interface LoopIteratorOptions {
   readonly closing: AbortSignal;
   /** Does the final commit of a closed consumer. Called once the last record is processed. */
   readonly finishClose: () => Promise<void>;
-  /** Interrupts a wait of `delivery` for records, so that it notices an aborted signal. */
+  /** Wakes a pending `delivery.waitForRecords`, so that it notices that its signal has aborted. */
   readonly wake: () => void;
   /** Called once, when the loop has ended. */
   readonly onEnd: () => void;
@@ -78,7 +78,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
   }
 }
 
-/** Wraps a record or batch as an iterator result. The cast is safe: `T` is derived from the codecs in `assign`, which have decoded the records. */
+/** Wraps a record or batch as an iterator result. The cast is safe: the topics' codecs have decoded the records, and `T` is derived from those codecs. */
 function toResult<T>(next: unknown): IteratorResult<T> {
   return { done: false, value: next as T };
 }

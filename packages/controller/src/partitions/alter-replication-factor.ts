@@ -23,6 +23,7 @@ export function alterReplicationFactor(
   const usableBrokers = brokers.notDraining().filter(isActive).length;
   if (factor < 1)
     throw new ProtocolError("INVALID_REPLICATION_FACTOR", `Cannot give topic "${topic.name}" ${factor} replicas: it needs at least 1`);
+  // Too few usable brokers matter only if some partition needs more replicas than it has.
   if (factor > usableBrokers && topic.partitions.some((partition) => originalReplicas(partition).length < factor))
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
@@ -62,8 +63,8 @@ function targetFor(draft: Draft, partition: pb.PartitionRecord, factor: number):
   return target;
 }
 
-/** Chooses the replica to remove: first one that is not in sync, then one on a broker that is being drained, then any but the preferred leader; on a
- * tie, one that shares its rack with another replica, then the one on the broker with the most replicas. */
+/** Chooses the replica to remove. Each criterion breaks the ties of the one before: it is not in sync; its broker is being drained; it is not the
+ * preferred leader; it shares its rack with another replica; its broker has the most replicas. */
 function leastNeeded(state: State, { isr }: pb.PartitionRecord, target: readonly number[]): number {
   const rackOf = (nodeId: number): string => state.brokers.get(nodeId)?.rack ?? "";
   // The weights are compared element by element, and the replica with the lowest is removed.

@@ -13,8 +13,8 @@ export interface Appended {
   readonly changes: readonly Change[];
 }
 
-/** The log entries that the leading controller has already applied to its state, but that are not committed yet. They allow deriving the committed state
- * from the current one. The state is a map of facts: records that each set the value of one key. */
+/** The log entries that the leading controller has already applied to its state, but that are not committed yet. Undoing their changes
+ * gives the committed state. The state is a map from keys to facts; a fact is the record that last set the value of its key. */
 export class InFlight {
   readonly #state: State;
   readonly #entries: Appended[] = [];
@@ -43,7 +43,7 @@ export class InFlight {
     const first = this.#entries[0];
     if (!first) return null;
     assert(first.index >= index, `entry ${index} is committed after entry ${first.index} was appended`);
-    if (first.index > index) return null;
+    if (first.index > index) return null; // an entry from before this leader's own ones
     this.#entries.shift();
     this.#bytes -= first.bytes;
     return first;
@@ -81,14 +81,15 @@ export class InFlight {
   /** All committed facts, each after those it refers to. */
   committedFacts(): [FactKey, Fact][] {
     const overwritten = this.committedWhereDifferent();
-    // Facts are stored in the order in which they were first set, which is a valid order unless a removal has to be undone.
+    // The state keeps its facts in insertion order, in which each already comes after those it refers to.
     if (overwritten.size === 0) return [...this.#state.facts()];
     const facts = new Map(this.#state.facts());
     for (const [key, fact] of overwritten) {
       if (fact) facts.set(key, fact);
       else facts.delete(key);
     }
-    // The order of the keys is always valid: a fact's key sorts after the keys of the facts that it refers to.
+    // Undoing a removal has put that fact at the end, possibly after facts that refer to it. Sorting restores a valid order, because a fact's key sorts
+    // after the keys of the facts that it refers to.
     return [...facts].sort(([a], [b]) => (a < b ? -1 : 1));
   }
 }

@@ -32,6 +32,7 @@ export interface StateJournalOptions {
 export class StateJournal {
   readonly #options: StateJournalOptions;
   readonly #path: string;
+  /** The last record of each log that exists, by the log's name. */
   readonly #liveRecords: Map<string, Uint8Array>;
   readonly #states: Map<string, LogState>;
   /** Whether a durable record was damaged. Then the state of some log may be outdated. */
@@ -60,13 +61,14 @@ export class StateJournal {
   static async open(options: StateJournalOptions): Promise<StateJournal> {
     const path = `${options.directory}/${options.name}`;
     const bytes = await readWhole(options.disk, path);
-    const mark = options.marks.get(options.name)?.position ?? 0;
-    const content = parseJournal(bytes ?? new Uint8Array(0), path, mark);
+    const syncedBytes = options.marks.get(options.name)?.position ?? 0;
+    const content = parseJournal(bytes ?? new Uint8Array(0), path, syncedBytes);
     if (content.damaged)
       options.logger.error({ path }, "The saved states of the logs are damaged; each log is verified completely when it is opened");
     const journal = new StateJournal(options, content);
-    // Records beyond the mark are written again, because after a failed sync they may be only in the page cache, where the kernel counts them as written.
-    if (content.damaged || content.goodBytes !== mark || content.goodBytes !== bytes?.length || journal.#needsCompaction())
+    // Rewrite the file if it is damaged, missing or too large, or if its last valid record (`goodBytes`) does not end at both the synced length and the
+    // end of the file. Records beyond the synced length may be only in the page cache after a failed sync, and another sync would not write them.
+    if (content.damaged || content.goodBytes !== syncedBytes || content.goodBytes !== bytes?.length || journal.#needsCompaction())
       await journal.#compact();
     return journal;
   }
@@ -113,6 +115,7 @@ export class StateJournal {
       this.#waiting = [];
       try {
         if (this.#failure !== null) throw this.#failure;
+        // A compaction also stores the queued changes, because `put` and `remove` have already applied them to `#liveRecords`.
         if (this.#needsCompaction()) await this.#compact();
         else await this.#write(records);
         for (const waiter of waiting) waiter.resolve();
@@ -155,12 +158,13 @@ export class StateJournal {
     await this.#file?.close();
     this.#file = null;
     const { disk, directory, name, marks, space } = this.#options;
-    // The durable length is reset first: after a crash, a new file that is shorter than the old durable length would count as damaged.
+    // Reset the synced length first. Otherwise, after a crash, a new file that is shorter than the old synced length would count as damaged.
     await marks.lower(name, this.#mark(0));
     await space
       .withReserve(() => replaceFile(disk, directory, name, bytes))
       .catch(async (error: unknown) => {
-        // If the temporary file still exists, it has not replaced the old one, which stays valid.
+        // A full disk is not fatal if the temporary file of `replaceFile` still exists: it was not renamed, so the old journal is intact. After any other
+        // error it is unknown which of the two files is the journal.
         if (isDiskFull(error) && (await disk.exists(`${this.#path}.tmp`))) throw error;
         this.#fail("replace", error);
       });
@@ -173,7 +177,7 @@ export class StateJournal {
     throw this.#failure;
   }
 
-  /** The journal has no offsets or segments, so its mark holds only its durable length. */
+  /** The journal has no offsets or segments, so its mark holds only its synced length. */
   #mark(position: number): Mark {
     return { offset: 0, segmentBase: 0, position, headerCrc: null };
   }

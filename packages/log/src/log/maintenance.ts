@@ -49,7 +49,7 @@ export class LogMaintenance {
       const core = this.#core;
       if (core.failure !== null || core.closed || !isValid()) return false;
       try {
-        // A range whose loss was accepted has become an empty batch in the new segment, so it no longer counts as damage.
+        // Keep only the damaged ranges outside the new segment. An operator had given up those inside it, and compaction has turned them into empty batches.
         const damage = core.damage.filter(({ from, until }) => from < segment.base || until > segment.endOffset);
         // `durable: null` leaves the position up to which the log is synced as it is.
         await swapSegments(core, former, segment, { compaction: compaction(), damage, durable: null });
@@ -126,18 +126,19 @@ export class LogMaintenance {
 
   /** Replaces damaged batches by copies from another replica.
    * @param from the first offset of the damaged range
-   * @param lackingBytes the number of damaged bytes between the start of that range and the copies
-   * @returns false if the copies do not fit there */
+   * @param lackingBytes the byte position of the copies within that range; above 0 if the other replica lacks the range's first batches too
+   * @returns false if the copies do not fit into the range */
   repair(bytes: Uint8Array, from: number, lackingBytes: number): Promise<boolean> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
       if (core.failure !== null) throw core.failure;
-      // Batches that fit the damaged bytes are written in place. If compaction has changed their size, the whole segment is rewritten instead.
-      const target = findRepairTarget(core, bytes, from, lackingBytes);
-      const replacement = target === null ? findReplacement(core, bytes, from) : null;
-      if (target === null && replacement === null) return false;
+      // Copies of the same size as the damaged batches overwrite them in place. If either replica has compacted the range, the sizes may differ, and
+      // the whole segment is rewritten with the `replacement`.
+      const inPlace = findRepairTarget(core, bytes, from, lackingBytes);
+      const replacement = inPlace === null ? findReplacement(core, bytes, from) : null;
+      if (inPlace === null && replacement === null) return false;
       try {
-        if (target !== null) await writeRepair(core, target, bytes);
+        if (inPlace !== null) await writeRepair(core, inPlace, bytes);
         else if (replacement !== null) await this.#replaceDamage(replacement);
         return true;
       } catch (error) {
@@ -151,6 +152,7 @@ export class LogMaintenance {
     const core = this.#core;
     const { writer } = this.#appender;
     const segment = core.segmentAt(replacement.range.from);
+    // The segment is about to be copied, so it must take no more appends and be fully synced.
     if (segment === core.active) this.#appender.roll();
     writer.syncer.requestSync(segment.endOffset);
     await writer.syncer.whenDurable(segment.endOffset);
@@ -170,7 +172,8 @@ export class LogMaintenance {
     });
   }
 
-  /** Runs a change of the end of the log while nothing is being written.
+  /** Moves the end of the log (truncation, reset, skip), once all pending writes have finished.
+   * @param action describes the change in an error message
    * @param prepare validates the change and returns a job, or null if there is nothing to do. The job makes the change and returns the new durable
    * mark, the position up to which the log is synced */
   #changeEnd(action: string, prepare: (core: LogCore) => (() => Promise<Mark>) | null): Promise<void> {
@@ -197,7 +200,7 @@ export class LogMaintenance {
   /** Makes the log fail until the node restarts: it is unknown whether the change reached the disk, and a failed sync cannot be repeated. */
   #fatal(what: string, cause: unknown): void {
     if (this.#core.failure !== null) return;
-    // The reason "SYNC" is used whatever the cause was, because a log that has failed with it cannot be reopened.
+    // `reopen` refuses a log that has failed with the reason "SYNC". That is wanted here, so the reason is "SYNC" whatever the cause was.
     const failure = new LogFailedError(`${what}. Restart the node; recovery keeps all acknowledged records`, "SYNC", cause);
     this.#core.fail(failure);
     this.#core.shared.fatal(failure);
@@ -205,7 +208,7 @@ export class LogMaintenance {
 }
 
 /** The start offset of the log after retention. Retention deletes whole segments, oldest first, that end at or below `upTo`. The active segment is
- * deleted only for its age, not for the size of the log. */
+ * deleted only for its age, not for the size of the log. A negative `retentionMs` or `retentionBytes` means no limit. */
 export function startAfterRetention(core: LogCore, nowMs: number, upTo: number): number {
   const { retentionMs, retentionBytes } = core.settings;
   const { active } = core;

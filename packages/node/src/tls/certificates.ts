@@ -8,7 +8,7 @@ const REFRESH_MS = 20_000;
 const DAY_MS = 86_400_000;
 /** A warning is logged once a day for a certificate that expires within this time. */
 const WARN_BEFORE_EXPIRY_MS = 30 * DAY_MS;
-/** Revocation lists (CRLs) are often valid for only a few days. The warning then begins when this fraction of the validity period is left. */
+/** Revocation lists (CRLs) are often valid for only a few days, so a list is not warned of until at most this fraction of its validity period is left. */
 const CRL_WARN_FRACTION = 1 / 4;
 
 /** The certificates of a node: reloads renewed files, and warns before a certificate expires. */
@@ -42,7 +42,7 @@ export class Certificates {
     { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
     logger: Logger,
   ): Promise<Certificates> {
-    // Listeners without settings of their own share one keystore.
+    // Listeners without settings of their own get the same object from `configOfListener`, and so share one keystore.
     const opened = new Map<NodeConfig, Promise<Keystore | null>>();
     const keystores = new Map<string, Keystore>();
     for (const [name, needed] of listeners) {

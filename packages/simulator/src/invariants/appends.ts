@@ -34,7 +34,7 @@ export class Appends {
       const name = `${this.#ledger.nameOf(log)}@${baseOffset}`;
       if (leaderEpoch < epoch) throw new Violation("P1", `node ${nodeId} wrote ${name} of epoch ${leaderEpoch} after epoch ${epoch}`);
       epoch = leaderEpoch;
-      // Compacted batches differ between replicas. The records in them are checked once the follower is in sync.
+      // Below `compactedTo`, compaction may have rewritten batches, so their CRCs may differ. `CommittedLog.check` compares their records instead.
       if (lastOffset < compactedTo) continue;
       const key = keyOf(leaderEpoch, baseOffset);
       const known = crcs.get(key);
@@ -77,7 +77,7 @@ export class Appends {
   #checkEpochs(nodeId: number, replica: ReplicaInspection, batches: readonly WrittenBatch[]): void {
     const held = this.#ledger.observed.replicaLog(nodeId, replica.log);
     for (const batch of batches) {
-      // The batch may have been removed again.
+      // Skip a batch that was removed after it was written: it is outside the replica's offsets, or no longer on its disk.
       if (batch.baseOffset < replica.startOffset || batch.baseOffset >= replica.endOffset) continue;
       if (held?.batches[held.indexOf(batch.baseOffset)] !== batch) continue;
       const known = replica.epochAt(batch.baseOffset);
@@ -89,8 +89,8 @@ export class Appends {
     }
   }
 
-  /** Called when a replica is the leader. It must know the start offset of its epoch, which is where its log ended before the epoch began (P12). That is
-   * checked once for each epoch.
+  /** Called when a replica is the leader. Checks, once for each epoch, that the leader knows the start offset of its epoch, and that this offset is not
+   * before the end of the batches of earlier epochs (P12).
    * @throws Violation */
   checkLeader(nodeId: number, replica: ReplicaInspection): void {
     if (this.#lastLedEpoch.get(replica) === replica.leaderEpoch) return;
@@ -100,6 +100,7 @@ export class Appends {
       .replicaLog(nodeId, replica.log)
       ?.batches.findLast((batch) => batch.leaderEpoch < replica.leaderEpoch);
     const formerEnd = last === undefined ? 0 : last.lastOffset + 1;
+    // `formerEnd` comes from the disk. Only batches up to the log end that the replica reports count.
     if (start === null || start < Math.min(formerEnd, replica.endOffset))
       throw new Violation(
         "P12",

@@ -20,9 +20,11 @@ export interface ClusterNode {
   readonly port: number;
   readonly rack: string;
   readonly broker: boolean;
+  /** Whether the node votes in the quorum of the controllers. */
   readonly voter: boolean;
   readonly fenced: boolean;
   readonly brokerEpoch: number;
+  /** The version of Ottla that the node runs. */
   readonly version: string;
   /** Whether the replicas of the broker are being moved away. It gets no new ones then. */
   readonly draining: boolean;
@@ -91,7 +93,7 @@ export interface Hindrance {
 export interface ElectedPartition extends TopicPartition {
   /** Whether a new leader was elected. False if the partition already has the wanted leader, or the election failed. */
   readonly changed: boolean;
-  /** Why the election failed, if the call was for all partitions; otherwise null. */
+  /** Why the election failed; null if it did not. Only a call for all partitions reports failures here: a call for given partitions throws instead. */
   readonly failure: string | null;
 }
 
