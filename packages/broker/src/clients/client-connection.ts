@@ -33,7 +33,7 @@ export class ClientConnection {
   /** The number of requests that are unanswered, or whose answer the client has not read. */
   #inFlight = 0;
   #inFlightBytes = 0;
-  /** When the next request began to wait for earlier ones of this client; null while none waits. */
+  /** Since when the next request has been waiting because this client has too much in flight; null while none waits. */
   #waitingSinceMs: number | null = null;
   /** True once the connection is closing and accepts no more requests. */
   #closing = false;
@@ -95,7 +95,8 @@ export class ClientConnection {
     this.#onChange();
   }
 
-  /** Closes the connection when it has been idle for too long, or when its client has stopped reading or sending. Call this about once a second. */
+  /** Closes the connection when it has been idle for too long, or when its client has stopped reading or sending. Also ends waits during which the
+   * connection holds memory that other clients need. Call this about once a second. */
   check(nowMs: number): void {
     const { answerBytes, logger, maxIdleMs } = this.shared;
     const othersNeedMemory = this.#othersNeedMemory;
@@ -114,6 +115,7 @@ export class ClientConnection {
       logger.warn({ peer, clientId }, `Closed the connection of client ${clientId || peer}: ${stallReason}`);
       return this.close({ code: "REQUEST_TIMED_OUT", message: `Closed the connection: ${stallReason}` });
     }
+    // The connection is not idle while a request is in flight or partly received (`arriving`).
     if (this.#inFlight > 0 || this.#transport.arriving || nowMs - this.#watch.lastActiveMs < maxIdleMs) return;
     this.close({ code: "IDLE", message: `Idle for ${maxIdleMs} ms (connections.max.idle.ms)` });
   }
@@ -130,8 +132,8 @@ export class ClientConnection {
         if (this.#context.quota.pauseMs > 0) await this.#pause();
         if (this.#isFull(frame.length) || !request.tryAdmit()) await this.#waitForAdmission(request);
         if (frame.length > LARGE_FRAME_BYTES) {
-          // Gives back what the transport took from this budget while it received the frame. An admitted request counts against the broker's budget for
-          // requests (`shared.requestBytes`) instead.
+          // To receive a large frame, the transport reserved the frame's size from `arrivingBytes`, or the whole budget if that is less. Give it back,
+          // because an admitted request counts against `shared.requestBytes` instead.
           arrivingBytes?.give(Math.min(frame.length, arrivingBytes.limit));
           // All connections together start one large request per turn of the event loop.
           // There must be no await between this loop and #start, or several waiting connections could start theirs in the same turn.
@@ -142,7 +144,7 @@ export class ClientConnection {
           break;
         }
         this.#start(frame, request);
-        // A throttled client is paused before its next message is read, because that message would hold memory that other clients need.
+        // If this request has exceeded a quota, pause before reading the next one. Once read, the next request would hold memory throughout the pause.
         if (this.#context.quota.pauseMs > 0) await this.#pause();
         // The scheduler counts the request, and may make this connection wait so that others get their turn.
         const nextTurn = scheduler.started(this, frame.length, request.itemCount);
@@ -172,8 +174,8 @@ export class ClientConnection {
     }
   }
 
-  /** Waits as long as the client should pause for its quotas, or until the connection is closing. A message that the client has already sent uses
-   * memory. If other clients wait for that memory, the pause ends early, and the rest is added to the next pause. */
+  /** Throttles the client: waits until its quota pause is over, or until the connection is closing. The wait also ends while other clients wait for
+   * memory, because a request that this client has already sent may be holding that memory. The client still owes the rest of the pause. */
   async #pause(): Promise<void> {
     const { quota } = this.#context;
     for (let ms = quota.pauseMs; ms > 0 && !this.#closing && !this.#othersNeedMemory; ms = quota.pauseMs) {
@@ -188,7 +190,8 @@ export class ClientConnection {
     return this.protocol.arrivingBytes?.contended === true;
   }
 
-  /** Whether this client has too much in flight for another request of this size. */
+  /** Whether this client has too much in flight for another request of this size: too many requests, too many bytes of requests, or more unread
+   * answers than its share of memory. */
   #isFull(bytes: number): boolean {
     if (this.#inFlight === 0) return false;
     if (this.#inFlight >= this.protocol.requestsMax || this.#inFlightBytes + bytes > REQUEST_BYTES_MAX) return true;
@@ -196,7 +199,7 @@ export class ClientConnection {
     return answerBytes.used > answerBytes.limit;
   }
 
-  /** Resolves when a request has ended, or when the connection begins to close. */
+  /** Resolves at the next call of `#onChange`: when a request has ended, the connection begins to close, or a quota pause may be over. */
   #nextChange(): Promise<void> {
     return new Promise((resolve) => (this.#onChange = resolve));
   }
@@ -232,7 +235,7 @@ export class ClientConnection {
   }
 
   #failed(request: PendingRequest, error: unknown): void {
-    // The answers that were sent before still reach the client.
+    // A request that throws gets no answer (null), and closes the connection. Answers that were already sent still reach the client.
     if (!this.#disconnected.signal.aborted) this.#transport.close(this.protocol.failed(request, error));
     this.answers.ready(request, null);
   }

@@ -24,7 +24,8 @@ export class ShareRecordReader {
   }
 
   /** Scans the records of a partition from offset `from`, at most up to `until` (exclusive). Control batches and aborted records are skipped.
-   * @returns the offset, key hash and delivery time of each record, and as `until` the offset at which the scan has stopped */
+   * @returns `records`: the offset and key hash of each record, and the earliest time at which it may be delivered.
+   * `until`: the first offset that was not scanned */
   async find(
     partition: Partition,
     isolation: Isolation,
@@ -42,10 +43,10 @@ export class ShareRecordReader {
     return { records, until: Math.max(from, Math.min(until, nextOffset)) };
   }
 
-  /** Reads the given records, as batches that contain no other records.
+  /** Reads the given records, as batches that contain no other records. Stops at `maxBytes`, but returns the first batch even if it is larger.
    * @param acquired the records that a member has acquired, in ascending order of offsets
-   * @returns the batches in `parts`, and in `count` how many of `acquired` fit into `maxBytes`. That includes the offsets in `gone`, which compaction or
-   * retention has removed */
+   * @returns `parts`: the batches. `gone`: the offsets that cannot be read, because compaction or retention has removed them.
+   * `count`: how many records from the start of `acquired` were handled, that is, read or found to be gone */
   async readAcquired(
     partition: Partition,
     acquired: readonly AcquiredRecord[],

@@ -64,7 +64,7 @@ function voterCommand(
 
 /** Formats the controllers as a table. Without `quorum` the leader is unknown and is shown as a voter. */
 export function memberTable(members: readonly QuorumMember[], quorum: QuorumDescription | null): string {
-  const last = Math.max(quorum?.commitIndex ?? 0, ...members.map(({ matchIndex }) => matchIndex));
+  const newestIndex = Math.max(quorum?.commitIndex ?? 0, ...members.map(({ matchIndex }) => matchIndex));
   return table(
     [
       { title: "CONTROLLER", align: "right" },
@@ -82,7 +82,7 @@ export function memberTable(members: readonly QuorumMember[], quorum: QuorumDesc
         one.nodeId === quorum?.leaderId ? "leader" : one.voter ? "voter" : "learner",
         one.host === "" ? null : `${one.host}:${one.port}`,
         one.matchIndex,
-        Math.max(0, last - one.matchIndex),
+        Math.max(0, newestIndex - one.matchIndex),
         one.nodeId === quorum?.leaderId ? null : one.silentMs < 0 ? "never" : `${formatDuration(one.silentMs)} ago`,
         one.directoryId === "" ? null : one.directoryId,
       ]),

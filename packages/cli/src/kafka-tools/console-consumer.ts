@@ -40,11 +40,13 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
   const options = new Options(args, optionTable);
   const show = formatOf(keyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
   const settings = keyValues("--consumer-property", [...options.all("consumer-property"), ...options.all("command-property")]);
+  // A deserializer must be Java's StringDeserializer, or not be given.
   for (const option of ["key-deserializer", "value-deserializer"])
     if (!/StringDeserializer$|^$/.test(options.get(option) ?? ""))
       throw new UsageError(
         `--${option} ${options.get(option)} is not supported: records are printed as text; ottla consume --json shows every byte`,
       );
+  // A negative number means no limit.
   const [maxMessages, idleMs] = ["max-messages", "timeout-ms"].map((name) => {
     const text = options.get(name);
     return text === undefined || Number(text) < 0 ? undefined : wholeNumber(`--${name}`, text, 0);
@@ -96,6 +98,7 @@ async function openConsumer(
   const pattern = options.get("include") ?? options.get("whitelist");
   const topics = pattern === undefined ? [options.need("topic")] : new RegExp(`^(?:${pattern.replaceAll(",", "|")})$`);
   if (group !== undefined && !options.has("partition")) return ottla.consumer({ ...common, group, topics });
+  // Without a group, or with --partition, the consumer assigns the partitions to itself.
   const names = topics instanceof RegExp ? (await ottla.admin().listTopics({ signal })).filter((name) => topics.test(name)) : topics;
   await waitForTopics(ottla, names, { ...context, signal });
   const partition = options.get("partition");

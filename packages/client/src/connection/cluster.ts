@@ -46,7 +46,7 @@ export interface CallLimits {
   /** The time for the call, retries included. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The time for the first attempt on one broker. It doubles after each timeout, up to 10 s, so that a busy broker can answer in the end. */
+  /** The timeout of the first attempt. It doubles after each attempt that times out, up to 10 s, so that a busy broker can answer in the end. */
   readonly attemptMs?: number;
   /** The broker that must answer; any one by default. */
   readonly node?: number;
@@ -138,10 +138,13 @@ export class Cluster {
       if (leftMs <= 0) throw this.#timeoutError(name, timeoutMs, failure);
       const connection = node === undefined ? this.#connections.pick() : this.connection(node);
       try {
-        // `connection.backoffMs` is how long the connection will wait before it dials again after a failure.
+        // There is no connection to a broker that the metadata does not name.
         if (connection === undefined) await this.#refreshMetadata(name, leftMs, signal);
+        // After a failure, a connection waits for `backoffMs` before it dials again. If that is too late for this call, let the call time out.
         else if (connection.backoffMs > leftMs) await delay(clock, leftMs, signal);
         else {
+          // If any broker can answer, connecting has a short timeout of its own, so that an unreachable broker is soon passed over.
+          // Both timeouts are extended by the backoff.
           if (node === undefined)
             await this.#connectTo(connection, name, Math.min(leftMs, CONNECT_ATTEMPT_MS + connection.backoffMs), signal);
           const answer = await this.#callOnce(connection, name, call, {
@@ -157,10 +160,10 @@ export class Cluster {
         const canAskAnother = error instanceof ConnectionError && node === undefined;
         if (!error.retriable) {
           if (!canAskAnother) throw error;
-          // A bootstrap address that can never work is skipped as long as another one may work.
+          // This address can never work. Go on with the others, unless they have all failed for good too.
           if (!this.#connections.anyUsable) throw this.#unusableError(name, error);
         }
-        // An error response from a broker tells the caller more than a connection error, so it is kept.
+        // `failure` is reported if the call times out. A connection error never replaces an earlier error, because a broker's error response says more.
         failure = error instanceof ConnectionError ? (failure ?? error) : error;
         if (node === undefined && connection !== undefined) this.#connections.demote(connection);
         if (once) throw error;
@@ -198,7 +201,7 @@ export class Cluster {
     this.#connections.close();
   }
 
-  /** Refreshes the metadata. Also returns after the timeout, which the caller checks itself. */
+  /** Refreshes the metadata. On a timeout it returns without an error, because {@link call} checks the time itself. */
   async #refreshMetadata(name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const limit = deadline(this.host.clock, timeoutMs, name, signal);
     try {
@@ -219,7 +222,8 @@ export class Cluster {
     } catch (cause) {
       if (!limit.signal.aborted || signal?.aborted) throw cause;
       const why = `${name}: cannot connect to ${connection.label} within ${Math.round(timeoutMs)} ms`;
-      throw new ConnectionError(connection.label, false, why, { error: "REQUEST_TIMED_OUT", cause });
+      const wasSent = false;
+      throw new ConnectionError(connection.label, wasSent, why, { error: "REQUEST_TIMED_OUT", cause });
     } finally {
       limit.cancel();
     }
@@ -248,7 +252,8 @@ export class Cluster {
   }
 
   #unusableError(name: string, cause: ConnectionError): ConnectionError {
-    return new ConnectionError(cause.broker, false, `Cannot call ${name}: ${this.connectionErrors ?? cause.message}`, {
+    const wasSent = false;
+    return new ConnectionError(cause.broker, wasSent, `Cannot call ${name}: ${this.connectionErrors ?? cause.message}`, {
       error: cause.error,
       cause,
     });

@@ -1,7 +1,7 @@
 import type { BrokerSession } from "../server/broker-session.ts";
 
-/** A broker that is not told within two seconds to resend a waiting command resends it anyway, with a new sequence number. So a command older than this
- * is obsolete. */
+/** A broker resends a waiting command after two seconds at the latest, with a new sequence number, even if nobody tells it to. So a command that has
+ * waited here for this long has been replaced by a newer copy. */
 const FORGOTTEN_AFTER_MS = 10_000;
 
 /** A broker's command that the controller cannot decide yet, and therefore answers with `waiting`. */
@@ -39,13 +39,14 @@ class WaitingCommand {
   }
 }
 
-/** Tracks the commands that were answered with `waiting`, keyed by what they wait for, and tells their brokers to resend them once that has changed. Brokers
- * also resend on their own after a lost session or a leader change, so this state may be dropped then. */
+/** Tracks the commands that are answered with `waiting`. Each waits for a change of some part of the state, such as a group or the set of live brokers,
+ * which the key `awaited` names. When that part changes, the broker is told to resend the command.
+ * After a lost session or a change of the controllers' leader, brokers resend on their own, so their commands may be forgotten here. */
 export class WaitingCommands {
   readonly #byAwaited = new Map<string, WaitingCommand[]>();
   #nextExpiryMs = 0;
 
-  /** @returns the callback that sends the answer `waiting`; call it once leadership is confirmed */
+  /** @returns the callback that sends the answer `waiting`; call it once the state on which the command has to wait is committed */
   add(awaited: string, session: BrokerSession, sequence: number, nowMs: number): () => void {
     const waiting = new WaitingCommand(session, sequence, nowMs);
     const others = this.#byAwaited.get(awaited);

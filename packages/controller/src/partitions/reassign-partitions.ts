@@ -29,7 +29,7 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
 }
 
 /** Starts to reassign a partition to the target brokers, replacing any reassignment in progress. It completes at once if nothing has to be copied.
- * @param target the final replicas; those that already hold the whole log are kept
+ * @param target the replicas that the partition has once the reassignment is complete
  * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
  * @returns null if nothing changes
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
@@ -43,6 +43,7 @@ export function startReassignment(
   const original = originalReplicas(before);
   const adding = target.filter((nodeId) => !original.includes(nodeId));
   const removing = original.filter((nodeId) => !target.includes(nodeId));
+  // The replicas in `removing` stay until the reassignment is complete.
   const replicas = [...target, ...removing];
   checkRemoved(draft, environment, before, replicas);
   return changePartition(draft, environment, before, { replicas, adding, removing, addingRate: adding.length > 0 ? rate : 0 });
@@ -125,8 +126,10 @@ function checkedTarget({ draft }: Context, before: pb.PartitionRecord, target: r
   return target;
 }
 
-/** Refuses a reassignment that removes in-sync replicas which the partition needs, or eligible leader replicas (`elr`, KIP-966), which may hold
- * records that too few others have. This includes replicas that an earlier reassignment had added.
+/** Replacing or cancelling a reassignment can remove, at once, replicas that this reassignment had added. Refuses the removal in two cases:
+ * - A removed replica is an eligible leader replica (`elr`, KIP-966). It may hold acknowledged records that too few others have.
+ * - A removed replica is in sync, and fewer than min.insync.replicas would stay in sync.
+ * @param replicas the replicas right after the change
  * @throws ProtocolError NOT_ENOUGH_REPLICAS */
 function checkRemoved(draft: Draft, environment: Environment, before: pb.PartitionRecord, replicas: readonly number[]): void {
   // `lastEligible` is set only while there is no leader: the replicas that were in sync or eligible when there last was one.

@@ -52,7 +52,8 @@ export class DigestMismatch extends Error {
 /** Where {@link hash} puts its result. One array is reused, because hashing is synchronous and happens for every changed key. */
 const hashed = new Uint32Array(LANES);
 
-/** MurmurHash3 x86_128 (Austin Appleby, public domain), without a seed, whose 128 bits are then mixed once more for the upper lanes. */
+/** MurmurHash3 x86_128 (Austin Appleby, public domain), without a seed, and with a short last block padded with zeros.
+ * Its 128 bits fill lanes 0 to 3 of {@link hashed}. Lanes 4 to 7 are derived from the same bits. */
 function hash(bytes: Uint8Array): void {
   const c1 = 0x239b961b;
   const c2 = 0xab0e9789;

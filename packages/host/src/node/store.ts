@@ -81,8 +81,8 @@ async function holdsData(directory: string): Promise<boolean> {
   return names.some((name) => /^\d+\.(ldb|sst|log)$/.test(name));
 }
 
-/** The options of an operation, with every property that the package `level` will set on its copy of them. On Node 20, adding a missing property takes
- * microseconds. */
+/** The options for `batch.del` and `batch.put`, passed only for speed. The package `level` copies the options of each operation, then sets these
+ * properties on the copy. On Node 20 that takes microseconds for each property that the copy does not have yet, so all are there from the start. */
 const DELETE = { type: "del", key: null, keyEncoding: "view" } as const;
 const PUT = { type: "put", key: null, value: null, keyEncoding: "view", valueEncoding: "view" } as const;
 
@@ -90,6 +90,7 @@ class LevelStore implements Store {
   readonly #directory: string;
   readonly #db: Db;
   readonly #options: { readonly sync: boolean };
+  /** The error of a failed write. Later reads and writes throw it too, because LevelDB may lose acknowledged writes after such a failure. */
   #failure: DiskError | null = null;
 
   constructor(directory: string, db: Db, options: { readonly sync: boolean }) {

@@ -14,7 +14,7 @@ export class CompactedSegment {
   #buffer = new Uint8Array(BUFFER_BYTES);
   #filled = 0;
   #closed = false;
-  /** The removed batches that no empty batch covers yet. */
+  /** The current run of removed batches, whose empty batch is not written yet. */
   #removed: { readonly baseOffset: number; lastOffset: number; readonly leaderEpoch: number } | null = null;
 
   private constructor(disk: Disk, path: string, file: DiskFile, base: number, indexIntervalBytes: number) {
@@ -41,7 +41,8 @@ export class CompactedSegment {
     await this.#put(batch, header);
   }
 
-  /** Leaves out a batch. */
+  /** Leaves out a batch. The batch extends the current run of removed batches if one empty batch can cover them all: that needs the same leader epoch,
+   * and no more offsets than a batch can span. Otherwise it starts a new run. */
   async remove({ baseOffset, lastOffset, leaderEpoch }: Pick<BatchHeader, "baseOffset" | "lastOffset" | "leaderEpoch">): Promise<void> {
     const removed = this.#removed;
     if (removed !== null && removed.leaderEpoch === leaderEpoch && lastOffset - removed.baseOffset < MAX_OFFSETS_OF_BATCH) {
@@ -61,6 +62,7 @@ export class CompactedSegment {
     const { segment } = this;
     segment.writtenBytes = segment.sizeBytes;
     segment.writtenMaxTimestamp = segment.maxTimestamp;
+    // `sizeChecked`: the file was just written, so its size need not be compared with `writtenBytes` later.
     segment.onDisk = segment.sizeChecked = true;
     return segment;
   }

@@ -11,25 +11,26 @@ import type { CompactionState } from "./compaction-state.ts";
 export interface SwapChanges {
   readonly compaction: Omit<CompactionState, "swap">;
   readonly damage: DamageRange[];
-  /** The new durable mark (the position up to which the log is synced) if it is in the rewritten segment, where byte positions have changed;
-   * otherwise null. */
+  /** The durable mark is the byte position up to which the log is synced. If the mark is in the rewritten segment, its position changes, and this is
+   * the new mark. Null leaves the mark as it is. */
   readonly durable: Mark | null;
 }
 
-/** Replaces segments by the compacted one that was made from them. The swap takes effect when the state of the log is saved: a power failure before that
- * leaves the old segments, and one after it leaves the new segment. The new file, which has a temporary name, and its directory must be synced already. */
+/** Replaces `oldSegments` by the new `segment` that was compacted from them. The swap takes effect when the state of the log is saved: a power failure
+ * before that leaves the old segments, and one after it leaves the new segment.
+ * The new file has a temporary name. The caller must have synced the file and its directory. */
 export async function swapSegments(
   core: LogCore,
-  former: readonly Segment[],
+  oldSegments: readonly Segment[],
   segment: Segment,
   { compaction, damage, durable }: SwapChanges,
 ): Promise<void> {
   const { disk, indexes, cache } = core.shared;
   const { base, endOffset } = segment;
-  for (const each of former) await removeIndexFiles(disk, core.path, each.base);
-  // From here on readers use the new file. `isCompacted` means that it still has its temporary name.
+  for (const each of oldSegments) await removeIndexFiles(disk, core.path, each.base);
+  // From here on readers use the new file.
   segment.isCompacted = true;
-  core.segments = core.segments.flatMap((each) => (each === former[0] ? segment : former.includes(each) ? [] : each));
+  core.segments = core.segments.flatMap((each) => (each === oldSegments[0] ? segment : oldSegments.includes(each) ? [] : each));
   core.damage = damage;
   if (durable !== null) core.durable = durable;
   core.compaction = { ...compaction, swap: { base, endOffset } };
@@ -37,7 +38,7 @@ export async function swapSegments(
   core.version++;
   // The cached batches up to `endOffset` are those from before the compaction.
   cache.forget(core.cached, endOffset);
-  for (const each of former) {
+  for (const each of oldSegments) {
     indexes.release(each);
     each.index = null;
   }
@@ -52,15 +53,16 @@ export async function finishSwap(core: LogCore): Promise<void> {
   const { swap } = core.compaction;
   if (swap === null) return;
   const segment = core.segments.find(({ base, isCompacted }) => base === swap.base && isCompacted);
-  for (const base of await formerSegments(disk, core.path, swap)) {
+  for (const base of await laterOldBases(disk, core.path, swap)) {
     const path = `${core.path}/${segmentName(base)}`;
     files.forget(path);
     await disk.remove(path);
   }
-  // A power failure must not leave the new file beside those that it replaces.
+  // The removals must be durable before the rename, because `recoverSwap` removes old files only while the new file has its temporary name.
   await disk.syncDirectory(core.path);
   const path = `${core.path}/${segmentName(swap.base)}`;
-  // If the new segment has left the log since the swap began, such as by retention, no rename overwrites the first old file, so it is removed.
+  // `path` is still the first old file, which the rename normally overwrites. But retention, for example, may have deleted the new segment since the
+  // swap began. Then there is nothing to rename, so remove the old file.
   if (segment === undefined) await removeIfExists(disk, path);
   else {
     const from = core.filePath(segment);
@@ -70,6 +72,7 @@ export async function finishSwap(core: LogCore): Promise<void> {
     const open = await files.acquire(from, "write");
     try {
       await disk.rename(from, path);
+      // A read that began before the swap may have opened the old file again in the meantime.
       await files.forgetAfterPendingOpen(path);
       segment.isCompacted = false;
       core.version++;
@@ -84,7 +87,7 @@ export async function finishSwap(core: LogCore): Promise<void> {
 }
 
 /** The base offsets of the old segment files that the compacted one replaces, except the first, which the rename overwrites. */
-async function formerSegments(disk: Disk, path: string, { base, endOffset }: { base: number; endOffset: number }): Promise<number[]> {
+async function laterOldBases(disk: Disk, path: string, { base, endOffset }: { base: number; endOffset: number }): Promise<number[]> {
   const names = await disk.list(path);
   return names.map(segmentBaseOf).filter((each) => each !== null && each > base && each < endOffset) as number[];
 }
@@ -93,7 +96,7 @@ async function formerSegments(disk: Disk, path: string, { base, endOffset }: { b
 export async function recoverSwap({ disk }: Shared, path: string, swap: NonNullable<CompactionState["swap"]>): Promise<void> {
   const compacted = `${path}/${compactedName(swap.base)}`;
   if (await disk.exists(compacted)) {
-    for (const base of await formerSegments(disk, path, swap)) await disk.remove(`${path}/${segmentName(base)}`);
+    for (const base of await laterOldBases(disk, path, swap)) await disk.remove(`${path}/${segmentName(base)}`);
     await disk.syncDirectory(path);
     await disk.rename(compacted, `${path}/${segmentName(swap.base)}`);
   }

@@ -20,8 +20,8 @@ export interface RaftOptions {
 
 /** State that only a leader has. It is created when the node becomes leader. */
 export interface Leadership {
-  /** The other voters and the learners. A voter is identified by its node id and the id of its data directory (as in KIP-853). If its node returns with a
-   * new directory, the node is a learner, and the entry for its node id tracks that learner. */
+  /** The other voters and the learners, one per node id. A voter is identified by its node id and the id of its data directory (as in KIP-853).
+   * So a node that returns with a new directory is no longer that voter, but a learner. The learner then takes the voter's place in this map. */
   readonly followers: Map<NodeId, Progress>;
   /** The index of this term's first entry. Until that is committed, the leader may neither propose changes of the voters nor answer reads. */
   readonly firstIndex: number;
@@ -30,7 +30,7 @@ export interface Leadership {
   ticksToHeartbeat: number;
   /** The number of heartbeat rounds started in this term to confirm the leadership (ReadIndex). */
   round: number;
-  /** Reads that wait until a majority has answered their round or a later one. Sorted by round. */
+  /** Reads that wait until a majority has answered their round or a later one. Sorted by round. `index` is the read index that answers the read. */
   reads: { readonly id: number; readonly round: number; readonly index: number }[];
   /** Set while leadership is being handed over. Nothing is appended and no read begins in that time. */
   transfer: Transfer | null;
@@ -75,7 +75,7 @@ export interface Core {
   leaderSilentTicks: number | null;
   /** The number of pre-votes since a leader was last known. Each one doubles the backoff before the next. */
   preVoteAttempts: number;
-  /** The answers to this node's own pre-vote or campaign. */
+  /** The answers to this node's own pre-vote or campaign: true if the vote was granted. */
   readonly votes: Map<NodeId, boolean>;
   /** Null while this node does not lead. */
   leadership: Leadership | null;
@@ -83,7 +83,7 @@ export interface Core {
   learners: readonly Voter[];
   /** Whether this node lacks entries that it had acknowledged. It then ignores all messages and never campaigns. */
   suspended: boolean;
-  /** The first entry of a new cluster, while this node campaigns to append it. */
+  /** Set while this node campaigns to bootstrap a new cluster: the first entry of the log, which it appends if it wins. */
   founding: { readonly voters: Voters; readonly data: Uint8Array } | null;
 }
 
@@ -97,8 +97,8 @@ export function isVoter(core: Core, who: Voter): boolean {
   return includes(votersOf(core), who);
 }
 
-/** Whether this node may campaign: if it is a voter, or if its removal from the voters is not committed yet. In that case it may be the only one that
- * has all committed entries (Raft dissertation §4.2.2). */
+/** Whether this node may campaign. A voter may, unless it is suspended. So may a former voter whose removal is not committed yet, because it may be the
+ * only node that can win an election and commit the removal (Raft dissertation §4.2.2). */
 export function mayCampaign(core: Core): boolean {
   const { newest } = core.entries.voterSets;
   if (core.suspended) return false;
@@ -112,8 +112,8 @@ export function majority(core: Core): number {
   return Math.floor(votersOf(core).length / 2) + 1;
 }
 
-/** Sends a message at once if the current term and vote are on disk, and otherwise as soon as they are. Even a leader may have to wait, if it is the only
- * voter and has learners. */
+/** Sends a message at once if the current term and vote are on disk, and otherwise as soon as they are. Even a leader's message may have to wait:
+ * a sole voter wins its election before its vote is on disk, and may have learners to send to. */
 export function sendWithTerm(core: Core, to: Voter, message: Message): void {
   if (core.outbox.votePending) core.outbox.sendAfterPersist(to, message);
   else core.outbox.send(to, message);

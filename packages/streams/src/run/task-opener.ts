@@ -85,7 +85,8 @@ export class TaskOpener {
     await restore({ ottla, clock, copy, signal }).finally(() => this.#restoring.delete(copy));
   }
 
-  /** Handles a failed record according to the option `onError`.
+  /** Handles a failed record according to the option `onError`: stops the program, skips the record, or sends it to a dead-letter topic.
+   * @param record null if a step failed while stream time advanced, such as at the end of a window
    * @returns false if the program has to stop */
   #handleFailure(error: ProcessError, record: ConsumerRecord | null): boolean {
     const { dropped, settings, outbox } = this.#options;

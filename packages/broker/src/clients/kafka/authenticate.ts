@@ -43,7 +43,7 @@ export async function authenticate(
     while (session.identity === null) {
       const { value: frame, done } = await frames.next();
       if (done === true) return null;
-      // The connection reserved memory from `arrivingBytes` to receive a large frame. Give it back now.
+      // To receive a large frame, the connection reserved the frame's size from `arrivingBytes`, or the whole budget if that is less. Give it back now.
       if (frame.byteLength > LARGE_FRAME_BYTES) arrivingBytes.give(Math.min(frame.byteLength, arrivingBytes.limit));
       const answer = await exchange.answer(frame);
       if (answer !== null) await connection.send(answer);

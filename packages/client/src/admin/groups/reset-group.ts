@@ -14,7 +14,7 @@ import { shareProgress } from "./share-progress.ts";
 interface SelectedPartition {
   readonly topic: TopicInfo;
   readonly partition: number;
-  /** The offset that the caller gave for this partition, for the target `given`. */
+  /** The offset that the caller gave for this partition. Used only if the reset target is `"given"`. */
   readonly offset: number | undefined;
 }
 
@@ -87,8 +87,8 @@ async function findOffsets(
     return new Map([...answers].map(([{ one }, { offset }]) => [one, offset]));
   };
   const hasTime = typeof to === "object" && "timestamp" in to;
-  // The end offsets are listed first, then the offsets for the timestamp. If no record is that recent, the group resumes at the end offset, and must not skip
-  // records that were written between the two requests.
+  // If no record is as recent as the timestamp, the group resumes at the end offset. So list the end offsets before searching for the timestamp:
+  // an end offset that is listed afterwards could skip records that were written between the two requests.
   const ends = await listed(LATEST);
   const [starts, times, offsets] = await Promise.all([
     listed(EARLIEST),

@@ -12,7 +12,7 @@ import type { GroupSettings } from "./settings.ts";
 const RETRY = { firstMs: 50, maxMs: 1_000 };
 /** The timeout for a heartbeat response, on top of the time for which the broker may wait for a new assignment. */
 const RESPONSE_TIMEOUT_MS = 3_000;
-/** Heartbeats are long polls: the broker waits up to this long for a new assignment. The limit keeps them from delaying the broker's shutdown for longer. */
+/** Heartbeats are long polls: the broker waits up to this long for a new assignment. A longer wait could delay the broker's shutdown. */
 const MAX_WAIT_MS = 5_000;
 const MIN_INTERVAL_MS = 100;
 const LEAVE_TIMEOUT_MS = 5_000;
@@ -50,9 +50,9 @@ export class Member implements Committer {
   #heartbeats: AbortController | null = null;
   /** Ends the pause before the next heartbeat. */
   #wake: () => void = () => {};
-  /** When the last heartbeat that was answered was sent. */
+  /** The send time of the last successful heartbeat. */
   #lastConfirmed = { monotonicMs: 0, wallMs: 0 };
-  /** Whether {@link confirmMembership} waits for the next answer. */
+  /** Set by {@link confirmMembership}: the next heartbeat is sent without a pause, and asks for an answer at once. */
   #isConfirming = false;
   readonly #waitingForAnswer = new Set<() => void>();
   /** How many times in a row the cluster has refused the instance id, because a former process still holds it. */
@@ -73,10 +73,10 @@ export class Member implements Committer {
     return this.#instanceRefusals > 0;
   }
 
-  /** Resolves at once if the cluster has confirmed the membership recently. After a pause of the process it waits for the next answer.
-   * @throws GroupError when this is no longer a member */
+  /** Resolves at once if a heartbeat has succeeded recently. If none has, for example because the process was suspended, it waits until one succeeds.
+   * @throws GroupError when this consumer is no longer a member */
   async confirmMembership(): Promise<void> {
-    // `identity` is called because it throws once this is no longer a member.
+    // `identity()` is always truthy. It is called because it throws once this consumer is no longer a member.
     while (this.identity() && this.#sinceConfirmedMs > MAX_UNCONFIRMED_INTERVALS * this.#intervalMs) {
       this.#isConfirming = true;
       this.#wake();
@@ -91,12 +91,13 @@ export class Member implements Committer {
     void this.#sendHeartbeats(this.#heartbeats.signal);
   }
 
-  /** The member id. It changes when the group has removed this member. */
+  /** The member id. It changes when the group answers that it no longer knows this member. */
   get id(): string {
     return this.#id;
   }
 
-  /** Called once a former process with the same instance id is fenced: the member need not wait for that process's session to expire.
+  /** Lets the member join in place of a former process with the same instance id, without waiting for that process's session to expire.
+   * Call this once the former process is fenced.
    * @param transactionalId the transactional id of this process; empty without one */
   takeOver(transactionalId: string): void {
     // Only a member that has not joined yet needs to replace the former process.
@@ -116,7 +117,8 @@ export class Member implements Committer {
     this.#wake();
   }
 
-  /** Whether the member is giving up or taking over partitions. Brokers then answer each heartbeat at once, so that the next one can report the change. */
+  /** Whether the member is giving up or taking on partitions. Its heartbeats are then no long polls, because a pending long poll would delay the
+   * heartbeat that reports the change. */
   set busy(busy: boolean) {
     this.#busy = busy;
     this.#wake();
@@ -162,30 +164,31 @@ export class Member implements Committer {
     // A full heartbeat has all fields; the others have only those that changed. The first heartbeat is full, and so is the one after an error:
     // the cluster may not have got the last changes, or its answer with a new assignment was lost.
     let isFull = true;
-    /** After an error: the time at which a second full heartbeat is sent. */
-    let repeatAtMs = Number.POSITIVE_INFINITY;
+    let secondFullAtMs = Number.POSITIVE_INFINITY;
     let failures = 0;
     let refusedSinceMs: number | null = null;
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();
-      if (startedMs >= repeatAtMs) [isFull, repeatAtMs] = [true, Number.POSITIVE_INFINITY];
+      if (startedMs >= secondFullAtMs) [isFull, secondFullAtMs] = [true, Number.POSITIVE_INFINITY];
       const isUrgent = isFull || this.#requests.hasChanges || this.#busy || this.#isConfirming;
       const waitMs = isUrgent ? 0 : Math.min(this.#intervalMs, MAX_WAIT_MS);
       try {
         const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
         [isFull, failures, refusedSinceMs, this.#instanceRefusals] = [false, 0, null, 0];
+        // A busy member does not long-poll. It waits here instead, where a change can wake it.
         if (this.#busy) await this.#pause(this.#intervalMs, signal);
         // If a broker answers earlier than asked and nothing has changed, the next heartbeat waits for the rest of the time.
         else if (waitMs > 0 && !hasChanged) await this.#pause(startedMs + waitMs - clock.monotonicMs(), signal);
       } catch (error) {
         if (signal.aborted) return;
         isFull = true;
-        // A broker that has not noticed the broken connection may still hold the last heartbeat, and answer it with an assignment that is then lost.
-        repeatAtMs = clock.monotonicMs() + 2 * MAX_WAIT_MS;
+        // The failed heartbeat may still be waiting at a broker that has not noticed the broken connection. A new assignment could go out in the answer
+        // to that heartbeat, and be lost. So send a second full heartbeat when that wait is surely over: its answer repeats the assignment.
+        secondFullAtMs = clock.monotonicMs() + 2 * MAX_WAIT_MS;
         this.failure = error;
         if (error instanceof ProtocolError && removedErrors.has(error.error) && this.#epoch !== JOIN_EPOCH) this.#onRemoved(error);
         else if (error instanceof ProtocolError && error.error === "UNRELEASED_INSTANCE_ID") {
-          // The former process may just be leaving, which is not worth a line in the log.
+          // Log only the second refusal: at the first, the former process may just be leaving.
           if (++this.#instanceRefusals === 2) this.#logInstanceInUse();
           refusedSinceMs ??= startedMs;
           if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#giveUp(error);
@@ -215,7 +218,7 @@ export class Member implements Committer {
     signal.throwIfAborted();
     this.failure = null;
     this.#requests.takesOver = false;
-    // The interval is at most half of `disconnectTimeoutMs`, after which the group removes a member whose connection broke (0: no such timeout).
+    // The group removes a member `disconnectTimeoutMs` after its connection broke (0: no such timeout). Send heartbeats at least twice in that time.
     const maxIntervalMs = settings.disconnectTimeoutMs === 0 ? heartbeatIntervalMs : settings.disconnectTimeoutMs / 2;
     this.#intervalMs = Math.max(MIN_INTERVAL_MS, Math.min(heartbeatIntervalMs, maxIntervalMs));
     this.#lastConfirmed = sent;
@@ -245,7 +248,7 @@ export class Member implements Committer {
     this.removalCount++;
     this.#setEpoch(JOIN_EPOCH);
     this.#requests.clearHeld();
-    // With the old id, a commit that is still in flight would be accepted for partitions that the member gets when it joins again.
+    // Join again under a new id. A commit with the old id may still be in flight, and must not be accepted for partitions of the new membership.
     if (reason.error === "UNKNOWN_MEMBER_ID") this.#id = this.#newId();
     this.#options.onLost(reason);
   }
@@ -273,7 +276,7 @@ export class Member implements Committer {
     cluster.logger.error({ group, instanceId }, `the consumer waits to join group "${group}", because ${why}: ${advice}`);
   }
 
-  /** Waits before the next heartbeat, unless there is a change to report. */
+  /** Waits before the next heartbeat, unless there is a change to report or {@link confirmMembership} needs an answer. `#wake` ends the wait early. */
   async #pause(ms: number, signal: AbortSignal): Promise<void> {
     if (ms <= 0 || signal.aborted || this.#requests.hasChanges || this.#isConfirming) return;
     const woken = new AbortController();

@@ -19,10 +19,10 @@ import {
 export interface RevocationList {
   /** The name of the CA that issued the list. */
   readonly authority: string;
-  /** When the list became valid and when it expires, in milliseconds since the Unix epoch. Infinity if it does not expire. */
+  /** When the list became valid and when it expires, in milliseconds since the Unix epoch. `endsMs` is Infinity if the list does not expire. */
   readonly beganMs: number;
   readonly endsMs: number;
-  /** The expiry date as `2027-01-31`, in UTC. */
+  /** The expiry date as `2027-01-31`, in UTC; empty if the list does not expire. */
   readonly endsOn: string;
   /** @param certificate in DER */
   has(certificate: Uint8Array): boolean;
@@ -45,6 +45,7 @@ export function readRevocationLists({ ca = "", crls = [] }: TlsKeys): Revocation
   }
   const authorities = certificatesIn(ca);
   if (authorities.length === 0) throw new Error("has revocation lists, but no trusted authority is configured (ssl.truststore.location)");
+  // Maps the subject of each trusted CA, in hex, to a readable name. The issuer of a list is such a subject.
   const names = new Map(authorities.map(({ raw, subject }) => [readCertificate(raw).subject, subject.replaceAll("\n", ", ")]));
   const lists = crls.map((pem) => readList(derOf(pem)));
   for (const [issuer, name] of names)
@@ -72,6 +73,7 @@ function readList(der: Uint8Array) {
   const ends = rest.find(({ tag }) => tag === UTC_TIME || tag === GENERALIZED_TIME);
   const revoked = rest.find(({ tag }) => tag === SEQUENCE);
   const serialNumbers = new Set<string>();
+  // Each entry of `revoked` is a sequence that begins with the serial number.
   if (revoked) for (const { content } of elementsOf(revoked.content)) serialNumbers.add(hexOf(elementsOf(content).next().value));
   return { issuer: hexOf(issuer), serialNumbers, beganMs: timeOf(began), endsMs: ends ? timeOf(ends) : Infinity };
 }
