@@ -23,7 +23,7 @@ interface Task extends ReadingTask {
  * the first such request, and ends after IDLE_MS without one. */
 export class ReadingThread {
   readonly #clock: Clock;
-  readonly #failed: (error: unknown) => void;
+  readonly #onFailure: (error: unknown) => void;
   #worker: Worker | null = null;
   #tasks = 0;
   #idle: Timer | null = null;
@@ -31,10 +31,10 @@ export class ReadingThread {
   /** False in a program that has bundled this package without the file of the thread. */
   static readonly isAvailable: boolean = file.isAvailable;
 
-  /** @param failed called when the thread ends unexpectedly, which ends its tasks */
-  constructor(clock: Clock, failed: (error: unknown) => void) {
+  /** @param onFailure called when the thread ends unexpectedly, which ends its tasks */
+  constructor(clock: Clock, onFailure: (error: unknown) => void) {
     this.#clock = clock;
-    this.#failed = failed;
+    this.#onFailure = onFailure;
   }
 
   /** Has the worker read the requested records, and writes them to the output.
@@ -47,8 +47,8 @@ export class ReadingThread {
     let removeAbortListener = (): void => {};
     try {
       await new Promise<void>((resolve, reject) => {
-        // The worker opens one session for the response's text (OUTPUT) and one to report its CPU time (WORK). Every other session is relayed to a broker.
-        // The callback returns the attributes (headers) with which the session is accepted.
+        // The worker talks to this thread in sessions, which are two-way streams of frames over the port. It opens one to send the text of the response
+        // (OUTPUT), one to report its CPU time (WORK), and others to reach brokers. The callback accepts a session by returning its response headers.
         acceptAtPort(port1, (session) => {
           if (session.service === OUTPUT) void copy(session, output).then(resolve, reject);
           else if (session.service === WORK) void chargeWork(session, output).catch(reject);
@@ -80,13 +80,13 @@ export class ReadingThread {
     this.#worker = worker;
     worker.on("error", (error) => {
       if (this.#worker === worker) this.#worker = null;
-      this.#failed(error);
+      this.#onFailure(error);
     });
     return worker;
   }
 }
 
-/** Writes the text that the worker sends to the output. Rejects with the error with which the worker has closed the session, if any. */
+/** Copies the worker's text to the output. If the worker closes the session with an error, rejects with that error. */
 async function copy(session: Session, output: Output): Promise<void> {
   try {
     for await (const text of session.frames) await output.write(text);
@@ -98,7 +98,8 @@ async function copy(session: Session, output: Output): Promise<void> {
   }
 }
 
-/** Charges each CPU time that the worker reports to the user's quota, and responds once the user is no longer throttled. */
+/** Charges each CPU time that the worker reports to the user's quota, and echoes the report once the user is no longer throttled. The worker waits
+ * for that echo. */
 async function chargeWork(session: Session, output: Output): Promise<void> {
   for await (const ms of session.frames) {
     await output.chargeCpuTime(Number(Buffer.from(ms).toString()));

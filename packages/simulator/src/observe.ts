@@ -20,7 +20,7 @@ export function observe(cluster: () => Cluster, acknowledgesUnsynced: boolean): 
       return nodes;
     },
     acknowledgesUnsynced,
-    // The content of a replica as seen at the node's disk. `log` is its name, `topicId-partition`.
+    // The content of a replica's log, as tracked from the node's disk. `log` is the name of the log: `topicId-partition`.
     replicaLog: (nodeId, log) => cluster().machine(nodeId).logs.logs.get(log),
     // Whether a fault has flipped bits in the node's files.
     damaged: (nodeId) => cluster().machine(nodeId).damaged,
@@ -74,6 +74,7 @@ class Observation implements ObservedNode {
 
   get replicas(): readonly ReplicaInspection[] {
     const partitions = this.#machine.broker?.inspect().replicas ?? NONE;
+    // Rebuild the views only when the broker returns another array. `NONE` is a constant so that a node without a broker keeps returning the same one.
     if (partitions !== this.#partitions) {
       this.#partitions = partitions;
       this.#replicas = partitions.map((partition) => this.#replicaOf(partition));

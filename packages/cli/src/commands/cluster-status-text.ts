@@ -5,7 +5,7 @@ import { nodeState } from "./broker.ts";
 import type { ClusterView, Summary } from "./cluster-summary.ts";
 import { memberTable } from "./controller.ts";
 
-/** At most this many partitions are listed; `ottla partition list` shows all. */
+/** At most this many partitions or transactions are listed; `ottla partition list` shows all. */
 const LISTED_MAX = 10;
 /** The problems that a partition can have, the worst first. */
 const troubleOrder = ["offline", "below-min-isr", "under-replicated"];
@@ -37,6 +37,7 @@ export function statusText(status: Summary, view: ClusterView): string {
     ...(status.imbalancePercent > 0 ? [`${status.imbalancePercent} % of leaderships are not on their preferred replica`] : []),
   ];
   return [
+    // `healthy` is null if no problem is visible, but the user lacks the rights to see everything.
     status.healthy === false
       ? `Unhealthy: ${status.troubles.join(", ")}\n`
       : status.healthy
@@ -50,6 +51,7 @@ export function statusText(status: Summary, view: ClusterView): string {
     `Cluster ${cluster.clusterId}, ${status.topics} topics, ${status.partitions} partitions, metadata index ${cluster.metadataIndex}\n\n`,
     nodeTable({ ...view, silent: status.silent }),
     "\n",
+    // `quorum` is null if no controller answered, or if the user lacks the right to describe nodes (`seesNodes` is false).
     quorum === null
       ? `Controllers: ${view.seesNodes ? "none answers; the brokers continue with the last known metadata" : "not shown to this user"}\n`
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,
@@ -60,6 +62,7 @@ export function statusText(status: Summary, view: ClusterView): string {
 function longTransactionNotice({ longTransactions }: Summary): string[] {
   if (longTransactions.length === 0) return [];
   const named = longTransactions.slice(0, LISTED_MAX).map(({ transactionalId, state, startedMs, changedMs }) => {
+    // Only an open transaction has `startedMs`. For one that is committing or aborting, show how long it has been in that state.
     const age = formatAge(Date.now() - (startedMs ?? changedMs));
     return `${transactionalId} (${startedMs === null ? state : "open"} for ${age})`;
   });
@@ -109,6 +112,7 @@ function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "
   );
 }
 
+/** Lists the partitions that have a problem or are being reassigned, the worst first. */
 function troubledPartitionTable({ topics, directories }: ClusterView): string {
   const rows = topics
     .flatMap(({ name, partitions }) => partitions.map((state) => ({ name, state, trouble: troubleOf(state) })))

@@ -41,6 +41,7 @@ async function recover(settings: readonly string[], options: Options, { terminal
   const lock = await lockDataDirectory(host.disk, dataDir);
   try {
     const nodeId = await nodeIdOf(host.disk, dataDir);
+    // Load the settings again, now with the node id that the data directory contains.
     const { config } = loadNodeConfig({ readFile: readValue, env: nodeEnv, flags: { ...given, "node.id": String(nodeId) } });
     const address = addressOf(config);
     const { recoverController } = await import("@ottla/controller");
@@ -78,7 +79,7 @@ async function nodeIdOf(disk: Disk, dataDir: string): Promise<number> {
   return found.meta.nodeId;
 }
 
-/** The address at which other nodes reach this one (`node.advertised.listeners`). */
+/** The address at which other nodes reach this one: its advertised listener, or else its entry among the voters, or else its listener. */
 function addressOf(config: NodeConfig): { host: string; port: number } {
   const own = config.controllerQuorumVoters.find((voter) => voter.nodeId === config.nodeId);
   const address = config.nodeAdvertisedListeners[0] ?? own?.address ?? config.nodeListeners[0];

@@ -78,7 +78,7 @@ import { abortTransaction, describeTransactions, listTransactions } from "./tran
  * failure. */
 export class Admin {
   // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work. `callLimits` checks and converts `timeoutMs`
-  // and `signal`. `wholeNumber(name, value, defaultValue, range)` throws for a value outside of the range.
+  // and `signal`. `wholeNumber(name, value, defaultValue, range)` throws for a value outside of the range; a required argument is passed as its own default.
   readonly #cluster: Cluster;
 
   /** @internal */
@@ -309,9 +309,9 @@ export class Admin {
     return await drain(this.#cluster, checkNode(nodeId), rateOf(options), cancel, callLimits(options));
   }
 
-  /** Drains a broker and yields the progress every `intervalMs` (1000) until no replica is left. Ends early when all remaining replicas are stuck. If
-   * another broker is offline, the loop first waits up to 30 s for that broker, which may accept the stuck replicas when it returns. Leaving the loop does
-   * not cancel the drain. */
+  /** Drains a broker and yields the progress every `intervalMs` (default 1000) until no replica is left. The iteration ends early if none of the remaining
+   * replicas can be moved. While another broker is offline, it first waits up to 30 s, because that broker may take them when it returns. Stopping the
+   * iteration does not cancel the drain. */
   async *drainingBroker(nodeId: number, options: MoveOptions & { intervalMs?: number } = {}): AsyncGenerator<DrainProgress, void> {
     const intervalMs = wholeNumber("intervalMs", options.intervalMs, 1_000, { min: 10, max: 3_600_000, unit: "ms" });
     yield* drainUntilDone(this.#cluster, checkNode(nodeId), rateOf(options), intervalMs, callLimits(options));

@@ -15,10 +15,11 @@ const NO_ROOM = -2;
 /** Limit of {@link Table.base}: base and offset together must remain an exact integer. */
 const MAX_BASE = 2 ** 52;
 
-/** Memory that successive maps reuse without clearing it. */
+/** Memory that successive maps reuse without clearing it. A map stores each offset as `offset + 1 + base`, with the `base` that it found when it took the
+ * table. All numbers that earlier maps left behind are at most that base, so the map treats their slots as free. */
 interface Table {
   readonly memory: SharedArrayBuffer;
-  /** The largest number that earlier maps stored. The next map adds it to its offsets, so the old entries (numbers up to `base`) count as free slots. */
+  /** The largest number that any map has stored in this memory. */
   base: number;
 }
 
@@ -39,14 +40,16 @@ function takeTable(bytes: number): Table {
 export class OffsetMap implements Disposable {
   readonly #hasher: KeyHasher;
   readonly #slots: number;
+  /** The table as 32-bit words, for the hashes. The position of a slot (`at`) is the index of its first word. */
   readonly #words: Int32Array;
-  /** The same memory, for the offsets. A slot contains offset + 1 + base, see {@link Table.base}. */
+  /** The same memory as doubles, for the offsets. */
   readonly #doubles: Float64Array;
   readonly #table: Table;
+  /** The table's `base` when this map was created. */
   readonly #base: number;
-  readonly #limit: number;
+  readonly #maxSize: number;
   #size = 0;
-  /** The hashes of the gathered keys, followed by room for the hash of a key that {@link get} looks up. */
+  /** The hashes of the gathered keys, followed by room for the hash of a key that {@link get} looks up. `hashAt` is an index into this array. */
   readonly #hashes = new Int32Array((KEYS_AT_ONCE + 1) * HASH_WORDS);
   readonly #offsets = new Float64Array(KEYS_AT_ONCE);
   #gathered = 0;
@@ -58,7 +61,7 @@ export class OffsetMap implements Disposable {
   constructor(maxBytes: number, maxKeys: number, secret: Uint8Array) {
     this.#hasher = new KeyHasher(secret);
     this.#slots = Math.max(MIN_SLOTS, Math.min(Math.floor(maxBytes / SLOT_BYTES), Math.ceil(maxKeys / MAX_LOAD) + 1));
-    this.#limit = Math.floor(this.#slots * MAX_LOAD);
+    this.#maxSize = Math.floor(this.#slots * MAX_LOAD);
     this.#table = takeTable(this.#slots * SLOT_BYTES);
     this.#base = this.#table.base;
     this.#words = new Int32Array(this.#table.memory, 0, this.#slots * SLOT_WORDS);
@@ -81,7 +84,7 @@ export class OffsetMap implements Disposable {
   }
 
   /** Stores the offsets of the gathered keys.
-   * @param supersede called with the offset that a key had before
+   * @param supersede called with the previous offset of each key that was in the map already
    * @returns false if there was no room for all of them */
   storeGathered(supersede: (offset: number) => void): boolean {
     const count = this.#gathered;
@@ -114,7 +117,7 @@ export class OffsetMap implements Disposable {
     const at = this.#find(hashAt);
     const former = this.#offset(at);
     if (former === -1) {
-      if (this.#size === this.#limit) return NO_ROOM;
+      if (this.#size === this.#maxSize) return NO_ROOM;
       this.#size++;
       for (let word = 0; word < HASH_WORDS; word++) this.#words[at + word] = this.#hashes[hashAt + word] as number;
     }

@@ -127,7 +127,7 @@ export class Log extends LogStatus {
   /** Records that a new leader epoch starts at the end of the log. Resolves once that is durable. */
   async recordEpochStart(epoch: number): Promise<void> {
     const core = this.#core;
-    // If the epoch is already known, it is also durable, unless a save of the state is still in flight.
+    // A new epoch must be saved. A known epoch is durable already, unless a save is still in flight (`stateSaving`); then save again and wait for that.
     if (epoch !== core.epochs.last) core.epochs.begin(epoch, this.endOffset);
     else if (core.stateSaving === null) return;
     await core.saveState();
@@ -139,7 +139,7 @@ export class Log extends LogStatus {
   }
 
   /** Deletes all batches and starts an empty log at `offset`. The caller must not append until the promise resolves; the reset is durable then.
-   * @param tombstonesRemovedTo the {@link LogStatus.tombstonesRemovedTo} of the replica from which the records will be copied */
+   * @param tombstonesRemovedTo the offset below which compaction has removed tombstones at the replica from which the records will be copied */
   resetTo(offset: number, tombstonesRemovedTo = 0): Promise<void> {
     return this.#maintenance.resetTo(offset, tombstonesRemovedTo);
   }
@@ -203,17 +203,18 @@ export class Log extends LogStatus {
   /** Replaces damaged batches by copies from another replica.
    * @param bytes whole batches
    * @param from the first offset of the damaged range that they belong to
-   * @param lackingBytes the number of damaged bytes between the start of the range and these batches; see {@link damageAt}. The value is irrelevant where
-   * either log has been compacted
-   * @returns false if the batches do not fit there; then nothing is changed
+   * @param bytesBefore the number of damaged bytes between the start of the range and these batches, which gives their position in the segment file. If
+   * compaction at either replica has changed the sizes of batches, the segment is rewritten instead, and this number is not used
+   * @returns false if the batches do not fit into the range; then nothing is changed
    * @throws ProtocolError CORRUPT_MESSAGE if `bytes` are not valid batches; LogFailedError while the log refuses writes */
-  repair(bytes: Uint8Array, from: number, lackingBytes: number): Promise<boolean> {
-    return this.#maintenance.repair(bytes, from, lackingBytes);
+  repair(bytes: Uint8Array, from: number, bytesBefore: number): Promise<boolean> {
+    return this.#maintenance.repair(bytes, from, bytesBefore);
   }
 
   /** Marks damaged records from `offset` on as lost, because no other replica has them. Earlier records of the same range stay damaged, because other
    * replicas may have those. */
   markLost(offset: number): Promise<void> {
+    // The last argument first splits the damaged range at `offset`, so that only its second part matches.
     return this.#maintenance.setDamageStatus("lost", ({ from, status }) => status === "damaged" && from === offset, offset);
   }
 
@@ -229,9 +230,11 @@ export class Log extends LogStatus {
   configure(settings: LogSettings): void {
     const core = this.#core;
     core.settings = settings;
-    // `relaxedDurability` is a saved flag that says that unsynced batches may have been acknowledged. It is cleared once the log is synced up to here.
+    // `relaxedDurability` is a flag on disk that lets unsynced batches count as replicated. The flush policies `interval` and `os` set it when they append.
+    // Under `commit`, have the flag cleared once the log is synced up to its current end.
     if (settings.flush.kind === "commit") core.relaxedDurability.endAt(this.endOffset);
-    // Batches appended under the flush policy `commit` count as replicated only once they are synced, and the new policy may not sync them soon.
+    // Sync now if the batches appended so far count as replicated only once they are synced: under `commit`, or while the flag is not on disk. In the
+    // second case the new policy might not sync them for a long time.
     if (settings.flush.kind === "commit" || !core.relaxedDurability.isRecorded) this.#writer.syncer.requestSync(this.endOffset);
   }
 

@@ -27,7 +27,8 @@ export interface Stores {
 export interface StepTimeOptions {
   /** The earliest time of a result that the step will emit later, such as that of an open window; Infinity if there is none. */
   pendingMs?(): number;
-  /** The stream time at which all results of records up to `latestMs` have been emitted; by default `latestMs`. */
+  /** Given the latest timestamp of any record so far, returns the stream time by which the step will have emitted all its results, for example because
+   * the last window has closed. By default `latestMs`. */
   settledMs?(latestMs: number): number;
   /** Whether stream time waits for all topics that the task reads, and not only for those whose records reach the step. */
   readonly waitsForAll?: boolean;
@@ -41,8 +42,8 @@ export interface StepContext extends Stores {
   readonly globals: GlobalValues;
   /** Real time, for example for timeouts. */
   readonly clock: Clock;
-  /** Whether a store's former value is still needed after a user's function has computed the new one. It is needed if later steps may compare the two, or
-   * to undo a failed record. The function then gets a copy of the value, because it may modify its argument. */
+  /** If true, the step must pass a user's function a copy of a stored value, because the function may modify its argument and the former value is still
+   * needed: by later steps, or to undo a failed record. */
   readonly keepsFormer: boolean;
   /** Passes a record to the next steps. */
   forward(record: StreamRecord): void;
@@ -63,7 +64,7 @@ export interface StepContext extends Stores {
    * output of this run are undone.
    * @param record the record to report as failed, if the function processes a record that was stored earlier */
   attempt(run: () => void, record?: ConsumerRecord | null): void;
-  /** Resumes processing of the current record with `then` once `call` has resolved. The next commit waits for that.
+  /** Continues to process the current record asynchronously: runs `then` with the result of `call`. The next commit waits until `then` has run.
    * @returns a promise that resolves once `then` has run, or the record has failed */
   later<T>(call: Promise<T>, then: (result: T) => void): Promise<void>;
 }
@@ -92,7 +93,8 @@ export interface StepOptions {
   readonly looksIn?: GlobalTable<unknown, unknown>;
   /** The step that writes the internal topic that this step reads. */
   readonly after?: Step;
-  /** Computes the step's output. Only for stateless steps with exactly one output for each record. */
+  /** What the step does to a record, for detecting records that loop through topics forever. Only stateless steps with exactly one output for each record
+   * have this function. */
   readonly convert?: ((record: StreamRecord) => StreamRecord) | undefined;
   /** Creates the running instance of the step for one task. */
   open(context: StepContext): Worker;
@@ -172,7 +174,8 @@ export function upstreamSources(step: Step): readonly Step[] {
   return [...found].filter(({ reads }) => reads !== null);
 }
 
-/** The names of the stores of the nearest stateful steps at or upstream of `step`, following internal topics. */
+/** The names of the stores from which the output of `step` is derived: its own, or else those of the nearest stateful step on each path upstream. A path
+ * continues through an internal topic, from the step that reads it to the step that writes it. */
 export function upstreamStores(step: Step): readonly string[] {
   const found = new Set([step]);
   for (const { inputs, reads, topicPeer, stores } of found) {

@@ -53,9 +53,11 @@ export class Tasks {
       const position = await positionOf(partition, consumer);
       if (position === null) continue;
       const lag = lags.find(({ topic, partition: number }) => topic === partition.topic && number === partition.partition)?.lag ?? 0;
-      this.#inputs.set(partitionName(partition), new Input(partition, position, position + lag));
+      const endOffset = position + lag;
+      this.#inputs.set(partitionName(partition), new Input(partition, position, endOffset));
     }
-    const complete = new Map<Input | undefined, OpenableTask>(); // by first input, because several of the partitions may belong to one task
+    // Several of the partitions may belong to one task. Keying each task by its first input returns it only once.
+    const complete = new Map<Input | undefined, OpenableTask>();
     for (const partition of partitions) {
       const task = this.#openableTaskOf(partition);
       if (task !== null) complete.set(task.inputs[0]?.input, task);
@@ -111,10 +113,11 @@ export class Tasks {
     const { stage, partitions: partitionCount = 0 } = layout.inputs.get(topic) ?? {};
     if (partition >= partitionCount) this.grownTopic = topic;
     if (stage === undefined || partition >= partitionCount) return null;
+    // Task N of a stage reads partition N of each of the stage's topics, except of topics that have too few partitions.
     const needed = [...layout.inputs].filter(([, input]) => input.stage === stage && partition < input.partitions);
     const inputs = needed.flatMap(([topic, { name, isInternal }]) => {
       const input = this.#inputs.get(partitionName({ topic, partition }));
-      // A topic is processed before the task's other inputs, whatever the timestamps, only if every step that reads it asks for that.
+      // `isReadFirst`: the topic is processed before the task's other inputs, whatever the timestamps. Every step that reads the topic must ask for that.
       const isReadFirst = stage.reads.get(name)?.every(({ isReadFirst }) => isReadFirst) === true;
       return input === undefined ? [] : [{ input, name, isReadFirst, isInternal }];
     });
@@ -122,7 +125,8 @@ export class Tasks {
   }
 
   async #open({ stage, partition, inputs }: OpenableTask): Promise<void> {
-    // While the state is being restored, the group may revoke a partition and even assign it again, which creates a new input and a new task.
+    // While the state is being restored, the group may revoke one of the partitions. Then discard the task, or the error of opening it. Compare the Input
+    // objects, not their names: if the partition was assigned again meanwhile, it has a new Input, and a new task is opened for it.
     const isStillAssigned = (): boolean => inputs.every(({ input }) => this.#inputs.get(partitionName(input)) === input);
     try {
       const task = await this.#options.open(stage, partition);

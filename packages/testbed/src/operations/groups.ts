@@ -43,7 +43,7 @@ async function uncommitted(admin: Admin, group: string, signal: AbortSignal): Pr
   if (partitions.length === 0) return null;
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, at: "earliest" as const }));
   const starts = await admin.listOffsets(queries, { signal });
-  // A partition without records needs no commit.
+  // An empty partition (its end offset equals its start offset) needs no commit.
   return partitions.filter(({ lag, end }, at) => lag !== 0 && end !== starts[at]?.offset).map(describeLag);
 }
 
@@ -58,8 +58,8 @@ async function describe({ ottla }: BrokerCluster, group: string, signal: AbortSi
   return description;
 }
 
-/** Whether the group is stable, and each Kafka client among its members has begun to read its partitions.
- * `fetched` tracks which partitions the clients that speak Kafka's protocol have fetched. */
+/** Whether the group is stable and has begun to read. A share group must be sure to receive every record sent from now on. In a consumer group, each member
+ * that speaks Kafka's protocol must have fetched its partitions since the last rebalance, which `fetched` tracks. Other members are not checked. */
 async function isFetching({ ottla, fetched }: BrokerCluster, description: GroupDescription, signal: AbortSignal): Promise<boolean> {
   const { group, type, state: groupState, members } = description;
   const assigned = members.flatMap(({ clientId, assigned: partitions }) => partitions.map((each) => ({ clientId, ...each })));
@@ -88,6 +88,6 @@ function whyNotReady(description: GroupDescription | undefined, members: number)
 }
 
 function describeLag({ topic, partition, committed, end, owner }: PartitionLag): string {
-  const reader = owner === null ? ", and is not assigned to any member" : "";
-  return `partition ${partition} of ${topic} has committed offset ${committed ?? "none"} and end offset ${end ?? "unknown"}${reader}`;
+  const unassigned = owner === null ? ", and is not assigned to any member" : "";
+  return `partition ${partition} of ${topic} has committed offset ${committed ?? "none"} and end offset ${end ?? "unknown"}${unassigned}`;
 }

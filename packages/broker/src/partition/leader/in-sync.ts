@@ -7,7 +7,7 @@ import { type ReportedLog, RemoteReplica } from "./remote-replica.ts";
 const PAUSE_AFTER_REFUSAL_MS = 500;
 
 /** With these errors the controllers refuse a proposal because they have newer metadata of the partition. */
-const newerRecordErrors: ReadonlySet<string> = new Set(["INVALID_UPDATE_VERSION", "FENCED_LEADER_EPOCH", "NOT_LEADER_OR_FOLLOWER"]);
+const newerMetadataErrors: ReadonlySet<string> = new Set(["INVALID_UPDATE_VERSION", "FENCED_LEADER_EPOCH", "NOT_LEADER_OR_FOLLOWER"]);
 
 /** A leader's proposal of a new in-sync set. The epochs make it a compare-and-set. */
 export interface InSyncProposal {
@@ -80,9 +80,9 @@ export class InSync {
     );
   }
 
-  /** Whether it is certain that no other replica has records from `offset` on: each of them has reported, in its current broker epoch, that its log ends
-   * there or earlier, and was sent nothing beyond. Reports of detached replicas count too, because in this leader epoch only this leader can send them
-   * records. */
+  /** Whether it is certain that no other replica has records from `offset` on. Each must have reported its log end in its current broker epoch, and its
+   * `sentOffset` (that log end, raised by the records sent since) must not be above `offset`. A follower that has detached since cannot have got more
+   * records, because in this leader epoch only this leader sends any. */
   noOtherReplicaHasRecordsFrom(offset: number): boolean {
     const { nodeId: ownId, peers } = this.#replica.environment;
     return this.#record.replicas.every((nodeId) => {
@@ -92,7 +92,7 @@ export class InSync {
     });
   }
 
-  /** The in-sync followers from which consumers may read `offset`: they have the record there, or get it next. */
+  /** The in-sync followers from which consumers may read at `offset`: those whose logs contain that offset or end at it. */
   followersServing(offset: number): RemoteReplica[] {
     return this.#record.isr.flatMap((nodeId) => {
       const remote = this.#remotes.get(nodeId);
@@ -108,12 +108,14 @@ export class InSync {
     return least;
   }
 
-  /** The other replicas that are alive or could be elected leader, and may still have records below `offset`. */
+  /** The other replicas that are alive or could be elected leader, and may still have records below `offset`. A replica that has not
+   * reported in its current broker epoch is assumed to have some. */
   replicasWithRecordsBefore(offset: number): number[] {
     const { peers, nodeId: ownId } = this.#replica.environment;
     return this.#record.replicas.filter((nodeId) => {
       if (nodeId === ownId) return false;
       const brokerEpoch = peers.brokerEpoch(nodeId);
+      // `mayJoin` is true for a broker that is neither fenced nor shutting down.
       const isAliveOrElectable =
         this.#maximal.includes(nodeId) || this.#record.elr.includes(nodeId) || (brokerEpoch !== null && peers.mayJoin(nodeId, brokerEpoch));
       const remote = this.#remotes.get(nodeId);
@@ -159,6 +161,7 @@ export class InSync {
     remote.reported = reported;
     const nowMs = this.#replica.environment.clock.monotonicMs();
     remote.updateLag(this.#rules.heldBy(remote), this.#replica.log.endOffset, nowMs);
+    // Review the set if the follower may have to leave it, or is outside of it and may have caught up.
     if (hasGotWorse || !this.#maximal.includes(remote.nodeId)) this.review();
   }
 
@@ -179,6 +182,7 @@ export class InSync {
     const { environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;
+    // A member whose log refuses writes is removed at once only if at least min.insync.replicas members still accept writes.
     const enoughWritable = this.#rules.enoughAcceptWrites(this.#record, this.#remotes);
     const shouldLeave = this.#record.isr.flatMap(
       (nodeId) => this.#rules.whyLeaving(this.#record, nodeId, this.#remotes.get(nodeId), enoughWritable) ?? [],
@@ -231,9 +235,9 @@ export class InSync {
   }
 
   #settle(proposal: InSyncProposal, refusal: ProtocolError | null): void {
-    // If the proposal was committed, or refused because the controllers have a newer partition record, a new record is on its way. Until it arrives the
-    // proposal stays part of the maximal ISR: an earlier attempt may have been committed and its reply lost.
-    if (this.#pending !== proposal || refusal === null || newerRecordErrors.has(refusal.error)) return;
+    // If the proposal was committed (`refusal` is null), keep it pending until `update` brings the new metadata. Do the same if it was refused because the
+    // controllers have newer metadata: that metadata may be this very proposal, committed by an earlier attempt whose reply was lost.
+    if (this.#pending !== proposal || refusal === null || newerMetadataErrors.has(refusal.error)) return;
     this.#pending = null;
     this.#pausedUntilMs = this.#replica.environment.clock.monotonicMs() + PAUSE_AFTER_REFUSAL_MS;
     this.#updateMaximal();
@@ -245,8 +249,8 @@ export class InSync {
   }
 }
 
-/** Whether a log has records below an offset. A log may start below the offset and still be empty: a lagging follower has deleted all of its records, and
- * cannot append new ones because its disk is full. */
+/** Whether a log has records below an offset. An empty log has none, even if it starts below the offset. That happens when a lagging follower has deleted
+ * all of its records, and cannot append new ones because its disk is full. */
 function hasRecordsBefore({ startOffset, endOffset }: ReportedLog, offset: number): boolean {
   return startOffset < offset && startOffset < endOffset;
 }

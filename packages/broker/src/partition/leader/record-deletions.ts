@@ -7,7 +7,7 @@ const FOLLOWER_DELETE_TIMEOUT_MS = 1000;
 
 interface Waiter {
   isDone(): boolean;
-  settle(refusal: ProtocolError | null): void;
+  settle(error: ProtocolError | null): void;
 }
 
 /** Deletes the oldest records of a partition at all replicas, at the leader last. A deletion is complete when no replica that is alive or could be elected
@@ -33,9 +33,10 @@ export class RecordDeletions {
     return Math.max(this.#announced, this.#replica.log.startOffset);
   }
 
-  /** Tells the followers to delete the records below `offset`. The leader deletes after them (invariant P18 in docs/invariants.md), because otherwise a
-   * follower that becomes the next leader could return records that consumers already know to be deleted. Resolves once the connected followers have deleted
-   * the records, after a second, or when the leadership ends. */
+  /** Tells the followers to delete the records below `offset`. The caller deletes them at the leader afterwards (invariant P18 in docs/invariants.md). If the
+   * leader deleted first and then failed, the next leader could return records that consumers already know to be deleted.
+   *
+   * Resolves when the followers that the leader is replicating to have deleted the records, when the timeout passes, or when {@link fail} is called. */
   async deleteAtFollowers(offset: number): Promise<void> {
     if (offset > this.#announced) {
       this.#announced = offset;
@@ -48,7 +49,7 @@ export class RecordDeletions {
     );
   }
 
-  /** Waits until the logs of all replicas durably start at `offset` or later. Never rejects.
+  /** Waits until the leader has durably deleted the records below `offset`, and no replica that is alive or could be elected still has them. Never rejects.
    * @returns null on success; an error after the timeout, or the error passed to {@link fail} */
   whenDeletedEverywhere(offset: number, timeoutMs: number): Promise<ProtocolError | null> {
     return this.#waitUntil(
@@ -73,10 +74,10 @@ export class RecordDeletions {
     return new Promise((resolve) => {
       const waiter: Waiter = {
         isDone,
-        settle: (refusal) => {
+        settle: (error) => {
           timer.cancel();
           this.#waiters = this.#waiters.filter((other) => other !== waiter);
-          resolve(refusal);
+          resolve(error);
         },
       };
       const timer = this.#replica.environment.timeouts.after(timeoutMs, () => waiter.settle(timedOut()));

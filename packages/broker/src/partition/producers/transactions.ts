@@ -1,5 +1,5 @@
-/** A transaction is undecided until its end marker is below the high watermark. {@link Transactions.pruneDecided} prunes the list of these transactions
- * only when it is longer than this, and longer than twice its length after the last pruning. */
+/** Pruning scans the whole list of undecided transactions. To keep that rare, {@link Transactions.pruneDecided} waits until the list is longer than
+ * this, and has more than doubled since the last pruning. */
 const PRUNE_THRESHOLD_MIN = 64;
 
 /** The records of one transaction in a partition. */
@@ -15,14 +15,15 @@ export interface AbortedTransaction {
   readonly firstOffset: number;
   /** The offset of its end marker. */
   readonly endOffset: number;
-  /** The last stable offset just after this transaction ended. All transactions that end later begin at this offset or above, so a search can stop here. */
+  /** The first offset of the oldest transaction that was still open when this one ended; `endOffset` if none was. Every transaction that ends later begins
+   * at this offset or above, which lets {@link Transactions.abortedWithin} stop early. */
   readonly stableOffset: number;
 }
 
-/** The transactions of a partition that matter to read_committed consumers: the open ones, and the aborted ones. */
+/** The transactions of a partition that matter to read_committed consumers: the undecided ones, and the aborted ones. A transaction is open until it has
+ * an end marker (commit or abort), and undecided until that marker is below the high watermark. */
 export class Transactions {
-  /** Transactions without an end marker, and those whose end marker is not committed yet, by first offset. Some whose end marker is committed stay
-   * until the next {@link pruneDecided}. */
+  /** In order of first offset. A transaction that has been decided stays in this list until {@link pruneDecided} or {@link stableOffset} removes it. */
   #undecided: Transaction[] = [];
   #pruneThreshold = PRUNE_THRESHOLD_MIN;
   /** By producer id. */
@@ -65,16 +66,16 @@ export class Transactions {
     this.#aborted.push({ producerId, firstOffset, endOffset, stableOffset });
   }
 
-  /** Forgets transactions whose end markers are committed. Call this when the high watermark rises. {@link stableOffset} forgets them too, but it is called
-   * only for reads, and a follower may have no consumers. */
+  /** Forgets decided transactions. Call this when the high watermark rises. {@link stableOffset} forgets them too, but it is called only for reads, and a
+   * follower may have no consumers. */
   pruneDecided(highWatermark: number): void {
     if (this.#undecided.length <= this.#pruneThreshold) return;
     this.#undecided = this.#undecided.filter(({ endOffset }) => endOffset === -1 || endOffset >= highWatermark);
     this.#pruneThreshold = Math.max(PRUNE_THRESHOLD_MIN, 2 * this.#undecided.length);
   }
 
-  /** The last stable offset: every transaction below it has ended. An end marker counts only once it is committed itself, so that the offset does not
-   * fall when another replica leads. */
+  /** The last stable offset: the first offset of the oldest undecided transaction, at most the high watermark. An end marker that is not below the high
+   * watermark yet does not count: the next leader may lack it, and the last stable offset would then fall. */
   stableOffset(highWatermark: number): number {
     for (;;) {
       const [first] = this.#undecided;
@@ -97,13 +98,12 @@ export class Transactions {
     return found;
   }
 
-  /** Forgets the transactions whose records are all below the start of the log. */
+  /** Forgets the aborted transactions that end below the start of the log. */
   forgetBelow(startOffset: number): void {
     const expiredCount = this.#firstEndingAt(startOffset);
     if (expiredCount > 0) this.#aborted = this.#aborted.slice(expiredCount);
   }
 
-  /** Forgets the transactions without a committed end marker. */
   forgetUndecided(): void {
     this.#undecided = [];
     this.#open.clear();

@@ -12,7 +12,8 @@ import { statusOf } from "./status.ts";
  * @param certificate the client's certificate, if it presented one
  * @param refusal returns the error with which the listener refuses the call, or null
  * @param hasPingTimedOut whether the listener has closed the connection because the client answered no pings
- * @param onAccepted called with the session, and a promise that resolves when its gRPC stream has closed */
+ * @param onOpened called when the session begins to count against the listener's limit: when the service accepts it, or begins to decide asynchronously.
+ * `streamClosed` resolves when its gRPC stream has closed */
 export function acceptStream(
   grpc: Grpc,
   call: ServerInterceptingCallInterface,
@@ -20,20 +21,22 @@ export function acceptStream(
   certificate: PeerCertificate | null,
   refusal: () => { code: string; message: string } | null,
   hasPingTimedOut: () => boolean,
-  onAccepted: (session: GrpcSession, streamClosed: Promise<void>) => void,
+  onOpened: (session: GrpcSession, streamClosed: Promise<void>) => void,
 ): void {
   const stream = new AcceptedStream(grpc, call);
   const peer = call.getPeer();
+  // Set once the service has accepted the session, or has begun to decide asynchronously.
   let session: GrpcSession | null = null;
-  // Random bytes that an Ottla client announces in its metadata. A message that begins with them carries the error with which the client closes the session.
+  // A gRPC client cannot send a status. To close a session with an error, an Ottla client sends a message that begins with this token, followed by the
+  // error. The token is random, and the client announces it in its metadata. Null for other clients.
   let closeToken: Buffer | null = null;
   let cancelled = false;
   let resolveStreamClosed: () => void = () => {};
   const streamClosed = new Promise<void>((done) => {
     resolveStreamClosed = done;
   });
-  // Carries out the service's decision: fails the call if the session is refused, otherwise sends the response headers and starts the session.
-  const begin = (opened: GrpcSession, answer: Acceptance): void => {
+  // Fails the call if the service has refused the session, otherwise sends the response headers and starts the session.
+  const applyDecision = (opened: GrpcSession, answer: Acceptance): void => {
     if ("refused" in answer) {
       opened.end({ kind: "closed-here", message: answer.refused.message });
       return stream.fail(answer.refused);
@@ -51,16 +54,17 @@ export function acceptStream(
       const { [CLOSE_TOKEN_ATTRIBUTE]: announced, ...attributes } = readAttributes(metadata);
       if (announced !== undefined && announced.length === 2 * CLOSE_TOKEN_BYTES) closeToken = Buffer.from(announced, "hex");
       const opened = new GrpcSession(service.name, peer, { ...attributes, ":authority": call.getHost() }, stream, certificate);
+      // The service answers with `attributes` (the response headers) to accept, or with `refused`.
       const answer = acceptSession(service, opened);
       if (!(answer instanceof Promise)) {
-        if ("attributes" in answer) onAccepted(opened, streamClosed);
-        return begin(opened, answer);
+        if ("attributes" in answer) onOpened(opened, streamClosed);
+        return applyDecision(opened, answer);
       }
       // A session counts against the listener's limit even while the service is still deciding whether to accept it.
       session = opened;
-      onAccepted(opened, streamClosed);
+      onOpened(opened, streamClosed);
       void answer.then((decision) => {
-        if (!cancelled) begin(opened, decision);
+        if (!cancelled) applyDecision(opened, decision);
       });
     },
     onReceiveMessage(message: Buffer) {
@@ -70,10 +74,10 @@ export function acceptStream(
       stream.finish();
     },
     onReceiveHalfClose() {
-      // A broken connection also half-closes the stream, but then `onCancel` is called within the same turn.
+      // A broken connection also half-closes the stream, and then calls `onCancel` in the same turn of the event loop. Wait, to tell the two cases apart.
       setImmediate(() => {
         if (cancelled) return;
-        // A client of Ottla, which sends a close token, closes the whole session with a half-close. Other clients only say that they send no more.
+        // For a client without a close token, a half-close only means that it sends no more messages. For an Ottla client it ends the whole session.
         if (closeToken === null && session !== null) return session.peerHalfClosed();
         session?.end({ kind: "finished", message: `${peer} closed the session` });
         stream.finish();

@@ -33,10 +33,12 @@ export class ElectionChecks {
     const { role, term, votedFor } = voter.raft;
     const node = voter.self.nodeId;
     rule(term >= before.term, "R9 PersistBeforeReply", () => `node ${node} goes from term ${before.term} back to ${term}`);
-    const changed = term > before.term || !(votedFor === null ? before.votedFor === null : isSameVoter(before.votedFor, votedFor));
-    if (changed) this.#checkVoteChange(step, votedFor);
+    const termOrVoteChanged =
+      term > before.term || !(votedFor === null ? before.votedFor === null : isSameVoter(before.votedFor, votedFor));
+    if (termOrVoteChanged) this.#checkVoteChange(step, votedFor);
     for (const { to, message } of messages) {
       if (message.kind === "vote-reply" && message.granted && !message.preVote) this.#voteSent(voter, to, message.term);
+      // A candidate that requests votes has voted for itself.
       if (message.kind === "vote-request" && !message.preVote) this.#voteSent(voter, voter.self, message.term);
     }
     if (role !== "leader") return;
@@ -92,7 +94,8 @@ export class ElectionChecks {
     const firstLeader = this.#leaderOf.get(term) ?? node;
     rule(firstLeader === node, "R1 ElectionSafety", () => `nodes ${firstLeader} and ${node} both lead term ${term}`);
     this.#leaderOf.set(term, node);
-    // `hashes[index]` is the hash of the node's log up to that index. `inTerm` is the term in which an entry was committed.
+    // The new leader must have every entry that was committed in an earlier term (`inTerm`). `committed[i]` is the entry with the index i + 1, and
+    // `hashes[index]` is the hash of the node's log up to that index.
     const hashes = this.#history.hashes(node);
     for (const [i, entry] of this.#history.committed.entries())
       if (entry.inTerm < term)
@@ -125,12 +128,13 @@ export class ElectionChecks {
     if (heard === undefined || heard.term !== term) this.#lastHeard.set(node, (heard = { term, at: new Map() }));
     const { at } = heard;
     if (input.kind === "message" && input.message.term === term) at.set(input.from.directoryId, voter.ticks);
-    // A new voter has an election timeout to answer.
+    // A voter that this step has added counts as heard now, so that it has time to respond. The `index` of a voter set changes with every new set.
     for (const member of voters?.voters ?? [])
       if (voters?.index !== before.voters?.index && !includes(before.voters?.voters ?? [], member)) at.set(member.directoryId, voter.ticks);
     if (input.kind !== "tick" || voters === null) return;
     let recent = 0;
     for (const member of voters.voters) {
+      // A voter that has not responded in this term yet counts as heard at the first tick that is checked.
       const last = isSameVoter(member, voter.self) ? voter.ticks : (at.get(member.directoryId) ?? voter.ticks);
       if (!at.has(member.directoryId)) at.set(member.directoryId, voter.ticks);
       if (voter.ticks - last <= 1.5 * this.#electionTicks) recent++;
