@@ -76,6 +76,7 @@ export class Node implements AsyncDisposable {
     for (const warning of loaded.warnings) logger.warn({}, warning);
     if (options.host === undefined) await warnOfExposedSecrets(loaded, logger);
     const host = options.host ?? nodeHost();
+    // Any part raises `fatal` to report an error that must stop the node. An abort of the start is reported in the same way.
     const fatal = new FatalSignal();
     options.signal?.throwIfAborted();
     const onAbort = (): void => fatal.raise(reasonOf(options.signal));
@@ -148,6 +149,7 @@ export class Node implements AsyncDisposable {
     return this.close();
   }
 
+  /** @param error the failure that stops the node at once; null for a graceful shutdown */
   #stop(error: Error | null): Promise<void> {
     this.#closing ??= (async () => {
       try {

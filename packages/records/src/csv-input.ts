@@ -18,8 +18,8 @@ export interface CsvInput {
   readonly delimiter: string | undefined;
   /** Whether cells may be in quotes; otherwise a quote is a character like any other. */
   readonly hasQuotes: boolean;
-  /** `true`: columns that contain only numbers are stored as numbers. A list: the named columns are. `false`: all cells stay strings; undefined: the same, and
-   * a hint is printed. */
+  /** Which columns are stored as JSON numbers instead of strings. `true`: those that contain only numbers. A list: the named ones. `false`: none.
+   * Undefined: none, and a hint is printed. */
   readonly numbers: boolean | readonly string[] | undefined;
 }
 
@@ -43,6 +43,7 @@ export function csvReader(
     return true;
   };
   return async function* read(source, text) {
+    // Reads ahead to the end of the first row, to detect the delimiter. `all` is the whole text, including `beginning`.
     const [beginning, all] = await peek(text, isFirstRowIncomplete);
     const layout = layoutOf(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
     const warnOfQuotes = (line: number): void =>
@@ -57,7 +58,7 @@ export function csvReader(
         throw new InputError(`${nameOf(source)} has no column "${missing}" for numbers; it has ${header.join(", ")}`);
       return rowParser(header, keyColumn, { source, number: headerLine }, write);
     };
-    // Line 0 stands for column names that come from the options. Without them, the parser is created from the first row.
+    // If the options name the columns, there is no header line, so its number is given as 0. Otherwise the loop takes the names from the first row.
     let parseRow = columns === undefined ? null : parserOf(columns, 0);
     for await (const row of csvRows(source, csv, layout)) {
       const { line, cells } = row;
@@ -92,7 +93,7 @@ function rowParser(
   const skipHeader = `leave out the header with --lines ${headerLine + 1}-`;
   const columns = header.map((name) => name.trim());
   const named = columns.filter((column) => column !== "");
-  // A spreadsheet pads a title row with empty cells, so a wide row with at most one name is not a header.
+  // Three or more columns with at most one name are not a header, but the title above a table: spreadsheets pad a title with empty cells.
   if (columns.length > 2 && named.length < 2)
     throw new InputError(
       `${nameOf(source)} has ${columns.length} columns, but its first row contains only "${named.join("")}"; if the header is further down, remove the rows above it`,
@@ -105,13 +106,13 @@ function rowParser(
     throw new InputError(`${nameOf(source)} has no column "${keyColumn}" for the key; it has ${columns.join(", ")}`);
   const names = columns.map((column) => JSON.stringify(column));
   return (cells, place) => {
-    // A line of spaces counts as empty.
+    // Skip a line of white space. In a table with only one column, such a line is a value.
     if (cells.length === 1 && columns.length > 1 && /^\s+$/.test(cells[0] ?? "")) return null;
     if (cells.length !== columns.length)
       throw new InputError(
         `${place} has ${cells.length} ${cells.length === 1 ? "column" : "columns"}, but the header has ${columns.length}; if there are rows above the header, remove them, or give the names with --columns and start after the header with --lines`,
       );
-    // The first column of a table often has no name: it numbers the rows, as pandas does.
+    // Text in a column without a name is an error, except in the first column: pandas writes its row numbers there, without a name.
     const nameless = cells.findIndex((cell, at) => at > 0 && columns[at] === "" && cell !== "");
     if (nameless >= 0)
       throw new InputError(
@@ -120,7 +121,7 @@ function rowParser(
     // The JSON is written by hand, because a JavaScript object would put columns with numeric names first.
     const members = cells.flatMap((cell, at) => {
       const column = columns[at] ?? "";
-      // A column without a name is left out, except for a first one whose cell has text: that becomes the member "".
+      // Columns without a name are left out. Only text in a nameless first column is kept, under the name "".
       return column === "" && (at > 0 || cell === "") ? [] : [`${names[at]}:${write(column, cell, place)}`];
     });
     const key = cells[keyAt];

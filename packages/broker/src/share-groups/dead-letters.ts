@@ -41,7 +41,7 @@ export interface DeadLetterParts {
 }
 
 /** Writes records to the dead-letter topic of their share group (KIP-1191) once the group has given them up: they were rejected, or reached the delivery
- * limit. Afterwards a record is finished, which means that it is never delivered again. */
+ * limit. Once its dead letter is written, a record is marked as finished and is never delivered again. */
 export class DeadLetters {
   readonly #parts: DeadLetterParts;
   readonly #warnings: ClientWarnings;
@@ -73,9 +73,10 @@ export class DeadLetters {
       // The records that the group has given up and that still need a dead letter.
       const dead = from.dead(RECORDS_MAX);
       if (dead.length === 0) return;
-      let written = dead.length;
+      // After a successful write, the written records are finished. If writing fails for good, all of `dead` are finished, without dead letters.
+      let finishedCount = dead.length;
       try {
-        written = await this.#write(from, dead);
+        finishedCount = await this.#write(from, dead);
       } catch (error) {
         const pauseMs = RETRY_PAUSES_MS[failures++];
         const isRetriable = !(error instanceof ProtocolError) || error.retriable;
@@ -86,7 +87,7 @@ export class DeadLetters {
         this.#warn(from, dead, error);
       }
       failures = 0;
-      from.finishDead(dead.slice(0, written));
+      from.finishDead(dead.slice(0, finishedCount));
       onFinished();
     }
   }
@@ -104,11 +105,12 @@ export class DeadLetters {
     const topic = deadLetterTopic(config, image, name);
     const { maxMessageBytes } = effectiveSettings(config, image, topic);
     const copiesContent = settings.errorsDeadletterqueueCopyRecordEnable;
+    // `count` is how many of `dead` this call goes on with: the originals are fetched in a single read, which may not cover all of them.
     const { originals, count } = copiesContent
       ? await readOriginals(recordReader, codecs, from, dead)
       : { originals: null, count: dead.length };
     const letters = dead.slice(0, count).map((one) => deadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
-    // Halves the number of dead letters until their batch fits the topic's max.message.bytes.
+    // Halves the number of dead letters until their batch fits the topic's max.message.bytes. If even a single one is too large, only its headers are sent.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {
       const batch = encodeBatchSync(letters.slice(0, fitting));
       if (batch.length > maxMessageBytes && fitting > 1) continue;

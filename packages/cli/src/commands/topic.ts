@@ -9,7 +9,7 @@ import { alterCommand } from "./topic-alter.ts";
 import { describeColumns, describeTopics } from "./topic-describe.ts";
 import { sendBackCommand } from "./topic-send-back.ts";
 
-/** Creating topics takes longer than this only when the controllers wait for a broker. */
+/** When to tell the user why the creation of topics is slow. It takes longer than this only when the controllers wait for a broker. */
 const explainAfterMs = 1_000;
 
 export function topicCommand(context: CommandContext): Command {
@@ -69,7 +69,7 @@ function createCommand(context: CommandContext): Command {
     );
 }
 
-/** Runs `work`. If it takes long, names the brokers that are not live, because the controllers wait for them if a topic needs their replicas. */
+/** Runs `work`, which creates topics. If it takes long, shows which brokers are not live: the controllers wait for those if a new topic needs them. */
 async function withWaitNotice<T>(admin: Admin, { terminal, signal }: CommandContext, work: () => Promise<T>): Promise<T> {
   using line = new WaitingLine(terminal);
   let done = false;

@@ -2,7 +2,8 @@ import type { CommandContext } from "../invocation.ts";
 
 export type Environment = CommandContext["env"];
 
-/** What the Dockerfile sets for every container. A `KAFKA_…` variable overrides these defaults, but not an `OTTLA_…` variable that the user has set. */
+/** What the Dockerfile sets for every container. These defaults have the lowest priority: `KAFKA_…` variables override them, and `OTTLA_…` variables
+ * that the user has set override both. */
 export const imageDefaults = {
   OTTLA_DATA_DIR: "/data",
   OTTLA_LISTENERS: "PLAINTEXT://0.0.0.0:9092",
@@ -10,10 +11,10 @@ export const imageDefaults = {
   OTTLA_HTTP_LISTENERS: "0.0.0.0:9094",
 } as const;
 
-/** The port for other nodes where the variables name none. */
+/** The port on which a node listens for other nodes, unless the variables name one. */
 export const NODE_PORT = 9095;
 
-/** Matches the variables that Kubernetes injects for a service named kafka, such as KAFKA_SERVICE_HOST (without the prefix KAFKA_). They are not settings. */
+/** Kubernetes injects variables such as KAFKA_SERVICE_HOST for a service named kafka. They are not settings. This matches their names after `KAFKA_`. */
 const KUBERNETES_SERVICE_VARIABLE = /^(?:.+_)?(?:SERVICE_(?:HOST|PORT.*)|PORT_\d+_(?:TCP|UDP).*)$/;
 
 /** A copy of a container's environment, in which `KAFKA_…` and `KAFKA_CFG_…` variables are accessed by their dotted setting names. `take` and the `set`
@@ -28,13 +29,13 @@ export class KafkaVariables {
     for (const prefix of ["KAFKA_", "KAFKA_CFG_"]) {
       for (const [variable, value] of Object.entries(env)) {
         const name = variable.slice(prefix.length);
-        // A value that begins with tcp:// is injected too, as in KAFKA_PORT=tcp://10.0.0.1:9092.
+        // Skip what Kubernetes has injected. Some of those variables are recognized only by their value, as in KAFKA_PORT=tcp://10.0.0.1:9092.
         if (!variable.startsWith(prefix) || KUBERNETES_SERVICE_VARIABLE.test(name) || value?.startsWith("tcp://")) continue;
         if (prefix === "KAFKA_" && name.startsWith("CFG_")) continue;
         this.#variables.set(dotted(name), variable);
       }
     }
-    // Kafka allows "HOST: PLAINTEXT".
+    // Kafka allows spaces around the colons, as in "HOST: PLAINTEXT". Remove them.
     const protocols = this.get("listener.security.protocol.map");
     if (protocols !== undefined) this.set("listener.security.protocol.map", protocols.replaceAll(/\s*:\s*/g, ":"));
   }
@@ -82,12 +83,13 @@ export class KafkaVariables {
     return value;
   }
 
-  /** Sets a Kafka setting, replacing the value of its variable and the image's default. */
+  /** Sets the `KAFKA_…` variable of a setting. */
   set(name: string, value: string): void {
     const variable = this.variableOf(name);
     this.#env[variable] = value;
     this.#variables.set(name, variable);
     const ottlaVariable = `OTTLA_${name.toUpperCase().replaceAll(".", "_")}`;
+    // An `OTTLA_…` variable would take precedence, so remove it if it only holds the image's default.
     if (!this.isSet(ottlaVariable)) delete this.#env[ottlaVariable];
   }
 
@@ -118,7 +120,7 @@ export function controllerListenerNames(kafka: KafkaVariables): string[] {
   return (kafka.get("controller.listener.names") ?? "CONTROLLER").split(",").map((name) => name.trim().toUpperCase());
 }
 
-/** The security protocol of each listener, by its upper-case name. For a listener that is not in the map, the name is the protocol. */
+/** The entries of listener.security.protocol.map in upper case: the security protocol by listener name. Listeners that the setting omits are missing. */
 export function protocolsOf(kafka: KafkaVariables): ReadonlyMap<string, string> {
   return new Map(
     kafka.list("listener.security.protocol.map").map((entry) => entry.toUpperCase().split(":") as [name: string, protocol: string]),

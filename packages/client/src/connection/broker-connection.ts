@@ -51,8 +51,8 @@ export class BrokerConnection {
   heardMs = Number.NEGATIVE_INFINITY;
   /** The monotonic time of the last attempt to connect. */
   triedMs = Number.NEGATIVE_INFINITY;
-  /** 0 unless the broker was demoted (made the last choice for requests that any broker can answer) after an outdated or failed response. A higher value
-   * means a more recent demotion; see {@link BrokerConnections.demote}. */
+  /** After an outdated or failed response a broker is demoted: it becomes the last choice for requests that any broker can answer. 0 if it never was;
+   * a higher value means a more recent demotion. See {@link BrokerConnections.demote}. */
   demotion = 0;
   /** Why the broker cannot be reached; null if it can. */
   failure: ConnectionError | null = null;
@@ -94,8 +94,8 @@ export class BrokerConnection {
     return (this.#overdueMs ?? 0) > 0;
   }
 
-  /** Each request says how long the broker may be silent before it is suspected to be down. This is the most by which a pending request has exceeded
-   * that time: negative if none has yet, null without pending requests. */
+  /** By how much the broker's silence exceeds what the least patient pending request tolerates. Positive: the broker is suspected to be down.
+   * Negative: all requests still tolerate the silence. Null: no request is pending. */
   get #overdueMs(): number | null {
     const nowMs = this.#options.host.clock.monotonicMs();
     const overdue = [this.produce, this.fetch, this.call].flatMap((stream) => stream.overdueMs(nowMs, this.heardMs) ?? []);
@@ -124,6 +124,7 @@ export class BrokerConnection {
       },
       onBroken: (hadFrames, lostResponses) => {
         this.#lostResponses ||= lostResponses;
+        // A stream on which the broker has responded is reopened at once. One that broke without a response counts as a failed attempt to connect.
         if (!hadFrames) this.#startBackoff();
         this.#options.onFailure();
       },
@@ -174,7 +175,8 @@ export class BrokerConnection {
     return new ConnectionError(this.label, NOT_SENT, `Cannot connect to ${this.label}: ${why}`, { reason, cause });
   }
 
-  /** Whether an address that closes plain connections speaks TLS. A certificate that is not trusted proves that too. */
+  /** Probes whether the address has closed a plaintext connection because it expects TLS, by connecting with TLS. A failed handshake, as with an
+   * untrusted certificate, also counts as yes. False if this client already uses TLS. */
   async #requiresTls(service: string, signal: AbortSignal): Promise<boolean> {
     const { host, security } = this.#options;
     if (security.tls !== null) return false;

@@ -12,13 +12,13 @@ const MIN_RECORDS = 500;
 
 /** Removes at least one fetched batch from the partition's buffer and decodes its records.
  * @param compression decompresses batches. In contrast, `partition.codecs` decode keys and values
- * @param isLazy whether to return {@link UnreadBatch}es, which decode their records on demand, instead of records
+ * @param isLazy if true, the cursor's `records` are {@link UnreadBatch}es: one for each batch, which decodes its records on demand
  * @returns a cursor from which the consumer delivers the records, and how many bytes were taken from the buffer
  * @throws ConsumeError if the first batch cannot be decoded */
 export async function decodeNext(partition: Partition, compression: Codecs, isLazy: boolean): Promise<{ cursor: Cursor; bytes: number }> {
   const { generation } = partition;
   const records: RawRecord[] = [];
-  let [count, bytes] = [0, 0];
+  let [recordCount, bytes] = [0, 0];
   let nextOffset = partition.position;
   do {
     const batch = partition.batches[0];
@@ -27,7 +27,7 @@ export async function decodeNext(partition: Partition, compression: Codecs, isLa
     try {
       decoded = await decodeBatch(partition, batch, compression, isLazy);
     } catch (error) {
-      // Earlier batches have already left the buffer, so they are delivered first. The next call then fails at this batch.
+      // If this call has already removed earlier batches from the buffer, return their records. The next call then fails at this batch.
       if (bytes > 0) break;
       throw error;
     }
@@ -37,8 +37,8 @@ export async function decodeNext(partition: Partition, compression: Codecs, isLa
     bytes += batch.bytes.length;
     nextOffset = batch.header.lastOffset + 1;
     for (const record of decoded) records.push(record);
-    count += batch.header.recordCount;
-  } while (count < MIN_RECORDS);
+    recordCount += batch.header.recordCount;
+  } while (recordCount < MIN_RECORDS);
   return { cursor: { partition, generation, records, index: 0, nextOffset, highWatermark: partition.recordsEndOffset }, bytes };
 }
 
@@ -82,7 +82,7 @@ async function decodeBatch(
   try {
     const opened = openBatch(bytes, 0, compression);
     const recordCursor = opened instanceof Promise ? await opened : opened;
-    // The cursor that `decodeNext` returns treats the whole batch as one record, of which it uses nothing but the offset.
+    // The whole batch is delivered in place of one record. The cast is safe: the consumer reads only `offset`, which an UnreadBatch has too.
     if (isLazy) return [new UnreadBatch(partition, header, recordCursor) as unknown as RawRecord];
     return toRecords(partition, header.leaderEpoch, recordCursor);
   } catch (cause) {
@@ -97,7 +97,7 @@ function toRecords(
   recordCursor: RecordCursor,
 ): RawRecord[] {
   const records: RawRecord[] = [];
-  // Codecs get a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
+  // Without codecs, keys and values are Buffers. Codecs get a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
   const makeView = codecs === null ? bufferView : view;
   const { bytes } = recordCursor;
   while (recordCursor.next()) {

@@ -64,7 +64,7 @@ export class Cluster {
       const machine = new Machine({
         nodeId,
         seed: random.below(2 ** 32),
-        // The machine shares the virtual clock and the network of the host that is named here.
+        // The machine shares the virtual clock and the network of `driver`.
         beside: driver,
         windows: options.windows ?? false,
         trace,
@@ -118,7 +118,7 @@ export class Cluster {
     return machine;
   }
 
-  /** Resumes frozen processes and ends all faults of links, disks and clocks, except for nodes that are permanently lost. Stopped nodes are not started. */
+  /** Resumes frozen processes and ends all faults of links, disks and clocks. Permanently lost nodes stay lost, and stopped nodes are not started. */
   heal(): void {
     for (const machine of this.allMachines) {
       machine.thaw();
@@ -159,6 +159,6 @@ export class Cluster {
 export function normalLatency(operation: string, random: SeededRandom, factor = 1): number {
   // "store batch" is a write to a key-value store.
   if (operation.startsWith("sync") || operation === "store batch") return factor * SYNC_MS * (0.5 + random.below(1000) / 800);
-  // The page cache usually accepts a write at once; one in four is delayed a little.
+  // The page cache accepts writes quickly: a healthy disk delays one write in four a little, and a slow disk every write. Other operations take no time.
   return operation === "write" && (factor > 1 || random.below(4) === 0) ? factor * 0.05 : 0;
 }

@@ -13,8 +13,8 @@ import { RecordLocks } from "./record-locks.ts";
 import { checkTruncation } from "./truncation.ts";
 import { Violation } from "./violation.ts";
 
-/** Controllers are checked only at every n-th check of a node, to save time. A violation would still be visible then, and Raft's own simulation
- * checks every step. */
+/** To save time, only every n-th check of a node includes its controller. That is enough: a violation remains visible until a later check, and Raft has
+ * its own simulation, which checks every step. */
 const CHECK_QUORUM_EVERY = 4;
 
 /** The offsets of a replica when it was last checked. */
@@ -67,7 +67,8 @@ export class Invariants {
     return this.#elections.losses;
   }
 
-  /** Returns the observer for the disk of a node. After `verifyAgain`, the node's log is compared with the committed records again from that offset. */
+  /** Returns the observer for the disk of a node. A log that is added to `ledger.changed` is checked by the next {@link step}. Checks skip the part of a
+   * node's log that they have already compared with the committed records; `verifyAgain` makes them compare it again, from the given offset on. */
   observer(nodeId: number): LogObserver {
     const ledger = this.#ledger;
     return {
@@ -167,6 +168,7 @@ export class Invariants {
     const { nodeId, running, startCount } = node;
     if (this.#startCounts.get(nodeId) !== startCount) this.#restarted(nodeId, startCount);
     this.#nodeChecks += 1;
+    // A node that has stopped may not be checked again, so the check of its controller is never skipped.
     if (!running || this.#nodeChecks % CHECK_QUORUM_EVERY === 0) this.#ledger.runCheck(() => this.#quorum.check(node));
     if (!running) return;
     this.#checkImage(nodeId, node.imageIndex);
@@ -185,6 +187,7 @@ export class Invariants {
     }
   }
 
+  /** Pairs the replicas of a node with their offsets at the last check. The result is cached as long as the node returns the same array of replicas. */
   #withCheckedOffsets(nodeId: number, replicas: readonly ReplicaInspection[]): CheckedReplicas {
     const known = this.#checkedReplicas.get(nodeId);
     if (known?.replicas === replicas) return known;
@@ -213,7 +216,7 @@ export class Invariants {
     if (index === null || index === seen) return;
     if (seen !== undefined && index < seen)
       this.#ledger.report(new Violation("P20", `the image of node ${nodeId} went back from index ${seen} to ${index}`));
-    // The known commit index may be outdated, because controllers are not checked at every step.
+    // Controllers are not checked at every step, so `#committedIndex` may be outdated. If the image seems to be ahead, check them now to update it.
     if (index > this.#committedIndex) for (const node of this.#ledger.observed.nodes) this.#ledger.runCheck(() => this.#quorum.check(node));
     const committed = this.#committedIndex;
     if (index > committed)
@@ -236,7 +239,7 @@ export class Invariants {
       );
     if (replica.role === "leader") this.#appends.checkLeader(nodeId, replica);
     if (replica.highWatermark <= committed.highWatermark) return;
-    // The replica does not know yet of a later election that lost records.
+    // Ignore a replica whose epoch is before the last election that lost records: its high watermark may still cover the lost records.
     if (replica.leaderEpoch < committed.lastLossEpoch) return;
     if (replica.role === "leader" && replica.isr.length < replica.minInSync)
       throw new Violation(
@@ -248,10 +251,11 @@ export class Invariants {
     this.#ledger.changed.add(log);
   }
 
+  /** Checks that a record is committed. A record that an election has lost passes too, because a client may have seen it before that election. */
   #checkCommitted(invariant: string, log: string, offset: number, what: string): void {
     const committed = this.#ledger.committedLog(log);
     if (offset < committed.highWatermark || this.#elections.lost(log, offset)) return;
-    // The broker may have raised the watermark within the same step.
+    // A broker may have raised its high watermark earlier in this step. Check all nodes now, which updates `committed.highWatermark`.
     for (const node of this.#ledger.observed.nodes) this.#checkNode(node);
     if (offset >= committed.highWatermark)
       throw new Violation(invariant, `${committed.name}@${offset} was ${what}, but the high watermark is ${committed.highWatermark}`);

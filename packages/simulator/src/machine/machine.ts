@@ -36,8 +36,8 @@ export class Machine {
   readonly logs: ReplicaLogs;
   /** Whether bits of its files have flipped. The node may not have noticed all of that yet. */
   damaged = false;
-  /** Whether an old copy of its disk was restored. The copy may have logs of topics that were deleted later. The node had confirmed their removal, so it is
-   * never told again to remove them. */
+  /** Whether an old copy of its disk was restored. The copy may bring back the logs of deleted topics. Those logs stay forever: the node has already
+   * confirmed their removal once, so it is not told again to remove them. */
   restoredFromCopy = false;
   /** Whether the machine is permanently lost. It is never started, resumed or connected again. */
   gone = false;
@@ -112,7 +112,8 @@ export class Machine {
     if (this.#host.crashed) this.#host = this.#host.restart();
     const host = this.#host;
     const nodeProcess = this.#createProcess(host);
-    // After a power failure `logs` is rebuilt from the disk. That happens before `prepare` may flip bits, so that damaged batches still count as written.
+    // After a power failure, rebuild `logs` from what the disk has kept. Do that before `prepare`, which may flip bits: `logs` must still list the batches
+    // that get damaged. After a kill or an exit all written data is still there, so `logs.killed` only forgets the running and the failed syncs.
     if (this.#powerLost) await this.logs.read(host.disk, `${DATA_DIRECTORY}/log`);
     else this.logs.killed();
     await prepare(host);
@@ -155,6 +156,7 @@ export class Machine {
     if (nodeProcess.node === null) return this.kill();
     // The process may end in another way before the shutdown is complete, for instance when it is killed.
     await Promise.race([nodeProcess.node.close(), nodeProcess.ended]);
+    // `freezePermanently` resolves `ended` too, but a frozen process does not exit.
     if (!this.frozen) this.#onExit(nodeProcess);
   }
 
@@ -164,7 +166,7 @@ export class Machine {
     this.#process.clock.freeze();
   }
 
-  /** Freezes the machine permanently. Its process counts as ended. */
+  /** Freezes the machine permanently. A pending {@link stop} returns, because the shutdown would never complete. */
   freezePermanently(): void {
     this.freeze();
     this.#process?.end();

@@ -8,11 +8,11 @@ import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { sweeper } from "./sweeper.ts";
 
-/** A former value is one that a key of a table had before it was replaced. Lookups find former values for records that are at most this much older than the
- * latest record. */
+/** How long former values are kept, in stream time. A former value is a value of a table's key that has since been replaced. A record that is at most this
+ * much older than the stream time still finds the value that the key had at the record's timestamp. */
 const RETENTION_MS = 86_400_000;
-/** The longest real time that a record is expected to spend in the program's internal topics. Former values are kept this much longer. It is also the longest
- * time for which a stream without records can delay their deletion. */
+/** The longest real time that a record is expected to spend in the program's internal topics. An expired value is deleted only after this delay, because
+ * a record that needs it may still be on its way. */
 const MAX_TRANSIT_MS = 3_600_000;
 
 /** A page is full when it has `PAGE_VALUES` values, or `PAGE_CHARACTERS` characters in them. */
@@ -26,8 +26,8 @@ interface Former {
   readonly value: string | null;
 }
 
-/** Former values of one key, the earliest first. Page 0 has the latest values. When it is full, it is stored under the number `next`, and page 0 starts empty
- * again. */
+/** Former values of one key, the earliest first. New values are appended to page 0. When page 0 is full, its values move to a new page with the number
+ * `next`. So the pages of a key, from the earliest to the latest, are 1, 2, …, `next - 1`, 0. */
 interface Page {
   readonly values: readonly Former[];
   /** The number for the next full page; only page 0 has it. */
@@ -77,18 +77,22 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
         }
         if (deleteBeforeMs > 0) await sweep();
       };
-      // The stream time of this step. With `waitsForAll` it waits for all topics that the task reads, not only for those of the table.
+      // The stream time of this step. Joins advance it with the timestamp of each record that looks up a value. Those records do not come from the
+      // table's topics, so the time must wait for all topics that the task reads (`waitsForAll`).
       const time = context.openTime(times, onAdvance, { waitsForAll: true });
-      // The latest record timestamp that `time` had seen at the previous change of the table, and when it was last found to have advanced.
-      let [latest, lastAdvanceAtMs] = [time.latest, clock.monotonicMs()];
+      /** `time.latest`, the highest record timestamp so far, as it was at the previous change of the table. */
+      let previousLatest = time.latest;
+      /** The real time at which a lookup was last found to have raised `time.latest`. */
+      let lastAdvanceAtMs = clock.monotonicMs();
       return {
         // Called for each change of the table.
         take({ key, value, timestamp }: StreamRecord<Change<V>, K>) {
           const nowMs = clock.monotonicMs();
-          // Lookups advance this step's stream time. If none has for MAX_TRANSIT_MS, a change of the table does, so that former values still expire.
-          if (time.latest !== latest) lastAdvanceAtMs = nowMs;
+          // Without lookups the stream time would stand still, and former values would never expire. So if no lookup has advanced it for
+          // MAX_TRANSIT_MS, advance it with the timestamp of this change.
+          if (time.latest !== previousLatest) lastAdvanceAtMs = nowMs;
           else if (nowMs >= lastAdvanceAtMs + MAX_TRANSIT_MS) time.observe(timestamp);
-          latest = time.latest;
+          previousLatest = time.latest;
           if (key !== null) former.add(key, timestamp, value.before);
         },
       };
@@ -125,14 +129,14 @@ class FormerPages<V, K> {
   /** Stores the value that a key had before a change.
    * @param until the time of the change */
   add(key: K, until: number, before: V | null): void {
-    // In the key of a page, `start` is the page number.
     let { values, next = 1 } = this.#page(key, 0) ?? { values: [] };
     let value = before === null ? null : textOf(this.#values.encode(before));
-    // A late change has overwritten newer values in the table, so the history after it is dropped.
+    // A change may arrive out of order. The table applies it all the same, so its value holds from `until` on. Remove the entries that end at or after
+    // `until`. The earliest of them has the value that the key had just before `until`, so that value is stored instead of `before`.
     for (let last = values.at(-1); last !== undefined && last.until >= until; last = values.at(-1)) {
       value = last.value;
       values = values.slice(0, -1);
-      // If page 0 has become empty, the last full page takes its place.
+      // If page 0 has become empty and there is a full page (`next` > 1), move the latest full page back to page 0.
       if (values.length > 0 || next === 1) continue;
       next--;
       values = this.#page(key, next)?.values ?? [];
@@ -155,10 +159,11 @@ class FormerPages<V, K> {
     // The usual case: the key has not changed since `atMs`.
     if ((latest.values.at(-1)?.until ?? 0) <= atMs) return undefined;
     const { next = 1 } = latest;
+    // Binary search for the earliest full page with a value that was replaced after `atMs`. If there is none, `low` ends at `next`, and page 0 has the
+    // value. A page that has expired is missing, and counts as too early.
     let [low, high] = [1, next];
     while (low < high) {
       const middle = (low + high) >> 1;
-      // Binary search. Deleted pages had the earliest values.
       if ((this.#page(key, middle)?.values.at(-1)?.until ?? 0) > atMs) high = middle;
       else low = middle + 1;
     }

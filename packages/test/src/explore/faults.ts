@@ -49,11 +49,11 @@ const brokerFaults: readonly Fault[] = [
     const machine = pick(cluster.machines, random);
     note(`broker ${machine.nodeId} hangs for ${forMs} ms`);
     machine.freeze();
-    // `links` is the simulated network. It closes the connections of a frozen process after a while; `apply` tells it that the process runs again.
+    // The simulated network (`links`) stalls the connections of a frozen process, and closes them after a while.
     cluster.links.processFrozen(machine.hostName);
     await delay(clock, forMs);
     machine.thaw();
-    cluster.links.apply();
+    cluster.links.apply(); // ends the stall
   },
 ];
 

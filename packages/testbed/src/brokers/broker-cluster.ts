@@ -11,12 +11,13 @@ import { PortBlock } from "./port-block.ts";
 import type { ClientConnections } from "./process-network.ts";
 import { type Logins, ClusterSecurity, type Users } from "./cluster-security.ts";
 
-/** The defaults of test clusters. A new group does not wait for more members. Topics have a partition for each broker, because kafkajs sleeps for 5 s when a
- * broker leads nothing, and notices neither a dead leader nor a disconnect meanwhile. Timestamps in the future are allowed, for tests that fake the date. */
+/** The defaults of test clusters. */
 function testSettings(brokers: number): Settings {
   return {
     "group.initial.rebalance.delay.ms": 0,
+    // Every broker should lead a partition. If one leads none, kafkajs sleeps for 5 s, and meanwhile notices neither a dead leader nor a disconnect.
     "num.partitions": brokers,
+    // Allows timestamps in the future, for tests that fake the date.
     "log.message.timestamp.after.max.ms": "9223372036854775807",
   };
 }
@@ -113,8 +114,8 @@ export class BrokerCluster implements AsyncDisposable {
     return this.brokers.map(({ ports }) => `127.0.0.1:${ports.kafka}`);
   }
 
-  /** The group coordinator for Kafka's clients, as long as it runs. It is always the broker with the highest id, so that a test that kills a leader can avoid
-   * it: many clients take half a minute to find another coordinator. */
+  /** The group coordinator for Kafka's clients, as long as it runs. It is always the broker with the highest id, so that tests know which broker not to
+   * kill: many clients take half a minute to find another coordinator. */
   get coordinator(): Broker {
     return this.broker(this.brokers.length);
   }
@@ -126,8 +127,8 @@ export class BrokerCluster implements AsyncDisposable {
     return broker;
   }
 
-  /** Closes the cluster as soon as no client is connected, or after `DISCONNECT_TIMEOUT_MS`. A service that is stopped after its test needs running brokers
-   * to leave its group; without them kafkajs retries for minutes.
+  /** Closes the cluster as soon as no client is connected, or after `DISCONNECT_TIMEOUT_MS`. The application under test may be stopped only after
+   * the test. Its consumers then need running brokers to leave their groups; without brokers kafkajs retries for minutes.
    * @returns true if the cluster is already closed; otherwise `closed` is called later */
   async release(closed: () => void): Promise<boolean> {
     await this.ottla.close();

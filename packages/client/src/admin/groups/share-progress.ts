@@ -15,6 +15,7 @@ export async function shareProgress(cluster: Cluster, groups: readonly string[],
 }
 
 async function progressOf(cluster: Cluster, group: string, limits: CallLimits): Promise<ShareProgress[]> {
+  // Without `node` the request is retried as usual. With `node` it goes to that broker, in a single attempt.
   const ask = (partitions: pb.TopicPartition[], node?: number): Promise<pb.DescribeShareOffsetsAnswer> =>
     cluster.call(
       "describeShareOffsets",
@@ -35,32 +36,33 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
   });
   // `withTopics` looks up the topics' metadata. Its second argument is the action that its error message names, before the topic.
   return withTopics(cluster, "describe the share group on", started, limits, async (topics) => {
-    const requests = started.map((one) => ({
+    const endRequests = started.map((one) => ({
       topic: resolvedTopic(topics, one.topic),
       partition: one.partition,
       timestamp: LATEST,
       stored: one,
     }));
-    // `atOffset` asks for the first record at or after the group's start offset, to learn its timestamp.
-    const oldestRequests = requests.map((request) => ({ ...request, atOffset: request.stored.startOffset }));
-    // The end offsets (isolation 0, read_uncommitted), the first unfinished records (isolation 1, read_committed), and the leaders' counters.
-    const [ends, oldest, activities] = await Promise.all([
-      listOffsets(cluster, requests, 0, limits),
+    // These ask for the oldest unfinished record, to learn its age. `atOffset` replaces `timestamp`, and finds the first record at or after that offset.
+    const oldestRequests = endRequests.map((request) => ({ ...request, atOffset: request.stored.startOffset }));
+    // The third argument of `listOffsets` is the isolation level: 0 is read_uncommitted, 1 is read_committed.
+    const [ends, oldestRecords, activities] = await Promise.all([
+      listOffsets(cluster, endRequests, 0, limits),
       listOffsets(cluster, oldestRequests, 1, limits),
-      activityOf(requests, ask),
+      activityOf(endRequests, ask),
     ]);
     const nowMs = cluster.host.clock.wallMs();
-    return requests
+    return endRequests
       .map((request, at): ShareProgress => {
         const { topic, partition, stored } = request;
         const answer = ends.get(request);
         const end = answer === undefined || answer instanceof ProtocolError ? null : answer.offset;
-        const first = oldestRequests[at] && oldest.get(oldestRequests[at]);
-        const timestamp = first === undefined || first instanceof ProtocolError ? -1 : first.timestamp;
+        const oldest = oldestRequests[at] && oldestRecords.get(oldestRequests[at]);
+        const timestamp = oldest === undefined || oldest instanceof ProtocolError ? -1 : oldest.timestamp;
         const activity = activities.get(`${topic.id}-${partition}`);
-        // Transaction markers and aborted records may follow the last record; they do not count as records left.
-        const hasNoRecord = first !== undefined && !(first instanceof ProtocolError) && first.offset < 0;
-        // The group's stored progress covers the offsets below `stored.endOffset`, of which `stored.unfinished` are left. All later records are left too.
+        // Offset -1 means that the leader has found no readable record from the group's start offset on. The log may still have transaction markers
+        // or aborted records there, but those do not count as records left.
+        const hasNoRecord = oldest !== undefined && !(oldest instanceof ProtocolError) && oldest.offset < 0;
+        // The records left are the `stored.unfinished` ones below `stored.endOffset`, plus all from that offset to the end of the log.
         const left = end === null ? null : stored.unfinished + (hasNoRecord ? 0 : Math.max(0, end - stored.endOffset));
         // The numbers of records that members have locked, that wait for a later delivery, that were redelivered, and that were given up.
         const { taken = null, waiting = null, repeated = null, givenUp = null } = activity ?? {};
