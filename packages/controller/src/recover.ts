@@ -62,14 +62,15 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
   const voter: pb.Voter = { nodeId, directoryId: uuidToBytes(directoryId), host: address.host, port: address.port };
   // Makes this node the only voter. `replay` applies a record to the state; its second argument collects the changes, which are not needed here.
   state.replay({ record: { case: "voters", value: { voters: [voter], replacing: [] } } }, []);
-  // The new term starts a separate history: no other controller has an entry of this term at this index.
+  // The recovered controller continues in a term that is newer than its last recovered entry and its last vote.
   const term = Math.max(last.term, salvaged.votedTerm) + 1;
   const votes = await VoteFile.create(host.disk, directory, join(directory, "vote"));
   await votes.save({ term, votedFor: null });
   await votes.close();
-  // A controller has two checkpoints, "checkpoint-a" and "checkpoint-b". The first gets the whole state: its facts, which are the latest record of each key.
+  // Write the whole state into the first of a controller's two checkpoints. `state.facts()` is the state as records: the latest one of each key.
   const checkpoint = new CheckpointDirectory(host, join(directory, "checkpoint-a"));
-  // The change of voters above counts as one more entry. `installed` makes the empty log restart after it, as after a snapshot from a leader.
+  // The change of voters above counts as one more entry, so the checkpoint is at `last.index + 1`. `installed` marks the checkpoint like a snapshot from a
+  // leader, so that the new, empty log begins after that index.
   await checkpoint.rewrite({
     appliedIndex: last.index + 1,
     appliedTerm: term,
@@ -105,9 +106,10 @@ async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Sa
     last.index,
   );
   for (const { index, term, data } of entries) {
+    // An entry without data only marks the beginning of a term.
     if (data.length > 0) {
       const { digest, records } = pb.Entry.decode(data);
-      // An entry carries the digest of the state on which it was decided. The recovery ends before the first entry that does not match.
+      // An entry with records carries the digest (a hash) of the state that they must be applied to. Stop at the first entry that expects another state.
       if (records.length > 0 && !sameDigest(digest, state.digest)) break;
       for (const record of records) state.replay(record, []);
     }
@@ -118,8 +120,8 @@ async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Sa
   return { state, last, lastIndex: Math.max(lastIndex, last.index), votedTerm: await votedTerm(host, directory) };
 }
 
-/** The term of the last vote, 0 if it cannot be read. That is safe because the recovered controller gets a new directory id and so cannot repeat an
- * old vote. */
+/** The term of the last vote; 0 if it cannot be read. Forgetting a vote is safe here: the recovered controller gets a new directory id, which makes it a
+ * new voter, so no voter votes twice in one term. */
 async function votedTerm({ disk }: Host, directory: string): Promise<number> {
   const votes = await VoteFile.open(disk, join(directory, "vote")).catch(() => null);
   await votes?.close();

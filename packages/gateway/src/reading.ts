@@ -20,6 +20,7 @@ export interface RecordSelection {
   readonly follow: boolean;
   readonly partition?: number | undefined;
   readonly filter: Filter;
+  /** The most matching records to return. */
   readonly limit: number;
   /** Whether to report progress. */
   readonly progress?: boolean | undefined;
@@ -35,7 +36,7 @@ export interface ReadPlan {
   readonly followedTopic: string | null;
   /** The partitions that are read, each with its first offset. */
   readonly starts: readonly Offset[];
-  /** Null when the topic is followed. */
+  /** The offset at which reading stops in each partition (exclusive); null with `follow`. */
   readonly ends: readonly Offset[] | null;
   readonly filter: Filter;
   readonly limit: number;
@@ -68,19 +69,21 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   const { topic, partition, from, until, follow, limit, filter, resumed, progress = false } = wanted;
   // The filter is compiled here only so that an invalid condition throws before anything is read.
   compileFilter(filter);
-  const [first, end] = [parsePosition("from", from), parsePosition("until", until ?? "end")];
+  const [fromPosition, untilPosition] = [parsePosition("from", from), parsePosition("until", until ?? "end")];
   if (follow && until !== undefined)
     throw new UsageError("follow and until cannot be combined, because follow never stops reading; leave one of them out");
   const partitions = await partitionsOf(ottla, wanted, signal);
   const options = { signal, isolation: ISOLATION } as const;
-  const ends = follow && !progress ? null : await endsOf(ottla, partitions, end, options);
+  // A request that follows the topic has no end. It needs the current end offsets only to measure its progress.
+  const ends = follow && !progress ? null : (await endsOf(ottla, partitions, untilPosition, options)).ends;
   const isResumed = resumed !== undefined && resumed.size > 0;
   const ignoreWarning = (): void => {};
-  const offsets = isResumed ? [] : await startsOf(ottla, partitions, first, options, ignoreWarning);
-  // A partition that was added since the earlier request is read from offset 0, as that request would have read it.
-  const starts = partitions.map((each, at) => ({ ...each, offset: resumed?.get(each.partition) ?? offsets[at] ?? 0 }));
-  const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.ends.endOffsetOf(start) ?? 0) }));
+  const fromOffsets = isResumed ? [] : await startsOf(ottla, partitions, fromPosition, options, ignoreWarning);
+  // A resumed request has no offset for a partition that was added since the earlier request. It reads that one from 0, as the earlier request would have.
+  const starts = partitions.map((each, at) => ({ ...each, offset: resumed?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
+  const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.endOffsetOf(start) ?? 0) }));
   return {
+    // A partition number or a key restricts reading to one partition, so new partitions are of no interest then.
     followedTopic: follow && partition === undefined && filter.key === undefined ? topic : null,
     starts,
     ends: follow ? null : ranges.map(({ topic, partition, end: offset }) => ({ topic, partition, offset })),
@@ -118,6 +121,7 @@ export async function* readBatches(
   for (const start of starts) ends?.finishIfReached(start, start.offset);
   if (ends?.finished === true) return;
   const isWanted = compileFilter(filter);
+  // The consumer must also stop by itself at the end of the log: the last offsets may be transaction markers, which the loop below never sees.
   const until = ends === null ? {} : { until: "end" as const };
   await using consumer = ottla.consumer({
     // Assigning the topic by name makes the consumer also read partitions that are created later.
@@ -153,14 +157,14 @@ function watchProgress(
   onProgress: (progress: Progress) => void,
 ): Disposable {
   const total = ranges.reduce((sum, { offset, end }) => sum + end - offset, 0);
-  const searchedUntil = (positions: readonly number[]): number =>
+  const countSearched = (positions: readonly number[]): number =>
     ranges.reduce((sum, { offset, end }, at) => sum + Math.max(0, Math.min(positions[at] ?? 0, end) - offset), 0);
-  let searched = searchedUntil(starts.map(({ offset }) => offset));
+  let searched = countSearched(starts.map(({ offset }) => offset));
   onProgress({ searched, of: total });
   const report = async (): Promise<void> => {
     // The consumer's positions are used because they also advance past transaction markers.
-    const now = searchedUntil(await Promise.all(ranges.map((each) => consumer.position(each))));
-    if (now > searched) onProgress({ searched: (searched = now), of: total });
+    const count = countSearched(await Promise.all(ranges.map((each) => consumer.position(each))));
+    if (count > searched) onProgress({ searched: (searched = count), of: total });
   };
   // The positions cannot be read once the consumer is closed. Nobody needs the progress then.
   const timer = setInterval(() => void report().catch(() => {}), PROGRESS_EVERY_MS);

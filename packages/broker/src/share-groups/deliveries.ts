@@ -49,8 +49,9 @@ export interface DeadRecord extends AcquiredRecord {
   readonly isRejected: boolean;
 }
 
-/** The delivery state of one partition's records for a share group (KIP-932). It uses no disk, network or clock. A record is finished once it is never
- * delivered again. Every record below {@link next} is finished unless this class tracks it as unfinished. */
+/** The delivery state of one partition's records for a share group (KIP-932). It uses no disk, network or clock. A record is finished when nothing
+ * remains to be done with it: no delivery, and no write to the dead-letter topic. Every record below {@link next} is finished unless it is in `#unfinished`.
+ * The controllers store this state durably. Changes are "reported" to them in blocks, which are fixed ranges of offsets. */
 export class Deliveries {
   readonly #unfinished = new Map<number, Unfinished>();
   /** Records that are available for delivery, in the order in which they became available. */
@@ -60,15 +61,15 @@ export class Deliveries {
   readonly #scheduled = new Schedule<Unfinished>();
   /** Failed records that wait for their retry, on the monotonic clock. Pauses are not stored, so a new leader retries these records at once. */
   readonly #paused = new Schedule<Unfinished>();
-  /** The queue of each key. A finished record stays in it until the controllers have committed that it is finished. Otherwise the next leader could redeliver
-   * it after a later record with the same key. */
+  /** The records of each key, in a queue of which only the first may be delivered. A finished record keeps blocking its queue until the controllers have
+   * committed that it is finished. Without that wait, the next leader could redeliver the record after a later one with the same key. */
   readonly #order = new KeyOrder<Unfinished>();
-  /** Finished records that are still in `#order`. `unreported`: not yet part of a result of {@link takeChanges}. `reported`: part of one that is not known to
-   * be committed. */
+  /** Finished records that still block their queues in `#order`. {@link takeChanges} moves them from `unreported` to `reported`, and {@link changesCommitted}
+   * then removes them. */
   readonly #finished = { unreported: new Array<Unfinished>(), reported: new Array<Unfinished>() };
   /** Records that were given up and are not yet in the dead-letter topic. */
   readonly #dead = new Map<Unfinished, NonNullable<DeadReason>>();
-  /** The changes that the controllers, which store the progress of share groups, have not been told yet. */
+  /** The changes that have not been reported to the controllers yet. */
   readonly #unreported: UnreportedChanges;
   #next: number;
   /** How many records were given up, because a member rejected them or they reached the delivery limit. */
@@ -130,13 +131,14 @@ export class Deliveries {
   /** Adds the next records of the log. Offsets in the gaps between them, such as control batches and aborted records, count as finished.
    * @param until the offset after the last one that was scanned */
   addScanned(records: Iterable<FoundRecord>, until: number): void {
-    // Records may have been removed from the log while these were read.
+    // While these records were being read, `finishRemovedBelow` may have moved `#next` past some or all of them. Those are skipped.
     if (until <= this.#next) return;
     for (const { offset, key, notBeforeMs } of records)
       if (offset >= this.#next)
         this.#add({ offset, key, notBeforeMs, deliveries: 0, isPaused: false, member: null, lastDelivery: null, lockedUntilMs: 0 });
     this.#next = until;
-    // No member will acknowledge a skipped offset, such as a transaction marker. Mark it for the next report to the controllers, or it would count as lag.
+    // The progress that the controllers store advances only to offsets that are reported. If the last offset was skipped, such as a transaction marker, no
+    // member will acknowledge it. So report it here, or it would count as lag.
     if (!this.#unfinished.has(until - 1)) this.#unreported.add(until - 1);
   }
 
@@ -149,6 +151,8 @@ export class Deliveries {
     this.#scheduled.remove(isRemoved);
     this.#paused.remove(isRemoved);
     if (start <= this.#next) return;
+    // The log now starts beyond all that the group has seen, so skip to its start. The controllers would then count every earlier record as finished, so
+    // report those that are still unfinished.
     this.#next = start;
     this.#unreported.skipTo(start);
     for (const offset of this.#unfinished.keys()) this.#unreported.add(offset);
@@ -157,12 +161,13 @@ export class Deliveries {
   /** Makes records available whose delivery time has come or whose retry pause is over.
    * @returns whether the wait of any record has ended */
   endDueWaits(wallMs: number, monotonicMs: number): boolean {
+    // Ignore entries whose record has been finished or locked since it began to wait.
     const isWaiting = (record: Unfinished): boolean => this.#unfinished.get(record.offset) === record && record.member === null;
     const scheduled = this.#scheduled.takeDue(wallMs).filter(isWaiting);
     const paused = this.#paused.takeDue(monotonicMs).filter(isWaiting);
     for (const record of scheduled) {
       record.notBeforeMs = 0;
-      // `add` returns true only for the first record of its key. The others become available in `changesCommitted`.
+      // The record now joins the queue of its key. `add` returns true if it is the first there. If not, `changesCommitted` makes it available in its turn.
       if (record.key === null || this.#order.add(record.key, record)) this.#available.add(record);
     }
     for (const record of paused) {
@@ -180,12 +185,12 @@ export class Deliveries {
   /** Acquires available records for a member and locks them, starting with those that have been available longest. */
   take(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits): AcquiredRecord[] {
     const count = Math.min(max, limits.taken - this.#locked.size);
-    const next: Unfinished[] = [];
+    const chosen: Unfinished[] = [];
     for (const record of this.#available) {
-      if (next.length >= count) break;
-      next.push(record);
+      if (chosen.length >= count) break;
+      chosen.push(record);
     }
-    const taken = next.map((record) => {
+    const taken = chosen.map((record) => {
       this.#available.delete(record);
       this.#locked.add(record);
       record.member = member;
@@ -300,8 +305,8 @@ export class Deliveries {
     this.#unreported.addBlockOf(offset);
   }
 
-  /** Returns the unfinished records of each block (a range of `blockSize` offsets, the unit that the controllers store) that has changed since the last
-   * call, and counts the changes as reported.
+  /** Returns the next report for the controllers, and counts its changes as reported. `blocks` has the unfinished records of each block that has changed,
+   * by block number. Every record below `end` counts as finished unless its block lists it.
    * @returns null if nothing has changed */
   takeChanges(blockSize: number): { readonly end: number; readonly blocks: ReadonlyMap<number, UnfinishedRun[]> } | null {
     const changes = this.#unreported.take(blockSize);
@@ -317,12 +322,13 @@ export class Deliveries {
     return this.#finished.unreported.length + this.#finished.reported.length > 0;
   }
 
-  /** Unblocks the keys of finished records. Call this when the controllers have committed the last result of {@link takeChanges}, which includes the blocks
-   * of earlier writes that have failed.
+  /** Unblocks the keys of all finished records that were reported. Call this when the controllers have committed the last result of {@link takeChanges}. That
+   * commit covers earlier results too, because the blocks of a failed write are reported again.
    * @returns whether a record has become available */
   changesCommitted(): boolean {
     const before = this.#available.size;
     for (const record of this.#finished.reported.splice(0)) {
+      // `remove` returns the record that has become the first of the key. It becomes available unless it is finished too, paused or given up.
       const following = record.key === null ? null : this.#order.remove(record.key, record);
       if (following === null || !this.#unfinished.has(following.offset)) continue;
       if (!following.isPaused && !this.#dead.has(following)) this.#available.add(following);
@@ -355,6 +361,7 @@ export class Deliveries {
 
   #add(record: Unfinished): void {
     this.#unfinished.set(record.offset, record);
+    // A record that was given up is not delivered again, but it blocks its key until it is finished.
     if (this.#dead.has(record)) {
       if (record.key !== null) this.#order.add(record.key, record);
       return;

@@ -64,6 +64,7 @@ async function checkAll(given: ClusterOptions, allListeners: boolean, signal: Ab
   });
   const brokers = await Promise.all(advertised.map((broker) => checkBroker(cluster, first.address, broker, advertised, signal)));
   const kafkaListeners = await checkKafka(advertised, first.address, cluster, signal);
+  // With --all-listeners, also check the listeners for other nodes and for health and metrics. The result is null for a listener that is not checked.
   const internal = advertised
     .filter(({ fenced }) => allListeners && !fenced)
     .flatMap(({ nodeId, listeners }) =>
@@ -72,8 +73,8 @@ async function checkAll(given: ClusterOptions, allListeners: boolean, signal: Ab
   return [...entries, ...brokers, ...kafkaListeners, ...(await Promise.all(internal)).filter((each) => each !== null)];
 }
 
-/** Reports entries that belong to another cluster than the first. A client uses whichever entry answers first, so with such a list it may reach
- * either cluster. */
+/** Flags bootstrap entries that belong to another cluster than the first one that answered. A client uses whichever entry answers first, so
+ * with such a list it may reach either cluster. */
 function flagOtherClusters(entries: readonly CheckedEntry[]): CheckedAddress[] {
   const first = entries.find(({ clusterId }) => clusterId !== null);
   return entries.map(({ clusterId, ...entry }) => {
@@ -110,6 +111,7 @@ async function checkBroker(
   if (broker.fenced) return { address, what, problem: "it is not running, or cut off from the controllers", fix: `start node ${nodeId}` };
   return await withClientUnchecked({ ...cluster, bootstrap: [entry] }, async (ottla) => {
     try {
+      // The answer does not matter: this request makes the client connect to the broker at its advertised address.
       await ottla.admin().describeLogDirs({ nodes: [nodeId], signal });
       return { address, what, problem: null, fix: null };
     } catch (error) {

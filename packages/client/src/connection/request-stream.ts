@@ -14,13 +14,13 @@ export interface RequestStreamOptions<A> {
   /** Called when a request begins to wait for its answer. */
   readonly onRequest: () => void;
   /** Called when the stream broke.
-   * @param hadFrames whether the broker had sent any frame on it
+   * @param wasResponsive false if the broker never sent a frame on the stream, or if the stream was closed because the broker had fallen silent
    * @param lostResponses whether requests were still in flight */
-  readonly onBroken: (hadFrames: boolean, lostResponses: boolean) => void;
+  readonly onBroken: (wasResponsive: boolean, lostResponses: boolean) => void;
 }
 
 /** One stream to one broker. Matches responses to requests by correlation id. It opens at the first request, and again after it broke.
- * The second argument of each ConnectionError says whether the request was sent, and so may have had an effect. */
+ * `A` is the type of a decoded response. The boolean argument of `new ConnectionError` says whether the request was sent, and so may have had an effect. */
 export class RequestStream<A extends { correlationId: number }> {
   readonly #options: RequestStreamOptions<A>;
   readonly #pending: PendingRequests<A>;
@@ -40,8 +40,9 @@ export class RequestStream<A extends { correlationId: number }> {
     return this.#session !== null;
   }
 
-  /** By how much the broker's silence since `lastFrameMs` exceeds what a pending request tolerates. Negative if it does not yet; null without pending
-   * requests. */
+  /** Each request says how long the broker may be silent before it is suspected to be down. Returns the most by which that time is exceeded for a pending
+   * request: negative if it is not exceeded yet, null without pending requests.
+   * @param lastFrameMs when the broker last sent a frame, on any of its streams */
   overdueMs(nowMs: number, lastFrameMs: number): number | null {
     return this.#pending.overdueMs(nowMs, lastFrameMs);
   }
@@ -128,10 +129,10 @@ export class RequestStream<A extends { correlationId: number }> {
     }
   }
 
-  /** Fails the requests that were sent on a broken stream, and tells the owner.
+  /** Fails the requests that were sent on a broken stream, and calls the option `onBroken`.
    * @param code the code with which the stream was closed, if there is one
    * @param lostResponses true if the caller has already failed a request that was in flight */
-  #onBroken(session: Session, hadFrames: boolean, why: string, code: string | undefined, lostResponses = false): void {
+  #onBroken(session: Session, wasResponsive: boolean, why: string, code: string | undefined, lostResponses = false): void {
     if (this.#session !== session) return;
     this.#session = null;
     const { broker } = this.#options;
@@ -147,7 +148,7 @@ export class RequestStream<A extends { correlationId: number }> {
         }),
       );
     }
-    this.#options.onBroken(hadFrames, lost);
+    this.#options.onBroken(wasResponsive, lost);
   }
 
   #transmit(id: number, encode: (correlationId: number) => Frame): void {
@@ -179,11 +180,14 @@ export class RequestStream<A extends { correlationId: number }> {
         error: "REQUEST_TIMED_OUT",
       }),
     );
-    // A broker that has sent nothing since the request is suspended or cut off. A new stream may reach it, or fail faster.
+    // If no frame at all has arrived since the request began, the broker is probably frozen or cut off. Close the stream, so that the next request dials
+    // again: that either reaches the broker or may fail sooner than another timeout.
     if (silent && this.#session !== null) {
       const session = this.#session;
       session.close({ code: "REQUEST_TIMED_OUT", message: `no frame for ${Math.round(timeoutMs)} ms` });
-      this.#onBroken(session, false, `it sent nothing for ${Math.round(timeoutMs)} ms`, undefined, true);
+      const wasResponsive = false;
+      const lostResponses = true;
+      this.#onBroken(session, wasResponsive, `it sent nothing for ${Math.round(timeoutMs)} ms`, undefined, lostResponses);
     }
   }
 

@@ -28,15 +28,16 @@ export async function locate(
     else if ("offset" in target) offsets.set(partition, target.offset);
     else lookups.push({ partition, timestamp: target.timestamp });
   }
-  // If no record is at or after the timestamp, the partition continues at its end. The end is listed first, so that no record is missed that is written
-  // meanwhile.
+  // A lookup by time finds nothing (-1) if all records are older; the target is then the end of the partition. List the ends first: an end that is listed
+  // afterwards could skip a record that was written between the two requests. EARLIEST and LATEST are negative, and need no such fallback.
   const endLookups = lookups.filter(({ timestamp }) => timestamp >= 0).map(({ partition }) => ({ partition, timestamp: LATEST }));
   for (const [partition, end] of await offsetsAt(cluster, endLookups, isolation, signal)) offsets.set(partition, end);
   for (const [partition, offset] of await offsetsAt(cluster, lookups, isolation, signal)) if (offset >= 0) offsets.set(partition, offset);
   return offsets;
 }
 
-/** Lists offsets by timestamp, or the first record at or after `atOffset`; the offset is -1 if there is no such record.
+/** Finds in each partition the offset of the first record at or after `timestamp`, which may also be EARLIEST or LATEST. With `atOffset`, finds the first
+ * record at or after that offset instead. The offset is -1 if there is no such record.
  * @throws ConsumeError */
 export async function offsetsAt(
   cluster: Cluster,
@@ -77,7 +78,7 @@ export async function resetOffset(
 ): Promise<number> {
   const { fetchOffset } = partition;
   const start = (await offsetsAt(cluster, [{ partition, timestamp: EARLIEST }], isolation, signal)).get(partition) ?? -1;
-  // With isolation 0, the end is the high watermark. A valid offset may be between the last stable offset and the high watermark.
+  // Ask with isolation 0 (read_uncommitted) to get the high watermark: an offset beyond the last stable offset is still in range.
   const end = (await offsetsAt(cluster, [{ partition, timestamp: LATEST }], 0, signal)).get(partition) ?? -1;
   if (fetchOffset >= start && fetchOffset <= end) return fetchOffset;
   if (offsetReset === "none") {

@@ -23,7 +23,7 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
 export interface RecordMetadata {
   readonly topic: string;
   readonly partition: number;
-  /** -1 with `acks: 0`, and if the record was sent again and the broker no longer remembers the offset of the first attempt. */
+  /** -1 if it is unknown: with `acks: 0`, or if the record was sent again and the broker no longer remembers the offset of the first attempt. */
   readonly offset: number;
   /** The timestamp of the record, or the append time if the topic uses that (`message.timestamp.type`). */
   readonly timestamp: number;
@@ -43,7 +43,7 @@ export type Partitioner = (input: PartitionerInput) => number | null;
 export interface SendOptions {
   /** Ends the wait for room in the buffer. A record that is already buffered is sent anyway. */
   readonly signal?: AbortSignal;
-  /** Whether the caller of `sendAll` ignores the {@link RecordMetadata} of the records, which saves time: all entries are then the same placeholder.
+  /** If true, `sendAll` saves time by returning the same placeholder for every record, instead of its {@link RecordMetadata}.
    * @internal */
   readonly ignoresMetadata?: boolean;
 }
@@ -91,12 +91,12 @@ export interface Transaction {
   /** Like {@link Producer.sendAll}. */
   sendAll<V, K>(topic: Topic<V, K>, records: readonly OutgoingRecord<V, K>[], options?: SendOptions): Promise<RecordMetadata[]>;
   sendAll(topic: string, records: readonly OutgoingRecord[], options?: SendOptions): Promise<RecordMetadata[]>;
-  /** Commits offsets of the consumer's group with the transaction: the given ones (each the next one to read), or those after all records that were delivered so far, including
-   * the one being processed. The consumer needs `autoCommit: false`. */
+  /** Commits offsets of the consumer's group as part of the transaction. The consumer needs `autoCommit: false`.
+   * @param offsets the next offset to read in each partition. By default, the commit covers all records delivered so far, including the one being processed */
   commitOffsets(consumer: OffsetSource, offsets?: readonly TopicPartitionOffset[]): Promise<void>;
 }
 
 export interface TransactionOptions {
-  /** Aborts the transaction, unless its callback has returned. It also ends the wait for the previous transaction. */
+  /** Aborts the transaction, unless the transaction's callback has already returned. The signal also ends the wait for the previous transaction. */
   readonly signal?: AbortSignal;
 }

@@ -59,6 +59,7 @@ export function mergeProcessNotes(
   const steps = stepsOf(latest[1].value);
   const latestStepsJson = JSON.stringify(steps);
   const sameVersion = candidates.filter(([, note]) => JSON.stringify(stepsOf(note.value)) === latestStepsJson);
+  // Statistics are matched to steps by index, so a note with another number of steps, which another version has written, is ignored.
   const workNotes = sameVersion.flatMap(([name]) => {
     const note = work.get(name);
     return note?.value.steps.length === steps.length ? [note] : [];
@@ -80,7 +81,7 @@ function statisticsOf(
   const dropped: Record<string, number> = {};
   for (const { value } of notes)
     for (const [why, count] of Object.entries(value.steps[at]?.dropped ?? {})) dropped[why] = (dropped[why] ?? 0) + count;
-  // If no process runs, it is unknown which one owned a store last, so no size is shown.
+  // If no process runs, no size is shown: several stopped processes may have held the same state, and it is unknown which one held it last.
   const sizes = (isRunning ? notes : []).flatMap(({ value }) => stores.flatMap((store) => value.stores[store] ?? []));
   const rates = notes.flatMap((note) => rateOf(note, at) ?? []);
   return {
@@ -90,9 +91,9 @@ function statisticsOf(
   };
 }
 
-/** The records per second of a step, between the last two notes of its process. A process that has become idle repeats its last note, and the rate is then 0.
+/** The records per second of a step, between the last two notes of its process. A process that has become idle repeats its last note, so its rate is 0.
  * `before` is the previous note of the same process, and `at` the index of the step.
- * @returns null if the process has written only one note since it started */
+ * @returns null if no previous note is known, or if the count has fallen, which means that the process has restarted between the two notes */
 function rateOf({ value, timestamp, before }: Note<WorkNote>, at: number): number | null {
   const records = (value.steps[at]?.records ?? 0) - (before?.value.steps[at]?.records ?? 0);
   return before === null || records < 0 ? null : (1000 * records) / Math.max(1, timestamp - before.timestamp);

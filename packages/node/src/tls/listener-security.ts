@@ -16,7 +16,8 @@ export interface NodeTls {
   readonly warn: WarnOfPeer;
 }
 
-/** The listeners of a node by their names in settings, and whether each needs a certificate. Listeners for Kafka's clients are left out if they do not speak TLS. */
+/** The listeners that may have a certificate, by their names in settings. The value is true if the listener must have one. Ottla's own listeners are
+ * always included, and those for Kafka's clients only if they speak TLS. */
 export function securedListeners(config: NodeConfig): Map<string, boolean> {
   const kafka = config.listeners.flatMap(({ name }) => {
     const protocol = config.listenerSecurityProtocolMap.get(name);
@@ -50,8 +51,8 @@ export class ListenerSecurity {
     return protocol !== undefined && speaksTls(protocol) ? this.#listenTls(name, plainToo) : undefined;
   }
 
-  /** As soon as one of Ottla's own listeners has a certificate, it accepts TLS. It refuses plain connections only once its security protocol requires TLS,
-   * so that clients can change to TLS one by one.
+  /** Each of Ottla's own listeners accepts TLS if it has a certificate. Until its security protocol requires TLS, it accepts plain connections too, so that
+   * clients can change to TLS one by one.
    * @returns undefined for a listener without TLS */
   forOttlaListener(name: "grpc" | "http" | "node"): ListenTls | undefined {
     return this.#listenTls(name, !speaksTls(ownProtocols(this.#config)[name]));
@@ -77,7 +78,7 @@ export class ListenerSecurity {
     return {
       keys: () => keystore.keys,
       ...closeOnRevocation(keystore),
-      // Without a truststore the listener asks for no client certificate, because it would accept any that a public CA has signed.
+      // Without a truststore (`ca`), ask for no client certificate: any certificate that a public CA has signed would pass verification.
       clientCertificate: keystore.keys.ca === undefined ? "none" : this.#clientCertificate(name, plainToo),
       plainToo,
       onFailed: (peer, why) =>
@@ -92,6 +93,7 @@ export class ListenerSecurity {
 
   /** Whether a listener asks its clients for certificates. */
   #clientCertificate(name: string, plainToo: boolean): ListenTls["clientCertificate"] {
+    // Nodes identify each other by their certificates. While plain connections are allowed, a node without a certificate is allowed too.
     if (name === "node") return plainToo ? "requested" : "required";
     const configured = clientAuthOf(this.#config, name);
     // Health probes have no certificate, so the handshake cannot require one. HttpAdmission requires it later, for requests for metrics.

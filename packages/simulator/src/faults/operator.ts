@@ -30,7 +30,7 @@ export class Operator {
     this.#context = context;
   }
 
-  /** Whether an operation is in progress. It may change the voters. */
+  /** Whether an operation is in progress. While one is, the set of voters may change. */
   get busy(): boolean {
     return this.#busy;
   }
@@ -106,20 +106,20 @@ export class Operator {
       for (let count = 0; count < 100 && !spare.serving; count += 1) await delay(clock, 100);
       for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.members, spare.nodeId).catch(() => {});
       await delay(clock, forMs);
-      // The number of replicas that the spare node still has; -1 if it is not known.
-      let left = -1;
-      for (let count = 0; count < 4 * MAX_ATTEMPTS && left !== 0; count += 1) {
-        left = await ottla
+      // Repeat the drain request until the spare node has no replicas. -1 means that no request has been made yet, or that the last one failed.
+      let replicasLeft = -1;
+      for (let count = 0; count < 4 * MAX_ATTEMPTS && replicasLeft !== 0; count += 1) {
+        replicasLeft = await ottla
           .admin()
           .drainBroker(spare.nodeId, { timeoutMs: CALL_TIMEOUT_MS })
           .then(
-            ({ replicasLeft }) => replicasLeft,
+            (progress) => progress.replicasLeft,
             () => -1,
           );
         await delay(clock, 300);
       }
-      this.#context.note(`node ${spare.nodeId} has ${left} replicas left`);
-      if (left !== 0) return;
+      this.#context.note(`node ${spare.nodeId} has ${replicasLeft} replicas left`);
+      if (replicasLeft !== 0) return;
       await spare.stop();
       await this.#retry(() => ottla.admin().removeBroker(spare.nodeId, { timeoutMs: CALL_TIMEOUT_MS }), "BROKER_ID_NOT_REGISTERED");
     });
@@ -136,11 +136,12 @@ export class Operator {
     });
   }
 
-  /** Reassigns a random partition to at most three of the nodes `members`, in random order. */
+  /** Reassigns a random partition to at most three of the nodes `members`, in random order.
+   * @param first a node that becomes the first replica, in place of one of the members */
   async #move(ottla: Ottla, members: readonly number[], first?: number): Promise<void> {
     const { random, topic, partitions } = this.#context;
-    // `first`, if given, becomes the first replica. The others follow in the order of a Fisher-Yates shuffle.
     const others = members.filter((node) => node !== first);
+    // A Fisher-Yates shuffle.
     for (let at = others.length - 1; at > 0; at -= 1) {
       const other = random.below(at + 1);
       [others[at], others[other]] = [others[other] ?? 0, others[at] ?? 0];
@@ -167,14 +168,14 @@ export class Operator {
   }
 
   /** Retries an operation until it succeeds, with at most `MAX_ATTEMPTS` attempts.
-   * @param done the error that a new attempt gets if an earlier one has succeeded */
-  async #retry(attempt: () => Promise<unknown>, done: ErrorName): Promise<void> {
+   * @param alreadyDone the error that a new attempt gets if an earlier one has succeeded */
+  async #retry(attempt: () => Promise<unknown>, alreadyDone: ErrorName): Promise<void> {
     for (let count = 1; ; count += 1)
       try {
         await attempt();
         return;
       } catch (error) {
-        if (error instanceof ProtocolError && error.error === done) return;
+        if (error instanceof ProtocolError && error.error === alreadyDone) return;
         if (count === MAX_ATTEMPTS) throw error;
         await delay(this.#context.clock, 500);
       }

@@ -1,6 +1,7 @@
 import type { Anomaly, Drain, Read, Send } from "./history.ts";
 
 // These checks compare the sends and reads during a run with the "drains": all records of each partition, as read at the end of the run.
+// Every send has a unique value, so a value identifies a record.
 
 const place = (partition: number, offset: number): string => `${partition}@${offset}`;
 
@@ -29,24 +30,25 @@ export function lost(sends: readonly Send[], reads: readonly Read[], drains: rea
   const finalValues = new Set<string>();
   for (const { records } of drains) for (const { value } of records) finalValues.add(value);
   const starts = new Map(drains.map(({ partition, startOffset }) => [partition, startOffset]));
-  const polled = new Set<string>();
-  const highest = new Map<number, number>();
-  const lowest = new Map<number, number>();
+  const readValues = new Set<string>();
+  const highestRead = new Map<number, number>();
+  const lowestRead = new Map<number, number>();
   for (const { partition, offset, value } of reads) {
-    polled.add(value);
-    highest.set(partition, Math.max(highest.get(partition) ?? -1, offset));
-    lowest.set(partition, Math.min(lowest.get(partition) ?? Infinity, offset));
+    readValues.add(value);
+    highestRead.set(partition, Math.max(highestRead.get(partition) ?? -1, offset));
+    lowestRead.set(partition, Math.min(lowestRead.get(partition) ?? Infinity, offset));
   }
   const anomalies: Anomaly[] = [];
   for (const { outcome, value, partition, offset, producer } of sends) {
     if (outcome !== "ok") continue;
     const start = starts.get(partition);
     const acknowledgement = `${value} was acknowledged to ${producer} at ${place(partition, offset)}`;
+    // A record below the start offset of the log was deleted, not lost.
     if (start !== undefined && offset >= start && !finalValues.has(value))
       anomalies.push({ kind: "lost", text: `${acknowledgement}, but is not in the log` });
     // A partition without a start offset was not read at the end, so only the reads during the run can show a loss.
-    const passed = offset <= (highest.get(partition) ?? -1) && offset >= (lowest.get(partition) ?? Infinity);
-    if (start === undefined && passed && !polled.has(value))
+    const passed = offset <= (highestRead.get(partition) ?? -1) && offset >= (lowestRead.get(partition) ?? Infinity);
+    if (start === undefined && passed && !readValues.has(value))
       anomalies.push({ kind: "lost", text: `${acknowledgement}, but readers passed that offset without receiving it` });
   }
   return anomalies;
@@ -88,6 +90,7 @@ export function neverSent(sends: readonly Send[], reads: readonly Read[], drains
 export function reordered(sends: readonly Send[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const ok = sends.filter(({ outcome }) => outcome === "ok");
+  // First rule: in each partition, the offsets of one producer rise in the order of its sends.
   const last = new Map<string, Send>();
   for (const send of [...ok].sort((a, b) => a.sequence - b.sequence)) {
     const key = `${send.producer} ${send.partition}`;
@@ -99,20 +102,21 @@ export function reordered(sends: readonly Send[]): Anomaly[] {
       });
     last.set(key, send);
   }
+  // Second rule, across producers: go through the sends in the order in which they began. Each must be above all offsets acknowledged before it began.
   for (const [partition, partitionSends] of byPartition(ok)) {
     const completed = [...partitionSends].sort((a, b) => a.completedMs - b.completedMs);
     let at = 0;
-    let highest = -1;
+    let highestAcked = -1;
     for (const send of [...partitionSends].sort((a, b) => a.invokedMs - b.invokedMs)) {
       for (; at < completed.length; at += 1) {
         const earlier = completed[at];
         if (!earlier || earlier.completedMs >= send.invokedMs) break;
-        highest = Math.max(highest, earlier.offset);
+        highestAcked = Math.max(highestAcked, earlier.offset);
       }
-      if (send.offset <= highest)
+      if (send.offset <= highestAcked)
         anomalies.push({
           kind: "reordered",
-          text: `${send.value} was sent after ${place(partition, highest)} was acknowledged, but is at offset ${send.offset}`,
+          text: `${send.value} was sent after ${place(partition, highestAcked)} was acknowledged, but is at offset ${send.offset}`,
         });
     }
   }

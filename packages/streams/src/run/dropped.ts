@@ -4,7 +4,8 @@ import type { ProcessError } from "./errors.ts";
 import { warnUser } from "./warnings.ts";
 import { dateText } from "../program/dates.ts";
 
-/** The warnings about dropped records, and how often each may be repeated. Records without a value are dropped silently, because streams have no deletions. */
+/** The warnings about dropped records, and how often each may be repeated. Records without a value get no warning: they are tombstones,
+ * which mean nothing in a stream. */
 const warnings: Partial<Record<DropReason, { readonly text: string; readonly everyMs: number }>> = {
   late: { text: "records arrived after their windows had closed and were dropped; set a longer grace to include them", everyMs: 60_000 },
   "no time": {
@@ -77,8 +78,8 @@ export class DroppedRecords {
     this.#warn(why, { [why]: count }, warning.text);
   }
 
-  /** Logs a warning. If the user has set no logger, only the first warning for each reason is printed. `errorLogger` is the default
-   * logger in that case; it prints only errors. */
+  /** Logs a warning to the user's logger. If the user has set none, the logger is `errorLogger`, which prints only errors. The first warning for each reason
+   * is then logged as an error, so that it is seen, and later ones are left out. */
   #warn(why: DropReason, details: object, text: string, errorMessage = ""): void {
     const { program, logger } = this.#options;
     if (logger !== errorLogger) return logger.warn({ program, ...details }, text);

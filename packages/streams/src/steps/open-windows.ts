@@ -5,12 +5,12 @@ import type { WindowedTable } from "../program/table.ts";
 import type { StepTime } from "../state/step-time.ts";
 import type { Store } from "../state/store.ts";
 
-/** The store keys of a step's two progress markers: the start of the first window whose result was not emitted yet, and the start of the first window that
- * was not deleted yet. The two strings are stored, so they must not change. */
+/** The store keys of a step's two progress markers, whose values are times. Windows that start before `EMITTED_UNTIL` have been emitted, and windows that
+ * start before `DELETED_UNTIL` have been deleted. The two strings are stored, so they must not change. */
 export const [EMITTED_UNTIL, DELETED_UNTIL] = ["told", "forgotten"];
 
-/** The minimum time for which windows are kept for a joined table whose stream time lags behind. */
-const MIN_WAIT_MS = 60_000;
+/** The stream time of a joined table may lag behind this step's by the retention time, or by this much if that is longer. */
+const MIN_ALLOWED_LAG_MS = 60_000;
 
 /** Defines when the windows of one kind begin, close and are deleted. */
 export interface WindowTimes {
@@ -18,7 +18,7 @@ export interface WindowTimes {
   endOf(start: number): number;
   /** Whether the end of a window is inclusive. */
   readonly includesEnd: boolean;
-  /** The start of the earliest window that contains the time `ms`. */
+  /** The earliest start that a window containing the time `ms` can have. It is not rounded up to a multiple of `everyMs`. */
   earliestStartContaining(ms: number): number;
   /** Windows begin at multiples of this time. */
   readonly everyMs: number;
@@ -31,7 +31,7 @@ export interface WindowTimes {
 
 /** Manages the windows of one task and their results. As stream time advances, windows close, and after the retention time they are deleted. */
 export class OpenWindows<A, K> {
-  /** The stream time of this step (processor). It also stores the progress markers: see `doneUntil` and `setDone`. */
+  /** The stream time of this step (processor). Its store also holds the progress markers: `doneUntil` reads one, and `setDone` writes it. */
   readonly time: StepTime;
   readonly #times: WindowTimes;
   readonly #context: StepContext;
@@ -53,12 +53,13 @@ export class OpenWindows<A, K> {
     this.#neededBy = neededBy;
   }
 
-  /** The start of the earliest window that still accepts records. */
+  /** Windows that start at or after this time still accept records. */
   get openFrom(): number {
     return this.#times.earliestStartContaining(this.time.now - this.#times.graceMs);
   }
 
-  /** The time of the next result that will be emitted when its window closes; Infinity if every change is emitted at once. */
+  /** The earliest timestamp that a result still to be emitted can have: the last millisecond of the earliest open window. Infinity without `onClose`,
+   * because every change is then emitted at once. */
   get pendingMs(): number {
     const { everyMs, includesEnd, onClose } = this.#times;
     return onClose ? this.#times.endOf(Math.ceil(this.openFrom / everyMs) * everyMs) - (includesEnd ? 0 : 1) : Infinity;
@@ -89,13 +90,13 @@ export class OpenWindows<A, K> {
     return await this.#forEachNew(DELETED_UNTIL, this.#keepFrom(), (key) => this.#results.set(key, null));
   }
 
-  /** The start of the earliest window to keep. A joined table that lags by more than the retention time is forced to advance, so that it closes its windows
-   * before they are deleted here. */
+  /** The start of the earliest window to keep. A closed window is kept for the retention time. It is also kept until each joined table has emitted the same
+   * window, because that table looks up the result here when it emits. */
   #keepFrom(): number {
     const { retentionMs } = this.#times;
     const joinedTimes = this.#context.otherTimes(this.#neededBy);
-    // `observe` advances a stream time as a record with this timestamp would.
-    for (const joined of joinedTimes) joined.observe(this.time.now - Math.max(retentionMs, MIN_WAIT_MS));
+    // A joined table that gets no records would keep windows here forever. So limit its lag: `observe` advances its stream time as a record would.
+    for (const joined of joinedTimes) joined.observe(this.time.now - Math.max(retentionMs, MIN_ALLOWED_LAG_MS));
     return Math.min(this.openFrom - retentionMs, ...joinedTimes.map((joined) => joined.doneUntil(EMITTED_UNTIL)));
   }
 

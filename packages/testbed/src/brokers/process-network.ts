@@ -68,6 +68,7 @@ export class ProcessNetwork implements Network {
         if (isClientSession) opened(session);
         const heldBack = heldSession(session, traffic);
         const accept = (): ReturnType<Service["accept"]> => service.accept(isClientSession ? sessionWithFaults(heldBack) : heldBack);
+        // While a test holds back the traffic, a new session also waits to be accepted.
         return traffic.passesAtOnce ? accept() : traffic.pass().then(accept);
       },
     }));
@@ -93,7 +94,7 @@ export class ProcessNetwork implements Network {
     await Promise.all([...this.#listeners].map((listener) => listener.close(0)));
   }
 
-  /** Resolves when other brokers can be reached, or the signal aborts, which the sockets then report. */
+  /** Resolves when other brokers can be reached, or when the signal aborts. It does not throw on an abort: the socket call that follows does. */
   async #waitUntilReachable(signal: AbortSignal): Promise<void> {
     const { brokers } = this.#options;
     if (brokers.passesAtOnce) return;

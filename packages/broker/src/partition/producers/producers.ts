@@ -29,7 +29,8 @@ export interface ProducerState {
 }
 
 export interface EndedTransaction {
-  /** The transaction's number: a producer's transactions count from 1 within each of its epochs. 0 if the epoch was bumped when the transaction ended. */
+  /** The transaction's number: a producer's transactions count from 1 within each of its epochs. 0 if the end marker begins a new epoch, and so ends a
+   * transaction of an earlier one. */
   readonly number: number;
   /** The offset of the control batch that ended it. */
   readonly offset: number;
@@ -69,8 +70,8 @@ export class Producers {
     return this.#states.entries();
   }
 
-  /** The state that results from the batches below `offset`, for a replica whose log begins there and therefore cannot rebuild it. Open transactions are
-   * left out: on that replica each begins with its first record in the replica's log. */
+  /** The producer state as far as it comes from batches below `offset`. A replica whose log begins at `offset` needs it, because it lacks those batches.
+   * Open transactions are left out: that replica treats a transaction as beginning at the first of its records that the replica has. */
   stateBelow(offset: number): Producers {
     const earlier = new Producers(this.#limit);
     for (const [producerId, { epoch, lastActiveMs, batches, ended }] of this.#states) {
@@ -94,8 +95,7 @@ export class Producers {
 
   /** Decides whether a batch comes next in its producer's sequence.
    * @returns the original batch if this one is a duplicate, else null
-   * @param refusedBefore finds an earlier batch of the producer that this broker has refused. A later batch must not overtake it, or every retry of the
-   * refused one would be out of order. It is called only for a producer without state here, and only if the partition is empty or the batch transactional
+   * @param refusedBefore finds an earlier batch of the producer that this broker has refused
    * @throws ProtocolError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER
    * @see KIP-98, KIP-360 and KAFKA-15591 for a producer without state */
   check(header: BatchHeader, logEndOffset: number, refusedBefore: RefusedBefore): ProducedBatch | null {
@@ -103,9 +103,12 @@ export class Producers {
     if (producerId < 0) return null;
     const state = this.#states.get(producerId);
     if (state === undefined) {
-      // Any sequence is accepted, unless an earlier batch was refused: if the topic was deleted and created again, a running producer continues in the
-      // middle of its sequence.
-      const refused = logEndOffset > 0 && !header.isTransactional ? null : refusedBefore(header);
+      // An unknown producer may begin at any sequence: its state may have expired, or the topic may have been deleted and created again.
+      // But a batch must not overtake an earlier one that was refused, or every retry of the refused batch would be out of order.
+      // That check is skipped if the log has records, because the partition may merely have forgotten the producer. A transactional batch is always
+      // checked, because its transaction must not begin in the middle.
+      const skipsCheck = logEndOffset > 0 && !header.isTransactional;
+      const refused = skipsCheck ? null : refusedBefore(header);
       if (refused === null) return null;
       throw outOfOrder(header, "after its first batch for this partition was refused", refused.baseSequence);
     }
@@ -133,13 +136,14 @@ export class Producers {
     const { producerId, producerEpoch, baseSequence, lastSequence, isTransactional } = header;
     const state = this.#states.get(producerId);
     if (!isTransactional || (state !== undefined && producerEpoch < state.epoch)) return false;
+    // The producer is unknown, or has a new epoch.
     if (state?.epoch !== producerEpoch) return true;
     if (state.batches.some((batch) => batch.baseSequence === baseSequence && batch.lastSequence === lastSequence)) return false;
     // `openSince` is the first offset of the producer's open transaction, or -1 if it has none.
     return this.transactions.openSince(producerId) === -1;
   }
 
-  /** Checks that a batch belongs to its producer's open transaction or, without a transaction, that none is open.
+  /** Checks that a transactional batch belongs to a transaction that is still open, and that any other batch comes from a producer with no open transaction.
    * @param transaction the number of the transaction that the controllers know to be open; null if they were not asked
    * @throws ProtocolError INVALID_TXN_STATE; OUT_OF_ORDER_SEQUENCE_NUMBER when earlier batches of the transaction are lost */
   requireTransaction(header: BatchHeader, transaction: number | null): void {
@@ -151,20 +155,21 @@ export class Producers {
         `Producer ${producerId} has an open transaction in this partition, and sent a batch outside of it: commit or abort the transaction first`,
       );
     if (!isTransactional || isOpen) return;
+    // The batch would begin a transaction in this partition. The controllers must have confirmed that transaction, and its end marker must not be here yet.
     const state = this.#states.get(producerId);
     const lastEnded = state?.epoch === producerEpoch ? (state.ended?.number ?? 0) : 0;
     if (transaction === null || transaction <= lastEnded)
       throw invalidTransactionState(
         `The transaction of producer ${producerId} ended before this batch arrived: the batch was not appended`,
       );
-    // The first transaction of an epoch begins with sequence 0. If the partition has lost that part, it must not accept the rest: the transaction would
-    // be incomplete.
+    // In the first transaction of an epoch, the first batch has sequence 0. A higher sequence from an unknown producer means that the partition has lost
+    // the earlier batches. Refuse the rest, or the transaction could commit with records missing.
     if (state === undefined && transaction === 1 && baseSequence > 0) throw outOfOrder(header, "as the first of its first transaction", 0);
   }
 
   /** Whether the end marker of the producer's previous transaction is missing: a transaction of an older epoch is open, or a transaction number was
    * skipped.
-   * @param transaction the number of the batch's transaction, if it is the first batch of it */
+   * @param transaction the number of the transaction that the batch begins; null if it begins none */
   missesEndMarker({ producerId, producerEpoch }: BatchHeader, transaction: number | null): boolean {
     const state = this.#states.get(producerId);
     const isNewEpoch = state?.epoch !== producerEpoch;

@@ -26,7 +26,7 @@ export class LeaderLink {
   readonly #window = new ReceiveWindow();
   readonly #connector: LeaderConnector;
   #session: Session | null = null;
-  #sending: Timer | null = null;
+  #sendTimer: Timer | null = null;
 
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
@@ -53,7 +53,7 @@ export class LeaderLink {
     this.#followers.delete(key);
     for (const each of [this.#toAttach, this.#toReport, this.#window]) each.delete(follower);
     this.#sendDetach(follower);
-    // The receive window no longer counts this follower's unwritten data, so the leader may be allowed to send the next frame.
+    // This follower's unwritten data no longer counts in the receive window, so frames may now be acknowledged that the leader is waiting on.
     this.#sendSoon();
   }
 
@@ -76,7 +76,7 @@ export class LeaderLink {
 
   async close(): Promise<void> {
     this.#connector.stop();
-    this.#sending?.cancel();
+    this.#sendTimer?.cancel();
     this.#session?.close();
     await this.#connector.ended;
   }
@@ -131,6 +131,7 @@ export class LeaderLink {
     }
   }
 
+  /** The body is the record batches of several partitions, one after the other. `parts` names the partition and the size of each piece. */
   #receiveData({ parts }: pb.ReplicationData, body: Uint8Array): void {
     const nowMs = this.#options.clock.wallMs();
     let at = 0;
@@ -156,9 +157,11 @@ export class LeaderLink {
     // The topic id is copied, because a view would keep the whole frame in memory.
     const id = { topicId: topicId.slice(), partition, leaderEpoch, fromOffset };
     try {
-      const { parts, ...gap } = await readForRepair(follower.replica, request);
-      await session?.send(encodeFrame("repairRecords", { ...id, ...gap }, parts)).catch(() => {});
+      // `parts` are the record batches. `damage` describes a range just before them that this log has lost too.
+      const { parts, ...damage } = await readForRepair(follower.replica, request);
+      await session?.send(encodeFrame("repairRecords", { ...id, ...damage }, parts)).catch(() => {});
     } catch (error) {
+      // Ignore the failure if the follower or the session was replaced during the read.
       if (this.#find(id) !== follower || this.#session !== session) return;
       this.#pause(follower, error, `Cannot read the records of ${follower.replica.name} that its leader has lost`);
     }
@@ -171,7 +174,7 @@ export class LeaderLink {
     follower.pause(new ProtocolError(errorName(refused.errorCode), refused.errorMessage));
   }
 
-  /** Passes a part of a frame to its follower. If that fails, only this follower detaches, and attaches again later. */
+  /** Passes a part of a frame to its follower. If `handle` throws a ProtocolError, only this follower is paused. Any other error ends the session. */
   #passTo(part: Pick<pb.DataPart, "topicId" | "partition" | "leaderEpoch">, handle: (follower: Follower) => void): void {
     const follower = this.#find(part);
     if (follower === undefined) return;
@@ -183,6 +186,7 @@ export class LeaderLink {
     }
   }
 
+  /** Detaches the follower from the leader. The follower attaches again by itself after a delay. */
   #pause(follower: Follower, error: unknown, message: string): void {
     const { logger, leader } = this.#options;
     logger.warn({ partition: follower.replica.name, leader, err: error }, message);
@@ -203,8 +207,8 @@ export class LeaderLink {
 
   #sendSoon(): void {
     if (this.#session === null) return;
-    this.#sending ??= this.#options.clock.soon(() => {
-      this.#sending = null;
+    this.#sendTimer ??= this.#options.clock.soon(() => {
+      this.#sendTimer = null;
       this.#send();
     });
   }
@@ -215,6 +219,7 @@ export class LeaderLink {
     this.#sendProgress(session);
     if (this.#toAttach.size === 0) return;
     const brokerEpoch = this.#options.brokerEpoch();
+    // A follower that is not ready to attach returns null, and queues its request again when it is.
     const requests = [...this.#toAttach].flatMap((follower) => follower.attachRequest(brokerEpoch) ?? []);
     this.#toAttach.clear();
     for (let at = 0; at < requests.length; at += ATTACH_MAX)
@@ -224,6 +229,7 @@ export class LeaderLink {
   #sendProgress(session: Session): void {
     const partitions = [...this.#toReport].flatMap((follower) => follower.progressReport() ?? []);
     this.#toReport.clear();
+    // A progress frame also acknowledges data frames: `framesTaken` is their total, and `hasAdvanced` says whether it has risen since the last call.
     const { framesTaken, hasAdvanced } = this.#window.acknowledge();
     if (hasAdvanced || partitions.length > 0) session.send(encodeFrame("progress", { partitions, framesTaken })).catch(() => {});
   }
