@@ -6,6 +6,7 @@ import type { Vote, VoteFile } from "./vote-file.ts";
 /** The interval between attempts to reopen the log after a failed write. */
 const REOPEN_EVERY_MS = 500;
 
+/** A write that Raft has requested and that is not complete yet. */
 interface Pending {
   readonly id: number;
   readonly sinceMs: number;
@@ -14,7 +15,7 @@ interface Pending {
   voteSaved: boolean;
   /** Whether the log was truncated as needed and the entries were appended to it. */
   appended: boolean;
-  /** The write is complete when the log is durable up to this index. A later truncation lowers it. */
+  /** The write is complete when the log is durable up to this index; 0 without entries. Lowered when a later write truncates these entries. */
   lastIndex: number;
 }
 
@@ -91,6 +92,7 @@ export class Writer {
     while (this.#savingVote !== null || this.#blocked !== null) await Promise.all([this.#savingVote, this.#blocked]);
   }
 
+  /** Appends the entries of the pending writes, in order. If a write needs a truncation first, starts it and returns; `#resumeAfter` then calls this again. */
   #append(): void {
     for (const pending of this.#pending) {
       if (this.#blocked !== null) return;
@@ -105,7 +107,7 @@ export class Writer {
     }
   }
 
-  /** Appends the entries that the log lacks, which may be all of them after it was reopened. */
+  /** Appends those entries of a write that the log lacks, except those above the write's `lastIndex`, which a later write truncates. */
   #appendMissing({ entries, lastIndex }: Pending): void {
     const { log } = this.#options;
     for (const entry of entries) {
@@ -114,10 +116,12 @@ export class Writer {
     }
   }
 
+  /** Waits for a truncation or a reopening of the log, then continues with the pending writes. */
   async #resumeAfter(work: Promise<void>): Promise<void> {
     try {
       await work;
     } catch (error) {
+      // If the log itself has failed, `check` below tries to reopen it. Any other error is fatal, unless the writer is closing.
       if (this.#options.log.failure === null && !this.#stop.signal.aborted) this.#fail(error);
     } finally {
       this.#blocked = null;

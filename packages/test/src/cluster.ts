@@ -169,7 +169,7 @@ export class Cluster implements AsyncDisposable {
     await thread?.close();
   }
 
-  /** Closes the cluster once all clients have disconnected. A runner may call this before the hook that stops the service under test.
+  /** Closes the cluster once all clients have disconnected. It waits for them because a test runner may call it before the service under test is stopped.
    * @internal */
   async release(): Promise<void> {
     const thread = this.#thread;

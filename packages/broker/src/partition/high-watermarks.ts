@@ -52,7 +52,7 @@ export class HighWatermarks {
       partition.restoreHighWatermark(watermark.offset);
   }
 
-  /** Begins to save regularly. Must be called after all logs have been opened: the file gets only the high watermarks of open logs. */
+  /** Begins to save regularly. Must be called after all logs have been opened: a save would lose the high watermark of a log that is not open yet. */
   start(): void {
     // A coalesced timer fires once, and may fire a little early if the process is awake anyway.
     this.#timer = coalescedTimer(this.#environment.clock, SAVE_EVERY_MS, () => {

@@ -101,20 +101,22 @@ export class PartitionQueue {
     this.#partitioner.onBatchSealed(this.partition);
   }
 
-  /** Returns the next batch to send, or to encode first; null if none may be sent now.
+  /** Returns the next batch to send, which the caller may have to encode first; null if none may be sent now.
    *
-   * Without idempotence only one batch is in flight, because a retry could otherwise overtake the next one. With idempotence there is also only one until
-   * the first acknowledgement, because a broker accepts any first sequence of a producer id that it does not know, and would miss a gap. */
+   * Without idempotence only one batch is in flight, so that a later batch cannot overtake one that is retried. With idempotence the same holds until the
+   * first acknowledgement: a broker that does not know the producer id accepts any sequence, so it would not notice that the first batch is missing. */
   take(nowMs: number): Batch | null {
     if (nowMs < this.retryAtMs) return null;
-    const window = this.idempotent && this.#producerIdKnown ? MAX_IN_FLIGHT : 1;
+    const maxInFlight = this.idempotent && this.#producerIdKnown ? MAX_IN_FLIGHT : 1;
     let inFlight = 0;
     for (const batch of this.#sent) if (batch.inFlight) inFlight++;
-    if (inFlight >= window) return null;
-    const retry = this.#sent.find((batch) => !batch.inFlight && !batch.acknowledged);
+    if (inFlight >= maxInFlight) return null;
+    // Before any new batch comes one that was handed out earlier: it has to be retried, or was being compressed then.
+    const pending = this.#sent.find((batch) => !batch.inFlight && !batch.acknowledged);
     // A batch that is still being compressed does not hold up the next one, so that several can be compressed at the same time.
-    if (retry === undefined || retry.encoding) return this.#takeNew(window);
-    return retry.waitsFor === null || !this.#sent.includes(retry.waitsFor) ? retry : null;
+    if (pending === undefined || pending.encoding) return this.#takeNew(maxInFlight);
+    // A batch that was refused as out of order waits until the earlier batch (`waitsFor`) has left `#sent`.
+    return pending.waitsFor === null || !this.#sent.includes(pending.waitsFor) ? pending : null;
   }
 
   /** Marks the batch as acknowledged. It still counts against `MAX_IN_FLIGHT` until all earlier ones are acknowledged too:
@@ -139,17 +141,19 @@ export class PartitionQueue {
   onOutOfOrder(batch: Batch, error: ProtocolError): boolean {
     const [first] = this.#sent;
     if (first !== undefined && first !== batch) {
+      // The missing records may be those of an earlier batch, which is still being retried. Resend this batch after that one.
       this.markForRetry(batch, error, false);
       batch.waitsFor = first;
       return true;
     }
-    const explained = this.#sequenceGap;
+    // No earlier batch is left that could fill the gap, so this batch needs a new producer id.
+    const wasGapKnown = this.#sequenceGap;
     this.#sequenceGap = true;
     batch.maybeAppended = false;
     batch.lastError = error;
     this.#resequence(batch);
     this.#resequenceUnsent();
-    return explained;
+    return wasGapKnown;
   }
 
   /** Removes a batch that has failed permanently.
@@ -157,7 +161,7 @@ export class PartitionQueue {
   drop(batch: Batch, notAppended: boolean): void {
     const last = this.#sent.at(-1) === batch;
     this.#remove(batch);
-    if (batch.sequence === -1) return;
+    if (batch.sequence === -1) return; // the batch has no sequence, so it leaves no gap
     // The sequence of the newest batch can be used again if that batch is certainly not in the log. Otherwise the sequences have a gap.
     if (last && notAppended && !batch.maybeAppended && !this.#sequenceGap) this.#nextSequence = batch.sequence;
     else this.#sequenceGap = true;
@@ -174,8 +178,9 @@ export class PartitionQueue {
   topicRecreated(topic: TopicInfo): void {
     this.topic = topic;
     for (const batch of [...this.#sent]) if (!batch.acknowledged) this.#resequence(batch);
-    // A transaction cannot get another producer id. It may use the same one again, with sequences from 0 on, if the old topic had acknowledged none of its records.
+    // A transaction cannot get another producer id. If the old topic acknowledged none of its records, it starts again at sequence 0 with the same id.
     if (this.producerId?.isTransactional === true && !this.#producerIdKnown) this.forgetProducerId();
+    // If the queue still has a producer id, declare a gap, so that it asks for a new one. Otherwise the batches simply return to the front of the queue.
     if (this.producerId !== null) this.#sequenceGap = true;
     else this.#sealed = [...this.#toResequence.splice(0), ...this.#sealed];
   }
@@ -189,9 +194,9 @@ export class PartitionQueue {
     }
   }
 
-  #takeNew(window: number): Batch | null {
-    if (this.#sequenceGap || this.#sent.length >= window || (this.idempotent && this.producerId === null)) return null;
-    // While another batch is in flight the open one accepts more records: few large batches are faster than many small ones.
+  #takeNew(maxInFlight: number): Batch | null {
+    if (this.#sequenceGap || this.#sent.length >= maxInFlight || (this.idempotent && this.producerId === null)) return null;
+    // Seal the open batch once its linger time has passed (`due`), but let it grow while other batches are under way: large batches are more efficient.
     if (this.#sealed.length === 0 && this.open?.due === true && this.#sent.length === 0) this.seal();
     const batch = this.#sealed.shift();
     if (batch === undefined) return null;

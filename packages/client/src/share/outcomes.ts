@@ -103,20 +103,20 @@ export class Acknowledger {
   async #sendOnce(node: number, batch: readonly PendingAck[]): Promise<void> {
     const { partitions } = await this.#call(node, groupByPartition(batch), false);
     const errors = new Map(partitions.map((one) => [keyOf(uuidFromBytes(one.topicId), one.partition), one]));
-    const refused: PendingAck[] = [];
+    // If the lock of one record is lost, all acknowledgements of its partition fail with INVALID_RECORD_STATE. Each is then resent alone.
+    const failedByLostLock: PendingAck[] = [];
     const hasRenewal = batch.some(isRenewal);
-    // In a group that allows no renewals, one renewal fails all acknowledgements of its partition. These are sent again without it.
+    // In a group that allows no renewals, one renewal fails all acknowledgements of its partition with INVALID_REQUEST. The others are resent without it.
     const failedByRenewal: PendingAck[] = [];
     for (const one of batch) {
       const { errorCode = 0, errorMessage = "" } = errors.get(keyOf(one.held.at.topicId, one.held.at.partition)) ?? {};
       const error = errorCode === 0 ? null : new ProtocolError(errorName(errorCode), errorMessage);
-      if (error?.error === "INVALID_RECORD_STATE" && batch.length > 1) refused.push(one);
+      if (error?.error === "INVALID_RECORD_STATE" && batch.length > 1) failedByLostLock.push(one);
       else if (error?.error === "INVALID_REQUEST" && hasRenewal && !isRenewal(one)) failedByRenewal.push(one);
       else one.settle(error);
     }
-    // If one lock is lost, the broker applies no acknowledgement of that partition. So each is resent in a request of its own,
-    // all in parallel: with a slow broker, sequential requests would outlast the locks, and more of them would be lost.
-    await Promise.all([this.#sendBatch(node, failedByRenewal), ...refused.map((one) => this.#sendBatch(node, [one]))]);
+    // Resend in parallel: with a slow broker, more locks would expire during sequential requests.
+    await Promise.all([this.#sendBatch(node, failedByRenewal), ...failedByLostLock.map((one) => this.#sendBatch(node, [one]))]);
   }
 
   /** Whether the broker may still have the lock of this record, so that a retry is worthwhile. */

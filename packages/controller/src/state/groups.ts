@@ -70,6 +70,7 @@ export class Groups {
     const group = this.#byId.get(id);
     assert(group !== undefined, `member ${memberId} belongs to group "${id}", which does not exist`);
     put(group.members, memberId, after);
+    // Only members of a group with the consumer protocol (KIP-848) have the field `consumer`, which lists their partitions.
     if (before?.consumer || after?.consumer) group.holdings.change(before, after);
   }
 

@@ -15,8 +15,8 @@ const STILL_MISSING = new Uint8Array(64);
 export interface Replacement {
   readonly range: DamageRange;
   readonly batches: readonly Uint8Array[];
+  /** The batches cover the offsets from `from` to `until` (exclusive), which may be only a part of the range. */
   readonly from: number;
-  /** Exclusive. */
   readonly until: number;
   readonly maxTimestamp: number;
 }
@@ -28,12 +28,14 @@ export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: 
   const range = damage.find((each) => each.from === from && each.status === "damaged");
   if (range === undefined) return null;
   const chosen: Uint8Array[] = [];
+  // The chosen batches cover the offsets from `first` to `next` (exclusive). Both are -1 until a batch is chosen.
   let [first, next, maxTimestamp] = [-1, -1, -1];
   // Whether either log is compacted in this range. This log is compacted below `sparseTo`; the other replica's is if a batch has fewer records than offsets.
   let isSparse = range.from < compaction.sparseTo;
   for (const { header, bytes: batch } of batches(bytes)) {
     const { baseOffset, lastOffset, leaderEpoch, recordCount, producerId } = header;
     if (lastOffset < range.from || baseOffset >= range.until) continue;
+    // Each batch must follow the previous one without a gap, and have the leader epoch that this log has for its offset.
     const expected = { offset: next < 0 ? baseOffset : next, epochs, epochsKnownUntil: range.until, lastEpoch: -1 };
     // `verifyBatch` returns a string, the reason, for an invalid batch.
     if (typeof verifyBatch(batch, expected) === "string") return null;
@@ -41,7 +43,8 @@ export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: 
     const begin = Math.max(baseOffset, range.from);
     next = Math.min(lastOffset + 1, range.until);
     const isWhole = begin === baseOffset && next === lastOffset + 1;
-    // Only an empty batch can reach across the end of the range: compaction merges adjacent removed batches into one.
+    // A batch may reach outside the range, because compaction merges adjacent removed batches into one empty batch. Such a batch is cut to fit. A batch
+    // with records or a producer id cannot be cut.
     if (!isWhole && (recordCount > 0 || producerId >= 0)) return null;
     if (first < 0) first = begin;
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
@@ -60,12 +63,13 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   // Offsets of the range that the replacement does not cover stay damaged.
   const addPlaceholder = (from: number, until: number): void => {
     if (until <= from) return;
-    damage.push({ ...range, from, until, startPosition: size, endPosition: size + STILL_MISSING.length });
+    damage.push({ ...range, from, until, startPosition: position, endPosition: position + STILL_MISSING.length });
     parts.push(STILL_MISSING);
-    size += STILL_MISSING.length;
+    position += STILL_MISSING.length;
   };
+  // `parts` take the place of the damaged bytes, and `position` is where they end in the copy.
   const parts: Uint8Array[] = [];
-  let size = range.startPosition;
+  let position = range.startPosition;
   try {
     await output.truncate(0);
     const source = segment.onDisk ? await disk.open(core.filePath(segment), "read") : null;
@@ -74,13 +78,13 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       addPlaceholder(range.from, replacement.from);
       for (const batch of replacement.batches) {
         parts.push(batch);
-        size += batch.length;
+        position += batch.length;
       }
       addPlaceholder(replacement.until, range.until);
       await output.write(parts, range.startPosition);
       const rest = segment.writtenBytes - range.endPosition;
-      if (source !== null && rest > 0) await copy(source, range.endPosition, segment.writtenBytes, output, size);
-      rewritten.sizeBytes = rewritten.writtenBytes = size + Math.max(0, rest);
+      if (source !== null && rest > 0) await copy(source, range.endPosition, segment.writtenBytes, output, position);
+      rewritten.sizeBytes = rewritten.writtenBytes = position + Math.max(0, rest);
     } finally {
       await source?.close();
     }
@@ -94,7 +98,7 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   rewritten.modifiedMs = segment.modifiedMs;
   rewritten.maxTimestamp = rewritten.writtenMaxTimestamp = Math.max(segment.maxTimestamp, maxTimestamp);
   rewritten.onDisk = rewritten.sizeChecked = true;
-  const shiftBytes = size - range.endPosition;
+  const shiftBytes = position - range.endPosition;
   const shifted = damage.map((other) => {
     const isAfterRange = other.segmentBase === segment.base && other.from >= range.until;
     return isAfterRange
@@ -103,9 +107,9 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   });
   // The durable mark is the position up to which the log is synced. `core.durable` holds it in memory, and `marks` stores it on disk.
   const containsMark = core.durable.segmentBase === segment.base;
-  // Recovery must not look for the durable mark at its former position.
+  // The mark's position is not valid in the copy. So lower the stored mark to the start of the segment during the swap: that is valid in both files.
   if (containsMark) await marks.lower(core.name, markAtSegmentStart(segment.base));
-  // If the mark is still in this segment, it moves to the end of the copy. Null leaves it as it is.
+  // Check again, because the mark may have left the segment during the await. If it has not, move it to the end of the copy. Null leaves it as it is.
   const durable =
     containsMark && core.durable.segmentBase === segment.base ? { ...core.durable, position: rewritten.sizeBytes, headerCrc: null } : null;
   const sparseTo = Math.max(core.compaction.sparseTo, range.until);

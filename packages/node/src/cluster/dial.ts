@@ -65,7 +65,8 @@ export async function dialNode(
   }
 }
 
-/** Dials with TLS. While a cluster is being switched to TLS, a peer that does not speak it yet is dialled in plaintext. */
+/** Dials with TLS, and checks the peer's certificate. While a cluster is being switched to TLS, `tls.required` is false. Then a peer with which TLS fails
+ * is dialled in plaintext, and a wrong certificate only causes a warning. */
 async function dialWithTls(network: Network, address: Address, service: string, options: DialOptions, tls: NodeTls): Promise<Session> {
   let session: Session;
   try {

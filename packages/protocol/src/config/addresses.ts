@@ -30,6 +30,7 @@ export function addresses(options: AddressOptions): Setting<readonly Address[]> 
     parse(text, warn) {
       const parsed = splitList(text).flatMap((entry) => parseEntry(entry, options, minPort, warn));
       const seen = new Set<string>();
+      // Port 0 stands for any free port, so it may be repeated.
       for (const address of parsed.filter(({ port }) => port !== 0)) {
         if (seen.has(formatAddress(address))) throw new InvalidValue(`names ${formatAddress(address)} twice; remove one of them`);
         seen.add(formatAddress(address));

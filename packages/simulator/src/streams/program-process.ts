@@ -21,7 +21,7 @@ export interface ProgramProcessOptions {
   readonly trace: Trace;
   readonly program: readonly ProgramPart[];
   readonly commitMs: number;
-  /** Called when the program has ended by itself. */
+  /** Called when the program has exited with an error that it should not have. */
   onEnded(error: unknown): void;
 }
 
@@ -67,6 +67,7 @@ export class ProgramProcess {
     await this.#running;
   }
 
+  /** Starts the program and injects faults at random intervals. Whenever the process has ended, starts it again after a pause, until `stop` is called. */
   async #run(): Promise<void> {
     const { random, machine } = this.#options;
     while (!this.#stop.signal.aborted) {
@@ -108,7 +109,7 @@ export class ProgramProcess {
       if (endCount !== this.#endCount) return;
       this.#note(`has ended: ${messageOf(error)}`);
       this.errors.set(messageOf(error), (this.errors.get(messageOf(error)) ?? 0) + 1);
-      // At its start the program may fail because it reaches no broker. Later, a failure of the cluster must not end it.
+      // Only one error is expected: a ProtocolError during the start (`#app` is still null), because the program may reach no broker.
       if (this.#app !== null || !(error instanceof ProtocolError)) onEnded(error);
     }
   }
@@ -166,7 +167,7 @@ export class ProgramProcess {
     return random.below(4) === 0 ? 3_000 + random.below(12_000) : 50 + random.below(3_000);
   }
 
-  /** Resolves after a time, or earlier when the faults or the run are ended. */
+  /** Resolves after `ms`. `endFaults` cuts the wait short; a wait that begins after `endFaults` is cut short by `stop`. */
   async #wait(ms: number): Promise<void> {
     const { clock } = this.#options;
     await delay(clock, ms, (this.#haveFaultsEnded ? this.#stop : this.#faultsEnded).signal).catch(() => {});

@@ -65,7 +65,8 @@ export const counting: Aggregation<number, unknown, unknown> & Merging<number> =
   merge: (one, other) => one + other,
 };
 
-/** The first value becomes the result. It is copied, because `combine` may modify the result, and other windows and steps may use the same value. */
+/** The aggregation of `reduce`. A record's value becomes the result if it is the first, or if `combine` returns it. It is then copied, because `combine` may
+ * later modify the result, while other windows and steps still use the value. */
 export function reducing<V>(combine: (all: V, value: V) => V, values: Codec<V>): Aggregation<V, V, unknown> & Merging<V> {
   return {
     next(all, { value }) {

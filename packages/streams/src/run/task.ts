@@ -220,7 +220,7 @@ export class Task implements Stores {
   }
 
   #open(): void {
-    // Each step is opened with its list of downstream targets, which is still empty at that point; the downstream steps add themselves when they are opened.
+    // Steps are opened from upstream to downstream. So a step gets its list of targets while the list is empty, and its downstream steps are added later.
     const targets = new Map<Step, Target[]>(this.stage.steps.map((step) => [step, []]));
     for (const step of this.stage.steps) {
       const opened = step.open(this.#contextFor(step, targets.get(step) ?? []));
@@ -247,8 +247,8 @@ export class Task implements Stores {
       partition: this.partition,
       clock: this.#options.clock,
       globals: this.#options.globals,
-      // Whether the former value of a state must stay intact when it is updated: to undo a failed record, or for a next step. A next step that writes to
-      // a topic uses only the new value of a change; any other may also use the former one.
+      // Whether the step must leave a stored value intact when it computes the new one. The former value is needed to undo a failed record that is skipped.
+      // A downstream step may need it too, unless that step writes to a topic, which gets only the new value.
       keepsFormer: this.#options.skipsFailed || this.stage.steps.some((next) => next.writes === null && next.inputs.includes(step)),
       forward: (record) => {
         count.records++;
@@ -269,11 +269,13 @@ export class Task implements Stores {
       dropped: (why) => this.#drop(step, why),
       // Gives the step its own stream time, which is kept in the store `definition`.
       openTime: (definition, onAdvance, { pendingMs = () => Infinity, settledMs, waitsForAll = false } = {}) => {
-        // With `waitsForAll`, steps that read no topic add "" to the list. That is never a held topic, so `readsOnlyHeldTopics` is then false.
+        // The step's time depends on the topics whose records reach it, or, with `waitsForAll`, on all topics of the stage.
         const topics = (waitsForAll ? this.stage.steps : upstreamSources(step)).map(({ reads }) =>
           reads === null ? "" : this.#nameOf(reads),
         );
         const heldTopics = topics.filter((topic) => this.#completeMs.has(topic));
+        // If all of them are held topics, the time can advance without records, as their writers advance. That never applies with `waitsForAll`: `topics`
+        // then has "" for each step that reads no topic.
         const readsOnlyHeldTopics = heldTopics.length === topics.length;
         const time = new StepTime(this.store(definition), settledMs, readsOnlyHeldTopics);
         const timed = { time, onAdvance, pendingMs, heldTopics };
@@ -365,7 +367,8 @@ export class Task implements Stores {
     }
   }
 
-  /** Resumes processing of the current record once an asynchronous call has resolved, unless the record has meanwhile failed in another step. */
+  /** Resumes processing of the current record with `then` once an asynchronous call has resolved, unless the run that made the call was undone. An error
+   * that stops the program is kept for {@link finishCalls} to throw. */
   #later<T>(step: Step, call: Promise<T>, then: (result: T) => void): Promise<void> {
     const caller = this.#currentAttempt;
     const record = caller?.record ?? null;

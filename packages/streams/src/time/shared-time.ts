@@ -65,7 +65,7 @@ export class SharedTime implements AsyncDisposable {
   #others: OtherProcesses | null = null;
   /** Whether `#updateWatermarks` is running. */
   #isUpdating = false;
-  /** When end offsets were last requested, and how many batches of notes had been read by then. */
+  /** When end offsets were last requested, and how many batches of notes had been read by then. A count of -1 makes the next request due at once. */
   #lastRequest = { batchesRead: -1, atMs: -Infinity };
   /** When stream time began to wait for other processes, or when they were last looked up since then; null while it does not wait. */
   #waitingSinceMs: number | null = null;
@@ -115,6 +115,7 @@ export class SharedTime implements AsyncDisposable {
     log.publish(new Map(Array.from(this.#ownNotes, ([{ task }, note]) => [this.#writers.nameOf(task), note])));
     this.advance(tasks);
     const nowMs = this.#options.clock.monotonicMs();
+    // An earlier version counts as waiting too: while this process waits, it looks up the others regularly, and so notices when that version is gone.
     const isWaiting = this.#others.hasOlderVersion || tasks.some(({ task, isAhead }) => isAhead || task.waitsForOthers);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : null;
     // End offsets are requested when new notes have arrived, and every EXCHANGE_MS while a task waits for other processes.
@@ -136,10 +137,11 @@ export class SharedTime implements AsyncDisposable {
         const watermarks = this.#watermarks.get(input) ?? [];
         for (let [next] = watermarks; next !== undefined && next.offset <= input.position; [next] = watermarks) {
           watermarks.shift();
-          // `complete` tells the task that it has all records of this topic up to `untilMs`. But if the watermark says that the writers were done and
-          // the input has moved past its offset, they were not done after all. The end offsets are then requested again (`batchesRead: -1`).
+          // A watermark that says that the writers are done is outdated if the input has moved past its offset: they have written more since.
           const isDone = next.isDone && next.offset === input.position;
-          if (isDone || !next.isDone) task.complete(name, next.untilMs, isDone);
+          const isOutdated = next.isDone && !isDone;
+          // Tell the task that it has all records of the topic up to `untilMs`. For an outdated watermark, make `exchange` request end offsets again.
+          if (!isOutdated) task.complete(name, next.untilMs, isDone);
           else this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
         }
       }
@@ -153,7 +155,8 @@ export class SharedTime implements AsyncDisposable {
     }
     const notes = new Map(log.notes);
     const heldInputs = tasks.flatMap(({ inputs }) => inputs.filter(({ name }) => this.heldTopics.has(name)));
-    // For held inputs the high watermark is needed: an open transaction may keep the last stable offset below records that the notes cover.
+    // `ends` show whether a task that had read all its input has got more since. `highWatermarks` show how far to read the held inputs to have all records
+    // written before the notes. The last stable offset would not do for that: an open transaction may keep it below some of those records.
     const [ends, highWatermarks] = await Promise.all([
       this.#endOffsetsOfReadInputs(notes),
       this.#endOffsets(
@@ -168,20 +171,19 @@ export class SharedTime implements AsyncDisposable {
       const { isDone, untilMs } = (writer && stageProgress.get(writer)) ?? { isDone: false, untilMs: 0 };
       const offset = highWatermarks.get(partitionName(input));
       if (offset === undefined) continue;
-      // Keep the first watermark until its offset is reached. If each new one replaced it, a slow task would never reach any.
+      // Keep two watermarks: the oldest and the newest. If the newest replaced the oldest too, a slow task would never reach the offset of any.
       const [first] = this.#watermarks.get(input) ?? [];
       this.#watermarks.set(input, first === undefined ? [{ offset, untilMs, isDone }] : [first, { offset, untilMs, isDone }]);
     }
     // Among the tasks that read no held topic, pause those that are too far ahead of the slowest one.
     const sourceStages = [...stageProgress].filter(([{ reads }]) => ![...reads.keys()].some((topic) => this.heldTopics.has(topic)));
-    this.#headStart.update(
-      new Map(
-        [...this.#ownNotes].flatMap(([task, { timeMs }]) =>
-          sourceStages.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [],
-        ),
+    const ownSourceTimes = new Map<RunningTask, number>(
+      [...this.#ownNotes].flatMap(([task, { timeMs }]) =>
+        sourceStages.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [],
       ),
-      Math.min(...sourceStages.map(([, { isDone, untilMs }]) => (isDone ? Infinity : untilMs))),
     );
+    const slowestMs = Math.min(...sourceStages.map(([, { isDone, untilMs }]) => (isDone ? Infinity : untilMs)));
+    this.#headStart.update(ownSourceTimes, slowestMs);
     this.#options.onProgress();
   }
 
