@@ -7,8 +7,8 @@ import { decodeVoters, encodeVoters } from "./messages.ts";
 
 const CACHE_BYTES = 1 << 20;
 const MAX_OPEN_FILES = 16;
-/** The producer id in the batch header of an entry that changes the voters. It marks these entries, so that they are found when the log is opened without
- * decoding every record. */
+/** An entry that changes the voters is marked with this producer id in its batch header. Opening the log thus finds such entries from the headers alone,
+ * without decoding every record. */
 const VOTER_CHANGE_PRODUCER_ID = 1;
 const SETTINGS: LogSettings = {
   segmentBytes: 16 << 20,
@@ -28,12 +28,13 @@ export interface EntryLogOptions {
   onProgress(): void;
 }
 
-/** Stores Raft entries in a log of @ottla/log. The entry with index i is the only record of the batch at offset i - 1, and its term is the leader epoch. */
+/** Stores Raft entries in a log of @ottla/log. The entry with index i is the only record of the batch at offset i - 1, and its term is the leader epoch.
+ * The record's value is the entry's data. Only an entry that changes the voters has a key, which lists the new voters. */
 export class EntryLog {
   readonly #directory: LogDirectory;
   readonly #log: Log;
   readonly #clock: Clock;
-  /** Where each term began when the log was opened. */
+  /** The first index of each term in the log, as of when the log was opened. */
   terms: readonly LogPosition[] = [];
   /** The sets of voters in the log when it was opened. */
   voterSets: readonly VoterSet[] = [];
@@ -75,7 +76,7 @@ export class EntryLog {
   get failure(): Error | null {
     return this.#log.failure;
   }
-  /** Whether `reopen` can succeed once the cause of the failure is gone. It never can after a failed sync. */
+  /** Whether `reopen` can succeed once the cause of the failure is gone. It never can after a failed sync, or once the log is closed. */
   get reopenable(): boolean {
     const { failure } = this.#log;
     return failure instanceof LogFailedError && failure.reason !== "SYNC" && failure.reason !== "CLOSED";
@@ -167,7 +168,7 @@ export async function salvageEntries(options: EntryLogOptions, after: number): P
     const log = await directory.openLog("entries", SETTINGS, () => {});
     const entries: Entry[] = [];
     const lastIndex = log.endOffset;
-    // The entry with index `after` + 1 is at offset `after`. If it was trimmed, later entries would leave a gap.
+    // The entry with index `after` + 1 is at offset `after`. If that entry was trimmed, return none, because the later ones would not follow `after`.
     if (log.startOffset > after) return { entries, lastIndex };
     for (let from = after; from < lastIndex;) {
       const read = await log.read({ from, until: lastIndex, maxBytes: 1 << 20 }).catch((error: unknown) => {
@@ -201,7 +202,8 @@ function openDirectory({ host, directory, logger, onFatal }: EntryLogOptions): P
 }
 
 /** Reads every entry when the log is opened. Bits can flip while a process is down, and a controller may only vote if it still has everything it
- * acknowledged. */
+ * acknowledged.
+ * @returns the first index of each term, and the indexes of the entries that change the voters */
 async function verify(log: Log): Promise<{ terms: LogPosition[]; voterEntries: number[] }> {
   const [knownDamage] = log.damagedRanges;
   if (knownDamage !== undefined) throw damaged(knownDamage);
@@ -213,6 +215,7 @@ async function verify(log: Log): Promise<{ terms: LogPosition[]; voterEntries: n
       index++;
       if (producerId === VOTER_CHANGE_PRODUCER_ID) voterEntries.push(index);
       const term = terms.at(-1)?.term ?? 0;
+      // Each batch must be at the next offset and hold one record, and terms must not fall.
       if (baseOffset !== index - 1 || lastOffset !== baseOffset || leaderEpoch < term)
         throw new DamagedControllerError(
           `Cannot start the controller: offsets ${baseOffset} to ${lastOffset} of term ${leaderEpoch} in ${log.directory} were found where entry ${index} of term ${term} or later was expected. ${REMEDY}`,

@@ -39,11 +39,12 @@ export async function checkHistory(options: FinalCheckOptions): Promise<{ histor
   const ottla = connect(options.cluster, options.trace, "judge"); // "judge" is the client id
   try {
     const drains = await drain(ottla, options);
-    // `log` is a partition's key, `topicId-index`. The history instead identifies a partition by one number across all topics, which `recorder` assigns.
+    // The invariants identify a partition by `log`, which is `topicId-index`. The history identifies it by a number that `recorder` assigns across all topics.
     const withPartitionNumber = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
       ...rest,
       partition: recorder.numberOf(invariants.nameOf(log)),
     });
+    // Clients may have seen records that the run was allowed to lose or has damaged. The events are adjusted so that these do not count as anomalies.
     const lost = acknowledgesUnsynced ? invariants.losses.map(withPartitionNumber) : [];
     const damaged = options.damagedRanges.map(withPartitionNumber);
     const events = withoutDamaged(withoutLostRecords(recorder.events, lost), damaged);
@@ -73,7 +74,7 @@ export async function readResults(cluster: Cluster, trace: Trace, topic: string)
   }
 }
 
-/** Connects to the nodes that are not permanently lost. A lost leader that still reaches clients would give outdated answers. */
+/** Connects to the nodes that are not permanently lost. A lost node may be cut off only from the other nodes, and would give outdated answers. */
 export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla {
   const host: Host | undefined = cluster.clients[0];
   if (host === undefined) throw new Error("Cannot read the records of a cluster without client hosts");
@@ -85,13 +86,13 @@ export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla
   });
 }
 
-/** The batches of every replica, as observed at its disk. Batches below the offset up to which some replica is compacted are left out, because
- * compacted logs may differ. */
+/** The batches of every replica, as observed at its disk. Replicas compact independently and then differ, so batches are left out below
+ * `compactedTo`, the highest offset that compaction has reached in any replica. */
 function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedRanges }: FinalCheckOptions): Dump[] {
   // Damaged batches are left out, because a replica may have them as they were written or not at all.
   const isDamaged = (logKey: string, offset: number): boolean =>
     damagedRanges.some(({ log, fromOffset, untilOffset }) => log === logKey && offset >= fromOffset && offset < untilOffset);
-  // A node that was permanently lost may still have records that a later unclean election discarded.
+  // If records may be lost, leave out permanently lost nodes (`gone`): they may still have records that a later unclean election discarded.
   const machines = cluster.allMachines.filter(({ gone }) => !(gone && acknowledgesUnsynced));
   return machines.flatMap(({ hostName, logs, broker }) =>
     [...(broker?.inspect().replicas ?? [])].map(({ topicId, index, topicName, highWatermark, log }) => ({

@@ -11,7 +11,7 @@ export interface Scenario {
   readonly programs: number;
   /** The number of members of a consumer group. */
   readonly workers: number;
-  /** Whether each node is in its own rack, and programs read from the replica in theirs. */
+  /** Whether each node is in its own rack, and each client reads from the replica in the client's rack. */
   readonly racks: boolean;
   /** The number of programs that read records and write a result for each of them, exactly once. */
   readonly processors: number;
@@ -92,16 +92,18 @@ export function scenarioOf({
     }),
     flushPolicy: flushPolicies[random.below(flushPolicies.length)] ?? "commit",
   };
-  // The results of a streams program are compared with its input, which must therefore not lose records.
-  // The records that a share group delivers are compared with its input too.
-  const scenario = streams + sharers === 0 ? drawn : { ...drawn, flushPolicy: "commit" };
+  // What a streams program or a share group delivers is compared with its input. So runs with either must lose no records, by a power failure or by damage.
+  const mayLoseRecords = streams + sharers === 0;
+  const scenario = mayLoseRecords ? drawn : { ...drawn, flushPolicy: "commit" };
   const acknowledgesUnsynced = scenario.flushPolicy !== "commit";
+  // One run in three loses a node, if the cluster has enough nodes to keep its quorum.
   const loss = nodes < 3 || random.below(3) > 0 ? null : drawLoss(random, nodes, faultsMs);
   const flushChangesMs = acknowledgesUnsynced ? ([null, 3_000, 8_000][random.below(3)] ?? null) : null;
-  // In a log that is not synced, damage at the end looks like records that were never written.
-  const mayBeDamaged = streams + sharers === 0 && loss === null && !acknowledgesUnsynced && random.below(3) === 0;
-  const damage = mayBeDamaged ? { partition: random.below(scenario.partitions), seed: random.below(2 ** 32) } : null;
+  // Damage is not combined with the loss of a node. It also needs synced logs: at the end of an unsynced log it looks like records that were never written.
+  const hasDamage = mayLoseRecords && loss === null && !acknowledgesUnsynced && random.below(3) === 0;
+  const damage = hasDamage ? { partition: random.below(scenario.partitions), seed: random.below(2 ** 32) } : null;
   // These two are drawn from separate random streams (the constants are arbitrary), so that they do not change the other values of a seed.
+  // Only runs with a consumer group and without transactional programs (processors, streams) get racks, two in three of them.
   const racks = workers > 0 && processors === 0 && streams === 0 && new SeededRandom(seed ^ 0x7ac4).below(3) > 0;
   const sharersKeepOrder = sharers > 0 && new SeededRandom(seed ^ 0x0de2).below(2) === 0;
   return { ...scenario, acknowledgesUnsynced, loss, flushChangesMs, damage, racks, sharersKeepOrder };

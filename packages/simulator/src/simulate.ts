@@ -30,11 +30,11 @@ import { Trace, withCauses } from "./trace.ts";
 import { unavailability } from "./measurements/unavailability.ts";
 
 const TOPIC = "orders";
-/** The limit of L10: all nodes serve after their first start. The names L10, T3 and so on are those of docs/invariants.md. */
+/** All nodes must serve within this time of their first start (L10). L10, T3 and so on name the invariants of docs/invariants.md. */
 const FIRST_START_WITHIN_MS = 30_000;
-/** The limit of L8: the members of a group share its partitions evenly. A member that has vanished counts until its session times out. */
+/** How long a group may take to rebalance and catch up once the faults have ended (L8, J3, J6). It includes the session timeout of a vanished member. */
 const SHARED_WITHIN_MS = 60_000;
-/** The limit of T3: an open transaction times out, and its partitions get the abort marker. */
+/** Within this time an open transaction must time out, and its partitions must get the abort marker (T3). */
 const DECIDED_WITHIN_MS = TRANSACTION_TIMEOUT_MS + 2_000;
 
 /** Runs one seed: a cluster of real nodes on simulated machines, with client programs and faults. Invariants are checked after every step, and the
@@ -208,7 +208,7 @@ class Simulation {
       this.#cluster.machines.every(({ serving }) => serving),
     );
     await this.#createTopics(partitions);
-    // All programs send. The second one does not read, and only the first one also commits, lists end offsets and changes a setting.
+    // All programs send, and all but the second one read. With `commits`, the first one also commits offsets, lists end offsets and changes a setting.
     for (const [at, program] of this.#programs.entries()) program.start({ reads: at !== 1 || programs === 1, commits: at === 0 });
     this.#table.start();
     this.#workers = this.#startWorkers();
@@ -238,7 +238,7 @@ class Simulation {
     await this.#checkHistory();
   }
 
-  /** Waits until no transaction is open any more, and then processes the rest of the records. */
+  /** Waits until no transaction is open any more, and then lets one processor write the results that are still missing. */
   async #finishResults(): Promise<void> {
     const logs = [...this.#invariants.committed.values()];
     const decided = (): boolean => logs.every(({ stableOffset, highWatermark }) => stableOffset === highWatermark);
@@ -264,8 +264,8 @@ class Simulation {
     await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && hasCaughtUp(), "the workers do not share the records");
   }
 
-  /** Waits until the share group has finished the records that were there when the faults ended: first up to the offsets that retention, deletion or
-   * compaction has reached (J6), then all of them (J3). */
+  /** Waits until the share group has finished the records that were there when the faults ended. The group must first get past the offsets that
+   * retention, deletion or compaction has removed (J6), and then reach the last stable offset of each partition (J3). */
   async #awaitSharers(): Promise<void> {
     for (const sharer of this.#sharers) sharer.endFaults();
     const { shared: shareGroup } = this.#invariants.decisions;
@@ -329,9 +329,9 @@ class Simulation {
       const log = this.#invariants.logOf(name);
       const startOffset = this.#invariants.committed.get(log)?.startOffset ?? 0;
       const kept = offsets.filter((offset) => offset >= startOffset);
-      const forgotten = this.#invariants.decisions.shared.firstFinishedUnprocessed(log, kept);
-      if (forgotten !== null)
-        this.#findings.push({ kind: "J3", text: `J3: ${name}@${forgotten} counts as finished, but no worker was done with it` });
+      const skipped = this.#invariants.decisions.shared.firstFinishedUnprocessed(log, kept);
+      if (skipped !== null)
+        this.#findings.push({ kind: "J3", text: `J3: ${name}@${skipped} counts as finished, but no worker was done with it` });
     }
   }
 

@@ -64,6 +64,7 @@ export async function acls(args: readonly string[], context: CommandContext): Pr
 type Work = (admin: Admin) => Promise<void>;
 
 function add(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
+  // The pattern types `any` and `match` leave `prefixed` undefined.
   if (resources.some(({ prefixed }) => prefixed === undefined))
     throw new UsageError("With --add, --resource-pattern-type is literal or prefixed");
   const rules = rulesOf(options, resources);
@@ -71,13 +72,14 @@ function add(options: Options, resources: readonly Resource[], { terminal, signa
   return async (admin) => {
     await admin.createAcls(rules, { signal });
     await terminal.write(formatRules("Adding", rules));
+    // Only `enabled` is needed, which tells whether the cluster enforces ACLs. The filter just keeps the answer small.
     const { enabled } = await admin.describeAcls(resources[0], { signal });
     if (!enabled) terminal.error("The rules are not in force: every client may do everything until authorizer.class.name is set\n");
   };
 }
 
-/** Without a principal, removes all rules of the resources. --force only skips the confirmation, as in Kafka. A removal after which nobody could
- * change ACLs is still refused. */
+/** Without a principal, removes all rules of the resources. In Kafka --force skips the confirmation prompt; here it is required, because there is no prompt.
+ * Even with --force, the cluster refuses a removal after which nobody could change ACLs. */
 function remove(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
   const rules = rulesOf(options, resources);
   if (!options.has("force")) throw new UsageError("--remove cannot prompt for confirmation in Ottla; add --force");
@@ -133,6 +135,7 @@ function operationsOfRoles(options: Options, type: ResourceType): Operation[] {
   if (options.has("consumer") && !(options.has("topic") && options.has("group")))
     throw new UsageError("With --consumer you must specify a --topic and a --group");
   if (!options.has("topic")) throw new UsageError("With --producer you must specify a --topic");
+  // The only operation of a role on the cluster is idempotentWrite, which --producer grants only together with --idempotent.
   if (type === "cluster" && !options.has("idempotent")) return [];
   return [...new Set((["producer", "consumer"] as const).flatMap((role) => (options.has(role) ? (roles[role][type] ?? []) : [])))];
 }

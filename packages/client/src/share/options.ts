@@ -33,9 +33,9 @@ export interface ShareRunOptions<R> {
   readonly eachRecord: (record: R, delivery: Delivery) => void | Promise<void>;
   /** The most callbacks that run at the same time. 1 by default. */
   readonly concurrency?: number;
-  /** With `key`, a record waits until all earlier ones with its key are finished, by any member and including their retries. Otherwise records may overtake
-   * each other. It is a setting of the group (`share.order`): the first member decides, and a group without key order refuses a member that asks for key
-   * order. */
+  /** With `key`, a record waits until all earlier ones with its key are finished, by any member and including their retries. Without `key`, records may
+   * overtake each other. The order is a setting of the whole group (`share.order`), which the member that creates the group sets. A later member that asks
+   * for `key` is refused if the group does not have it. */
   readonly order?: "key";
   /** How often a record is tried, and the pause before the second attempt, which doubles for each further one, up to a minute. 5 attempts and 1 000 ms by default. */
   readonly retry?: RetryOptions;
@@ -100,7 +100,7 @@ export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettin
     throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
   if (retry !== undefined) rejectUnknownOptions("retry", retry, ["attempts", "backoffMs"]);
   return {
-    // `R` is derived from the codecs of the topics, which have decoded the record.
+    // The cast is safe: the topics' codecs have decoded the record, and `R` is derived from their types.
     callback: (record, delivery) => eachRecord(record as R & ReceivedRecord, delivery),
     concurrency: wholeNumber("concurrency", options.concurrency, 1, { min: 1, max: 2_000 }),
     keepsOrder: oneOf<"key" | "none">("order", options.order, "none", ["key"]) === "key",

@@ -16,7 +16,7 @@ import {
 const MAX_NAME_LENGTH = 1024;
 
 /** Validates an ACL. Refuses ACLs that Kafka refuses, and ACLs that could never have an effect.
- * @param withIneffective accepts ACLs that could never have an effect
+ * @param withIneffective refuses only what Kafka refuses, because Kafka's tools copy ineffective ACLs from other clusters
  * @throws ProtocolError INVALID_REQUEST */
 export function checkAcl(acl: pb.Acl, withIneffective = false): void {
   const kafkaFault = typeFault(acl) ?? nameFault(acl) ?? principalFault(acl.principal) ?? lengthFault(acl.host, "host");
@@ -60,6 +60,7 @@ function lengthFault(text: string, what: string): string | null {
   return text.length > MAX_NAME_LENGTH ? `The ${what} must have at most ${MAX_NAME_LENGTH} characters, not ${text.length}` : null;
 }
 
+/** Refuses a topic ACL whose name or prefix no topic can have. `*` is a wildcard only as a literal name, not as a prefix. */
 function topicFault({ resourceType, resource, prefixed }: pb.Acl): string | null {
   if (resourceType !== resourceTypes.topic || /^[A-Za-z0-9._-]{1,249}$/.test(resource) || (resource === WILDCARD && !prefixed)) return null;
   // A name like "orders*" is probably meant as a prefix.
@@ -71,11 +72,12 @@ function topicFault({ resourceType, resource, prefixed }: pb.Acl): string | null
   return `No topic can have the name ${quoted(resource)}${hint}`;
 }
 
-/** Accepts any `Type:name`, as Kafka does, although in Kafka only plugins give a client a principal type other than `User`. */
+/** Accepts any `Type:name`, as Kafka does. A principal of another form gets the message of {@link userFault}. */
 function principalFault(principal: string): string | null {
   return /^[^:]+:./su.test(principal) ? lengthFault(principal, "name of a principal") : userFault(principal);
 }
 
+/** Refuses a principal type other than `User`: no client has one, so the ACL would have no effect. */
 function userFault(principal: string): string | null {
   return /^User:./su.test(principal) ? null : `A principal must be User:NAME, or User:* for everybody, not ${quoted(principal)}`;
 }

@@ -5,7 +5,7 @@ import type { EpochCache } from "../log/epoch-cache.ts";
 import { claimedSize, verifyBatch } from "../segment/verify.ts";
 import { Window } from "../segment/window.ts";
 
-/** The delta of a batch's last offset is a signed 32-bit number. */
+/** The most offsets that one batch can span, because the delta of its last offset is a signed 32-bit number. */
 export const MAX_OFFSETS_OF_BATCH = 2 ** 31;
 
 /** Thrown when a segment file is missing or contains an invalid batch. */
@@ -68,6 +68,7 @@ export class SegmentSource {
   /** The next batch; null at the end. Returns synchronously if the batch is already in the read buffer.
    * @throws UnreadableSegmentError */
   next(): SourceBatch | null | Promise<SourceBatch | null> {
+    // Has reading reached an accepted loss? The offset may be in the middle of one, because a loss can take several empty batches.
     const lost = this.#acceptedLosses.find(
       ({ from, until, startPosition }) => from <= this.#offset && this.#offset < until && startPosition === this.#position,
     );
@@ -80,7 +81,7 @@ export class SegmentSource {
     return bytes === null ? this.#read() : this.#verified(bytes);
   }
 
-  /** Skips the batches that end before `offset`, whose content is not needed. */
+  /** Skips the batches that end before `offset`, reading only their headers. Stops early at a header that is invalid or has an unexpected base offset. */
   async skipTo(offset: number): Promise<void> {
     for (;;) {
       // The header of a batch has 61 bytes.
@@ -97,7 +98,8 @@ export class SegmentSource {
     return this.#file.close();
   }
 
-  /** An empty batch in the place of lost records, up to the next leader epoch. */
+  /** Returns an empty batch that stands for lost records. A batch has one leader epoch and a limited span, so a loss may take several calls.
+   * The byte position stays at the start of the loss until the last of these calls. */
   #emptyBatchFor({ until, endPosition }: DamageRange): SourceBatch {
     const baseOffset = this.#offset;
     const nextEpoch = this.#epochs.entries.find(({ startOffset }) => startOffset > baseOffset)?.startOffset ?? Infinity;
@@ -116,7 +118,7 @@ export class SegmentSource {
   }
 
   #verified(bytes: Uint8Array): SourceBatch {
-    // The epoch cache covers the whole segment, so the batch must have exactly the cached epoch, and is not compared with the previous batch (-1).
+    // The epoch cache covers the whole segment, so the batch must have exactly the cached epoch. The previous batch's epoch is thus not needed (-1: unknown).
     const header = verifyBatch(bytes, { offset: this.#offset, epochs: this.#epochs, epochsKnownUntil: Infinity, lastEpoch: -1 });
     if (typeof header === "string") throw this.#unreadable(header);
     this.#offset = header.lastOffset + 1;

@@ -62,7 +62,7 @@ export class Decisions {
       return;
     }
     this.#entries.set(index, { content, term, nodeId });
-    // The state already includes later entries.
+    // A later entry has been applied already. Applying this older one would move the state backwards.
     if (index < this.index) return;
     this.index = index;
     this.term = Math.max(this.term, term);
@@ -121,12 +121,13 @@ export class Decisions {
     if (former !== null && record.leaderEpoch < former.leaderEpoch) fail("P1", "the leader epoch fell");
     if (former !== null && record.partitionEpoch <= former.partitionEpoch) fail("P10", "the partition epoch did not rise");
     if (former !== null && record.leader >= 0 && record.leaderEpoch === former.leaderEpoch) {
-      // P14 of docs/invariants.md: only the elected leader may add in-sync replicas, and only replicas of live brokers.
+      // The leader epoch is the same, so the leader itself has added the replicas in `joined` to the ISR. It must not have restarted since its election
+      // (its broker epoch is still `leaderBrokerEpoch`), and may add only brokers that are registered and not fenced.
       const joined = record.isr.filter((node) => !former.isr.includes(node));
-      const absent = joined.filter((node) => this.brokers.get(node)?.fenced !== false);
+      const fenced = joined.filter((node) => this.brokers.get(node)?.fenced !== false);
       if (joined.length > 0 && this.brokers.get(record.leader)?.brokerEpoch !== record.leaderBrokerEpoch)
         fail("P14", `a former incarnation of node ${record.leader} added ${joined.join(", ")} to the in-sync replicas`);
-      if (absent.length > 0) fail("P14", `${absent.join(", ")} joined the in-sync replicas while fenced`);
+      if (fenced.length > 0) fail("P14", `${fenced.join(", ")} joined the in-sync replicas while fenced`);
     }
     if (record.leader >= 0) {
       const leader = `node ${record.leader}, broker epoch ${record.leaderBrokerEpoch}`;

@@ -1,7 +1,7 @@
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { Violation } from "./violation.ts";
 
-/** The share group of the simulated workers. */
+/** The id of the simulated share group. */
 export const SHARE_GROUP = "sharers";
 /** The number of offsets that one `shareBlock` metadata record covers, as specified in docs/formats/controller-log.md. */
 const OFFSETS_PER_BLOCK = 1024;
@@ -9,20 +9,20 @@ const OFFSETS_PER_BLOCK = 1024;
 interface Progress {
   /** Every record below this offset is finished, except those in `unfinished`. */
   end: number;
-  /** The value of `end` before the entry of the controllers' log that is being replayed. */
+  /** The value of `end` before the latest `shareProgress` record. The `shareBlock` records that follow it in the same log entry are checked against this. */
   formerEnd: number;
   readonly unfinished: Set<number>;
 }
 
-/** Checks the share group of the simulated workers: a finished record stays finished (J1 of docs/invariants.md), an acknowledgement is confirmed only after
+/** Checks the simulated share group: a finished record stays finished (J1 of docs/invariants.md), an acknowledgement is confirmed only after
  * the controllers have committed it (J2), no record is finished without being processed (J3), and the records of a key keep their order (J7).
  * A record is finished when the group will not deliver it again. */
 export class SharedRecords {
   /** The progress that the controllers have committed, by log, which is `topicId-partition`. */
   readonly #progress = new Map<string, Progress>();
-  /** By log, the offsets that a worker has processed. */
+  /** By log, the offsets that a member has processed. */
   readonly #processed = new Map<string, Set<number>>();
-  /** By log and key, the offsets that workers have begun to process, until they are known to be finished. */
+  /** By log and key, the offsets that members have begun to process, until they are known to be finished. */
   readonly #begun = new Map<string, Set<number>>();
 
   /** Applies a metadata record that the controllers have committed. */
@@ -41,7 +41,7 @@ export class SharedRecords {
     known.end = record.value.end;
   }
 
-  /** Called when a broker has confirmed a worker's acknowledgement of a record. */
+  /** Called when a broker has confirmed a member's acknowledgement of a record. */
   ackConfirmed(log: string, offset: number): void {
     if (!this.#isFinished(log, offset))
       throw new Violation(
@@ -50,9 +50,9 @@ export class SharedRecords {
       );
   }
 
-  /** Called when a worker of a group that keeps the order of keys begins to process a record. The controllers must have committed that the earlier records of
-   * that key are finished, or the next leader would redeliver them.
-   * @param startOffset the records before it were removed from some replica, so a leader may never have seen them */
+  /** Called when a member begins to process a record, if the group keeps the order of keys. The controllers must have committed that the earlier records of
+   * that key are finished. Otherwise the partition's next leader would redeliver them after this one.
+   * @param startOffset records before this offset need not be finished: some replica has removed them, so a leader may never have seen them */
   begunInOrder(log: string, offset: number, key: string, startOffset: number): void {
     const begun = this.#begun.get(`${log} ${key}`) ?? new Set();
     this.#begun.set(`${log} ${key}`, begun);
@@ -67,7 +67,7 @@ export class SharedRecords {
     begun.add(offset);
   }
 
-  /** Called when a worker has processed a record. */
+  /** Called when a member has processed a record. */
   processed(log: string, offset: number): void {
     const done = this.#processed.get(log) ?? new Set();
     done.add(offset);
@@ -82,7 +82,7 @@ export class SharedRecords {
     return true;
   }
 
-  /** The first of these records that is finished although no worker has processed it; null if there is none (J3). */
+  /** The first of these records that is finished although no member has processed it; null if there is none (J3). */
   firstFinishedUnprocessed(log: string, offsets: Iterable<number>): number | null {
     for (const offset of offsets) if (this.#isFinished(log, offset) && !this.#processed.get(log)?.has(offset)) return offset;
     return null;
@@ -93,12 +93,13 @@ export class SharedRecords {
     return progress !== undefined && offset < progress.end && !progress.unfinished.has(offset);
   }
 
-  /** Replaces the unfinished offsets of one block. The record lists them as runs, whose `starts` are relative to the block. */
+  /** Replaces the unfinished offsets of one block. The `shareBlock` record lists them as runs, whose `starts` are relative to the block. */
   #changeBlock(log: string, { formerEnd, unfinished }: Progress, { block, starts, lengths }: pb.ShareBlockRecord): void {
     const first = block * OFFSETS_PER_BLOCK;
     const listed = new Set<number>();
     for (const [at, start] of starts.entries())
       for (let offset = first + start; offset < first + start + (lengths[at] ?? 0); offset++) listed.add(offset);
+    // An offset below `formerEnd` that was not in `unfinished` was finished already, so the block must not list it again.
     for (const offset of listed)
       if (offset < formerEnd && !unfinished.has(offset))
         throw new Violation("J1", `${log}@${offset} was finished, but is marked for delivery again`);

@@ -193,10 +193,12 @@ export class App implements AsyncDisposable {
       } catch (error) {
         await this.#session.close().catch(() => {}); // keep the original error, which says more than one from closing
         if (this.#closing.signal.aborted) return;
+        // A session that has committed made progress, so the backoff and the count of consecutive timeouts start over.
         if (this.#session.hasCommitted) [retryMs, slowTransactions] = [FIRST_RETRY_MS, 0];
+        // An error about a missing or recreated topic is recoverable, unless the topic is an internal one or a changelog, whose records are then lost.
         const lostTopic = isTopicError(error) ? await this.#findLostTopic() : null;
         if (lostTopic !== null) throw lostTopic;
-        // Each transaction that the cluster has aborted is counted as a timeout.
+        // TRANSACTION_ABORTABLE means that the cluster has aborted the transaction. The cause is assumed to be its timeout.
         if (error instanceof ProtocolError && error.error === "TRANSACTION_ABORTABLE") slowTransactions++;
         if (!isRecoverable(error, instanceId) || slowTransactions === MAX_SLOW_TRANSACTIONS) throw error;
         this.#state = "recovering";
@@ -225,13 +227,13 @@ export class App implements AsyncDisposable {
   /** Refreshes the topic layout. Retries while the cluster is unavailable, or a deleted input topic has not been recreated yet. */
   async #updateLayout(): Promise<void> {
     const { ottla, plan, settings } = this.#parts;
-    const { ownTopics } = this.#layout;
+    const { ownTopics: formerIds } = this.#layout;
     while (!this.#closing.signal.aborted)
       try {
         this.#layout = await prepareTopics(ottla.admin(), plan, settings.id);
-        // `ownTopics` are the internal topics and changelogs. Another topic id means that such a topic was deleted, and its records are lost.
+        // `ownTopics` are the internal topics and changelogs. If the id of one has changed, it was deleted and recreated, and its records are lost.
         for (const [name, topicId] of this.#layout.ownTopics)
-          if (ownTopics.get(name) !== topicId) throw new LostTopicError(name, settings.id);
+          if (formerIds.get(name) !== topicId) throw new LostTopicError(name, settings.id);
         return;
       } catch (error) {
         if (!(error instanceof MissingTopicError) && !isRecoverable(error, settings.instanceId)) throw error;
@@ -240,8 +242,8 @@ export class App implements AsyncDisposable {
   }
 
   /** Checks whether an internal topic or changelog was deleted.
-   * @returns null if no internal topic or changelog is missing, or if the cluster does not respond in time: the next session then fails in the same way, and
-   * this check runs again */
+   * @returns null if none is missing. Also null if the check itself fails, which is harmless: a missing topic fails the next session too, and the check
+   * then runs again. */
   async #findLostTopic(): Promise<LostTopicError | null> {
     const { ottla, settings } = this.#parts;
     const options = { timeoutMs: FIND_TOPIC_TIMEOUT_MS, signal: this.#closing.signal };
@@ -256,7 +258,7 @@ export class App implements AsyncDisposable {
     await this.#statistics[Symbol.asyncDispose]();
     await this.finished.catch(() => {}); // callers that await `finished` get the error
     if (this.#state !== "failed") this.#state = "closed";
-    // Tells the check for programs with the same id that this program no longer runs.
+    // At startup a program waits for different programs with its id to end. Tell later ones in this Node.js process that this one has ended.
     markProgramEnded(settings.instanceId ?? state.name);
     await ottla.close();
     await state[Symbol.asyncDispose]();

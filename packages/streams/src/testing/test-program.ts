@@ -12,7 +12,7 @@ import { Task } from "../run/task.ts";
 import { GlobalValues } from "../state/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 
-/** `send` fails if a record causes this many records in topics that the program both reads and writes: the loop may be endless. */
+/** A program may write to a topic that it also reads. `send` fails once a record has gone round such a loop this many times, because it may never end. */
 const MAX_LOOPS = 10_000;
 
 export interface TestRecord<K> {
@@ -120,7 +120,7 @@ export class TestProgram {
   }
 
   /** Processes a record of a topic in all stages that read it.
-   * @param loops how many times the chain of records that led to this one has looped back through a topic that the program reads */
+   * @param loops how many times the sent record has been written to a topic and read back on its way here; internal topics do not count */
   async #process(
     topic: string,
     record: Pick<ConsumerRecord, "key" | "value" | "timestamp"> & Partial<ConsumerRecord>,
@@ -138,6 +138,7 @@ export class TestProgram {
   async #commit(task: Task, loops = 0): Promise<void> {
     await task.finishCalls();
     await task.runDueWork();
+    // A test has no changelog, so the position in it is a placeholder.
     await this.#state.write(
       task.changes().map((changed) => ({ ...changed, partition: 0, position: { changelog: "", offset: 0, writtenMs: 0 } })),
     );
@@ -155,6 +156,7 @@ export class TestProgram {
     };
     if (!isInternal) {
       // `received` returns decoded records, so the output is decoded with the codecs of the step that writes the topic.
+      // Each `TopicUse` is one mention of a topic in the program, with its own codecs.
       const uses = [...this.#plan.topicNames].flatMap(([use, name]) => (name === topic ? [use] : []));
       const writes = this.#plan.stages
         .flatMap(({ steps }) => steps)

@@ -81,8 +81,8 @@ export class Authentication {
     return exchange && { next: (message) => this.#attempt(mechanism, client, exchange.userOf(message), () => exchange.next(message)) };
   }
 
-  /** Authenticates a client of the gRPC or HTTP listeners: by its `authorization` header, otherwise by its certificate. The header is checked even
-   * where none is required, so that clients can send it before the listener requires it.
+  /** Authenticates a client of the gRPC or HTTP listeners: by its `authorization` header, otherwise by its certificate. A header is checked even
+   * if the listener requires none, so that clients can switch to credentials before the listener is changed to require them.
    * @returns null for a client that need not authenticate
    * @throws AuthenticationFailed */
   identify(
@@ -94,6 +94,7 @@ export class Authentication {
     const identity = this.identifyByCertificate(certificate, client);
     const { grpcSecurityProtocol, httpSecurityProtocol } = this.#options.config;
     const protocol = client.listener === "HTTP" ? httpSecurityProtocol : grpcSecurityProtocol;
+    // A certificate is enough. A client without one may stay anonymous, unless the listener's protocol is SASL_PLAINTEXT or SASL_SSL.
     if (identity !== null || !protocol.startsWith("SASL_")) return identity;
     const failure = new AuthenticationFailed(
       "missing",
@@ -139,7 +140,7 @@ export class Authentication {
     }
   }
 
-  /** Whether a user who has authenticated with a password has been deleted since. `Identity.proof` is the method: password, token or certificate. */
+  /** Whether a user who has authenticated with a password has been deleted since. `proof` is not a {@link Proof} here, but the method that was used. */
   isDeleted({ principal, proof }: Identity): boolean {
     return proof === "password" && this.#options.credentials().of(principal.replace(/^User:/, "")) === undefined;
   }
@@ -191,7 +192,8 @@ export class Authentication {
   }
 
   /** Runs one step of an authentication, throttled by the client's address, and counts its outcome.
-   * The identity is null while an exchange needs more steps. */
+   * A result whose identity is null is not counted: its SASL exchange needs more steps.
+   * @param user the user whose password the step checks; null if it checks no password */
   async #attempt<T extends Pick<Reply, "identity">>(
     mechanism: string,
     client: ConnectingClient,

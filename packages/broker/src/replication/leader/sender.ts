@@ -84,7 +84,7 @@ export class Sender implements AttachmentOwner {
     this.#watermarks.forget(attachment);
   }
 
-  /** Call this with the number of data frames that the follower has acknowledged. It acknowledges them when it has memory for more. */
+  /** Call this when the follower acknowledges data frames. The count is cumulative, and the follower raises it when it has memory for more. */
   onFramesAcknowledged(frames: number): void {
     this.#framesAcknowledged = Math.max(this.#framesAcknowledged, frames);
     this.#sendFrames();
@@ -98,7 +98,7 @@ export class Sender implements AttachmentOwner {
     });
   }
 
-  /** Sends data frames as long as there is something to send and the follower processes them. */
+  /** Sends data frames as long as there is something to send and fewer than `FRAMES_IN_FLIGHT` are unacknowledged. */
   #sendFrames(): void {
     while (!this.#ended && this.#framesSent - this.#framesAcknowledged < FRAMES_IN_FLIGHT && this.#queue.length > 0) {
       const pieces = this.#gather();
@@ -121,18 +121,21 @@ export class Sender implements AttachmentOwner {
       const attachment = this.#queue.shift();
       if (attachment === undefined) break;
       if (!this.#options.isAttached(attachment)) continue;
-      if (this.#isThrottled(attachment)) {
+      if (this.#deferIfThrottled(attachment)) {
         attachment.queued = false;
         continue;
       }
-      // The result is a piece, or why there is none: "later" (it needs an empty frame), "read" (it must first be read from the disk), or "nothing".
-      const taken = attachment.take(room, pieces.length === 0);
+      const isFrameEmpty = pieces.length === 0;
+      // `take` returns a piece, or a string that says why there is none. "later": the records do not fit into the rest of this frame.
+      // "read": they must first be read from the disk. "nothing": the partition has nothing to send now.
+      const taken = attachment.take(room, isFrameEmpty);
       if (taken === "later") {
         // This partition comes first in the next frame.
         this.#queue.unshift(attachment);
         break;
       }
       if (taken === "read" && this.#reads >= CONCURRENT_READS_MAX) {
+        // Keep the partition queued, to try again when a disk read has finished.
         toRequeue.push(attachment);
         continue;
       }
@@ -160,12 +163,14 @@ export class Sender implements AttachmentOwner {
       if (!this.#ended && this.#options.isAttached(attachment)) this.#options.unreadable(attachment, error);
     } finally {
       this.#reads--;
+      // Send again even if this partition was detached meanwhile: other partitions may be waiting for their turn to read.
       if (this.#options.isAttached(attachment)) this.ready(attachment);
       else if (!this.#ended) this.#sendSoon();
     }
   }
 
-  #isThrottled(attachment: Attachment): boolean {
+  /** Returns whether the partition is over its rate limit. If so, sets it aside until a timer queues it again. */
+  #deferIfThrottled(attachment: Attachment): boolean {
     const waitMs = this.#options.limits.waitMs(attachment.leader);
     if (waitMs <= 0) return false;
     this.#throttled.add(attachment);

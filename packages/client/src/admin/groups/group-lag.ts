@@ -23,7 +23,7 @@ interface Position extends TopicPartition {
 }
 
 /** Computes the lag of groups from their committed offsets and the end offsets of the partitions.
- * @param ages whether to find the age of the oldest unread record
+ * @param ages whether to find the lag in time too, which is the age of the oldest unread record
  * @returns a row for each partition that has a committed offset or is assigned to a member, sorted by group, topic and partition */
 export async function groupLag(cluster: Cluster, groups: readonly string[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
   const positions = new Map<string, Position>();
@@ -102,7 +102,8 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
           : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
       return { ...position, end, lag };
     });
-    // For each row with a lag, a request for its first unread record, whose timestamp gives the lag in time. `atOffset` overrides `timestamp`.
+    // For each row with a lag, ask for its first unread record. The answer tells whether there is one at all, and its timestamp gives the lag in time.
+    // `atOffset` asks for the first record at or after an offset; `timestamp` is then ignored.
     const unread = rows.flatMap(({ topic, partition, committed, lag, ...row }) =>
       committed !== null && lag !== null && lag > 0
         ? {
@@ -116,8 +117,10 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
     );
     const nowMs = cluster.host.clock.wallMs();
     const agesMs = new Map<string, number>();
-    /** The positions after which no record is left. Their lag is 0, although transaction markers and aborted records may follow up to the end offset. */
+    /** The keys of the rows with no committed record left to read. Their lag becomes 0, although transaction markers and aborted records may follow. */
     const caughtUp = new Set<string>();
+    // With `ages`, look up every row; an offset or timestamp of -1 in an answer means that there is none.
+    // Without `ages`, only `caughtUp` is needed, and `findCaughtUp` finds that with fewer lookups.
     if (ages) {
       for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, { ...limits, timeoutMs }))
         if (found instanceof ProtocolError) continue;
@@ -131,7 +134,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
   });
 }
 
-/** The next offset that the group can read. Records after its committed offset may have been deleted. */
+/** The next offset that the group can read. That is the log start offset if the records at the committed offset have been deleted. */
 function nextReadableOffset(committed: number, start = 0): number {
   return Math.max(committed, start);
 }

@@ -50,7 +50,8 @@ export class Handover {
     this.#callbacks = new GroupCallbacks(options.cluster, options.group, options.consumer);
   }
 
-  /** Called before the consumer joins its group. With `offsetReset: "latest"` it notes which partitions exist, because later ones hold only new records. */
+  /** Called before the consumer joins its group. With `offsetReset: "latest"` it notes which partitions exist.
+   * A partition that is added later holds only new records, so it is read from its beginning. */
   async prepare(signal: AbortSignal): Promise<void> {
     if (this.#options.settings.offsetReset === "latest") await this.#topics.recordStateBeforeJoin(this.#options.group, signal);
   }
@@ -122,8 +123,8 @@ export class Handover {
     }
   }
 
-  /** Releases the partitions that are not in the target, or else starts the missing ones. Releasing comes first, because the group assigns no partition that
-   * a member still holds.
+  /** Releases the partitions that are not in the target, or else starts the missing ones. Releasing comes first, because the group cannot give a partition to
+   * another member while this one holds it.
    * @returns whether the consumer holds its target */
   async #step(signal: AbortSignal): Promise<boolean> {
     const { toGiveUp } = this.#held;
@@ -132,11 +133,11 @@ export class Handover {
       await this.#release(toGiveUp, signal);
       return false;
     }
+    // Newly assigned partitions are reported to the group as held at once. Each gets its `partition` object later, when it is started.
     if (this.#held.addMissing()) this.#reportHeld();
-    // A held partition has no `partition` object until its topic is found.
-    const missing = this.#held.all.filter(({ partition }) => partition === null);
-    if (missing.length > 0) await this.#startAssigned(missing, signal);
-    return missing.length === 0;
+    const unstarted = this.#held.all.filter(({ partition }) => partition === null);
+    if (unstarted.length > 0) await this.#startAssigned(unstarted, signal);
+    return unstarted.length === 0;
   }
 
   /** Waits until no record of the partitions is in progress. */
@@ -148,9 +149,9 @@ export class Handover {
       await waitUntilIdle(leaving, limit.signal);
     } catch {
       signal.throwIfAborted();
-      // Half of `rebalanceTimeoutMs` has passed. From now on only running callbacks are awaited, and queued records are left to the next owner.
-      // `overtaken` is set by a `run` with concurrency while a record is unfinished although later ones were delivered.
-      // Clearing it ends the wait for that record.
+      // Half of `rebalanceTimeoutMs` has passed, so wait only for the callbacks that are running, and leave the queued records to the next owner.
+      // `paused` keeps queued records from starting. A partition also counts as busy while it is `overtaken`: with concurrency, a later record has
+      // started before an earlier one has finished. Clear that flag, because an earlier record that is still queued will now never run.
       for (const partition of leaving) {
         partition.paused = true;
         partition.processing.overtaken = false;
@@ -161,9 +162,9 @@ export class Handover {
     }
   }
 
-  async #startAssigned(missing: readonly HeldPartition[], signal: AbortSignal): Promise<void> {
+  async #startAssigned(unstarted: readonly HeldPartition[], signal: AbortSignal): Promise<void> {
     const { cluster, commits, partitions, onReady } = this.#options;
-    const found = await this.#find(missing, signal);
+    const found = await this.#find(unstarted, signal);
     const added = [...found.values()];
     // Nothing is fetched or delivered until `onAssigned` has run, which may seek.
     for (const partition of added) partition.suspended = true;
@@ -174,7 +175,8 @@ export class Handover {
     const findNew = (some: readonly Partition[]) => this.#topics.findNew(some, this.#options.settings.isolation, signal);
     const starting = startPartitions({ ...this.#options, signal, findNew }, added);
     const limit = deadline(cluster.host.clock, MAX_START_DELAY_MS, "Finding where partitions begin", signal);
-    await abortable(starting, limit.signal).catch(() => {}); // `starting` goes on for the partitions that have no start yet
+    // Stop waiting at the deadline. `starting` goes on in the background for the partitions whose start offset is not known yet.
+    await abortable(starting, limit.signal).catch(() => {});
     limit.cancel();
     signal.throwIfAborted();
     onReady();
@@ -186,19 +188,19 @@ export class Handover {
   /** Looks up the topics of the partitions, and creates their `Partition` objects.
    * A topic that is not found in time is left out, and the next step tries it again.
    * @throws the error of a lookup if no topic was found */
-  async #find(missing: readonly HeldPartition[], signal: AbortSignal): Promise<Map<HeldPartition, Partition>> {
+  async #find(unstarted: readonly HeldPartition[], signal: AbortSignal): Promise<Map<HeldPartition, Partition>> {
     const { cluster, group } = this.#options;
     const found = new Map<HeldPartition, Partition>();
     const limit = deadline(cluster.host.clock, MAX_START_DELAY_MS, "Finding the topics of the group", signal);
     const find = async (id: Uuid): Promise<void> => {
-      const held = missing.filter((one) => one.id === id);
+      const held = unstarted.filter((one) => one.id === id);
       const [first] = held;
       if (first === undefined) return;
       const info = await this.#topics.find(first.topicId, limit.signal);
       for (const one of held) found.set(one, new Partition(info, one.number, group.codecs.get(info.name) ?? null));
     };
     try {
-      await Promise.all([...new Set(missing.map(({ id }) => id))].map(find));
+      await Promise.all([...new Set(unstarted.map(({ id }) => id))].map(find));
     } catch (error) {
       if (found.size === 0) throw error;
     } finally {
