@@ -25,7 +25,7 @@ export interface CatchingUpOptions {
 /** A replica of this broker that is not in sync. */
 interface LaggingReplica {
   readonly topicId: Uuid;
-  readonly index: number;
+  readonly partition: number;
   /** When the partition last had a leader with which this replica could catch up. */
   leaderSeenMs: number;
 }
@@ -73,7 +73,7 @@ export class CatchingUp {
     this.#lagging = [...image.topics()].flatMap((topic) =>
       topic.partitions
         .filter((record) => isBehind(record, nodeId))
-        .map((record) => ({ topicId: topic.id, index: record.partition, leaderSeenMs: startedMs })),
+        .map((record) => ({ topicId: topic.id, partition: record.partition, leaderSeenMs: startedMs })),
     );
     this.#hadToCatchUp = this.#lagging.length > 0;
     if (this.#hadToCatchUp)
@@ -89,6 +89,7 @@ export class CatchingUp {
     this.#timer?.cancel();
   }
 
+  /** Checks periodically until everything has caught up. The checks go on after the wait is over, to keep {@link remaining} up to date. */
   #watch(startedMs: number): void {
     this.#check(startedMs);
     const isDone = this.#isWaitOver && this.#lagging.length === 0 && this.#whyControllerBehind === null;
@@ -105,6 +106,7 @@ export class CatchingUp {
     });
     this.#whyControllerBehind = this.#options.controllerBehind();
     if (this.#isWaitOver) return;
+    // Waiting is worthwhile while the controller is behind, or while a lagging replica has a leader to fetch from, or had one recently.
     const mayCatchUp =
       this.#whyControllerBehind !== null || this.#lagging.some(({ leaderSeenMs }) => nowMs - leaderSeenMs < LEADERLESS_MAX_MS);
     this.#isWaitOver = !mayCatchUp || nowMs - startedMs >= timeoutMs;
@@ -122,15 +124,15 @@ export class CatchingUp {
     }
   }
 
-  #recordOf({ topicId, index }: LaggingReplica): pb.PartitionRecord | undefined {
-    return this.#options.image.topic(topicId)?.partitions[index];
+  #recordOf({ topicId, partition }: LaggingReplica): pb.PartitionRecord | undefined {
+    return this.#options.image.topic(topicId)?.partitions[partition];
   }
 
   #describe(behind: LaggingReplica): string {
     const { image, partitions } = this.#options;
     const hasLeader = (this.#recordOf(behind)?.leader ?? -1) >= 0;
-    const why = hasLeader ? partitions.get(behind.topicId, behind.index)?.whyNotFollowing : "no leader";
-    return `${image.topic(behind.topicId)?.name ?? behind.topicId}-${behind.index}${why ? ` (${why})` : ""}`;
+    const why = hasLeader ? partitions.get(behind.topicId, behind.partition)?.whyNotFollowing : "no leader";
+    return `${image.topic(behind.topicId)?.name ?? behind.topicId}-${behind.partition}${why ? ` (${why})` : ""}`;
   }
 }
 

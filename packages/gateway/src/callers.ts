@@ -78,6 +78,7 @@ export class ClientPool {
   }
 
   #release(key: string, entry: Entry, clock: Clock): void {
+    // No idle timer is needed while other requests use the client, or after `close` has removed it from the pool.
     if (--entry.requests > 0 || this.#entries.get(key) !== entry) return;
     entry.idle = clock.after(IDLE_MS, () => {
       this.#entries.delete(key);

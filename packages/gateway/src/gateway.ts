@@ -50,8 +50,8 @@ interface GatewayOptions {
 
 /** The most HTTP requests that are in progress at a time; each may hold a consumer. */
 const MAX_REQUESTS = 200;
-/** The most requests that may follow (tail) a topic at a time. They can stay open for days, so they must leave room for other requests. */
-const MAX_TAILING_REQUESTS = 120;
+/** The most requests that may follow a topic (like `tail -f`) at a time. They can stay open for days, so they must leave room for other requests. */
+const MAX_FOLLOWING_REQUESTS = 120;
 /** The connection is closed if a request body stalls for this long. */
 const BODY_TIMEOUT_MS = 60_000;
 
@@ -70,7 +70,7 @@ export class Gateway {
   /** The HTTP requests and gRPC calls in flight, which `close` waits for. The gRPC listener limits the number of calls. */
   readonly #running = new Set<Promise<void>>();
   #requests = 0;
-  #tailing = 0;
+  #following = 0;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
@@ -84,7 +84,7 @@ export class Gateway {
     const origins = { permitted, isEncrypted };
     const isRead = request.method === "GET" || request.method === "HEAD";
     const file = isRead ? pageFiles.get(url.pathname) : undefined;
-    // Any page may link to the console, because a page cannot read what its links open.
+    // Skip the origin check when a browser navigates to a file of the console. A foreign site may link there, because it cannot read the page that opens.
     const isLink = file !== undefined && request.headers["sec-fetch-mode"] === "navigate";
     const originError = isLink ? null : crossOriginError(request.method ?? "", request.headers, origins);
     if (originError !== null) return fail(response, { status: 403, error: "CLUSTER_AUTHORIZATION_FAILED", message: originError });
@@ -151,7 +151,8 @@ export class Gateway {
     if (method !== undefined) return this.#answerAdmin(method, exchange);
     const name = url.pathname.replace(/^\/api\/?/, "");
     if (name === "") return this.#answerOverview(exchange);
-    // Where a login is optional, a browser asks for name and password only after a 401, which this path gives it.
+    // `#answer` has already handled POST to /api/login and /api/logout. GET /api/login answers an anonymous caller with 401, because only a 401 makes
+    // a browser ask for name and password. This lets a user log in where logging in is optional.
     if (name === "login") {
       if (caller.user === null) throw new ProtocolError("SASL_AUTHENTICATION_FAILED", "Log in as a user of the cluster");
       return reply(response, 200, { user: caller.user });
@@ -179,7 +180,7 @@ export class Gateway {
     const { clock } = this.#options.host;
     if (request.method === "GET") {
       const read = (): Promise<void> => readRecords({ client, clock, thread: this.#thread }, topic, request, response, query, signal);
-      return await (mayTail(request, query) ? this.#follow(read) : read());
+      return await (mayFollow(request, query) ? this.#follow(read) : read());
     }
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
     // This always throws, with "Writing records is refused: …".
@@ -190,16 +191,16 @@ export class Gateway {
   }
 
   async #follow(read: () => Promise<void>): Promise<void> {
-    if (this.#tailing >= MAX_TAILING_REQUESTS)
+    if (this.#following >= MAX_FOLLOWING_REQUESTS)
       throw new ProtocolError(
         "BROKER_NOT_AVAILABLE",
-        `This node lets at most ${MAX_TAILING_REQUESTS} requests follow topics at a time; ask another node, or try again`,
+        `This node lets at most ${MAX_FOLLOWING_REQUESTS} requests follow topics at a time; ask another node, or try again`,
       );
-    this.#tailing++;
+    this.#following++;
     try {
       await read();
     } finally {
-      this.#tailing--;
+      this.#following--;
     }
   }
 
@@ -211,12 +212,13 @@ export class Gateway {
 
   async #answerCall(name: string, { request, response, url, client, signal }: Exchange): Promise<void> {
     const { host, isReadOnly } = this.#options;
+    // `?node=ID` chooses the broker that gets the call; by default the local broker does.
     const node = new Parameters(url.searchParams, ["node"]).integer("node", 0) ?? null;
     const isCall = callNames.includes(name);
     if (isCall && request.method !== "POST") return refuseMethod(response, `/api/${name}`, "POST");
-    // An unknown name without a slash may be a misspelt call: `callByName` then suggests the right name.
-    if (!isCall && (request.method !== "POST" || name.includes("/") || adminMethods.includes(name)))
-      throw notFoundError(url.pathname, name);
+    // A misspelt call goes on to `callByName`, whose error suggests the right name. For the name of an admin method, `notFoundError` gives the right path.
+    const mayBeMisspeltCall = !isCall && request.method === "POST" && !name.includes("/") && !adminMethods.includes(name);
+    if (!isCall && !mayBeMisspeltCall) throw notFoundError(url.pathname, name);
     const call = await readJsonBody(request, signal);
     if (isReadOnly) requireReadOnly(name, call);
     reply(response, 200, await callByName(client.network, host.clock, name, call, { node, signal }));
@@ -232,7 +234,7 @@ function notFoundError(path: string, name: string): ProtocolError {
 }
 
 /** Whether a request may follow a topic, and so stay open indefinitely. */
-function mayTail({ headers }: IncomingMessage, query: URLSearchParams): boolean {
+function mayFollow({ headers }: IncomingMessage, query: URLSearchParams): boolean {
   return query.has("follow") ? query.get("follow") !== "false" : headers.accept?.includes("text/event-stream") === true;
 }
 

@@ -58,7 +58,7 @@ export function readHandshake(attributes: Attributes): Handshake {
 }
 
 /** Checks that two controllers belong together.
- * @param expected the node id that the other side wants to reach, undefined when it does not know one
+ * @param expected the node id that the dialling controller expects this node to have; undefined if it names none, or if this node has dialled
  * @throws NetworkError that says which setting is wrong */
 export function checkHandshake(theirs: Handshake, own: Handshake, expected: string | undefined): void {
   if (expected !== undefined && expected !== String(own.nodeId))

@@ -85,13 +85,14 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
       "autoCommit",
       "Cannot use autoCommit: true without a group: offsets are committed for a group; name one, or leave autoCommit out",
     );
-  // With `until: "end"`, the default start `latest` would leave nothing to read.
-  const readsOnce = options.until === "end" && group === null;
+  // `offsetReset` defaults to `earliest` in two cases. A member of a new group should not miss records that were written just before it joined.
+  // A consumer without a group that stops at the end of the log would have nothing to read if it started at `latest`.
+  const startsAtEarliest = isMember || (options.until === "end" && group === null);
   return {
     assignments: isMember ? [] : assignments(options.assign),
     group,
     membership: isMember ? groupSettings(options) : null,
-    offsetReset: oneOf("offsetReset", options.offsetReset, isMember || readsOnce ? "earliest" : "latest", ["earliest", "latest", "none"]),
+    offsetReset: oneOf("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     autoCommit,
     autoCommitIntervalMs: wholeNumber("autoCommitIntervalMs", options.autoCommitIntervalMs, 5_000, {
       min: 10,
@@ -145,7 +146,7 @@ function toAssignment(entry: Assignable): Assignment {
     : { name: topic.name, codecs: topic, partition, start: offset };
 }
 
-/** @throws OptionError when the target is neither a position nor a valid offset or timestamp */
+/** @throws OptionError unless the target is "beginning", "end", or a valid offset or timestamp */
 export function checkTarget(target: SeekTarget): void {
   if (target === "beginning" || target === "end") return;
   const number = typeof target === "number" ? target : "offset" in target ? target.offset : target.timestamp;

@@ -73,7 +73,8 @@ export class Pipeline {
   /** Called after each change of the metadata: the partition may have a new leader. */
   leaderMayHaveMoved(queue: PartitionQueue): void {
     const leader = this.#cluster.metadata.partition(queue.topic.id, queue.partition)?.leader ?? -1;
-    // Only an idempotent batch may be sent to the new leader while the old one may still answer. `leaderMoved` marks the batches in flight for retry.
+    // If the last batch went to another broker than the present leader, resend the batches in flight without waiting for the old leader's answer.
+    // The old leader may have appended them, so this is safe only with idempotence, which lets the new leader recognize duplicates.
     if (queue.idempotent && leader >= 0 && queue.sentTo !== null && queue.sentTo !== leader) {
       queue.leaderMoved(new ProtocolError("NOT_LEADER_OR_FOLLOWER", `broker ${leader} leads the partition now instead of ${queue.sentTo}`));
       queue.sentTo = null;
@@ -84,15 +85,14 @@ export class Pipeline {
     this.wake(queue);
   }
 
-  /** Fails batches that are too old.
-   * @param expiredMs batches that began at this time or earlier have expired
-   * @returns whether a batch that was sent at `overdueMs` or earlier is still not acknowledged */
-  expireBatches(queues: Iterable<PartitionQueue>, expiredMs: number, overdueMs: number): boolean {
+  /** Fails the batches that were started at or before the time `startedByMs`, because their delivery timeout has passed.
+   * @returns whether a response is overdue: a batch that was sent at or before the time `sentByMs` is still in flight */
+  expireBatches(queues: Iterable<PartitionQueue>, startedByMs: number, sentByMs: number): boolean {
     let overdue = false;
     for (const queue of queues) {
       for (const batch of [...queue.batches()]) {
-        if (batch.startedMs <= expiredMs) this.#responses.expire(queue, batch);
-        else if (batch.inFlight && batch.sentMs <= overdueMs) overdue = true;
+        if (batch.startedMs <= startedByMs) this.#responses.expire(queue, batch);
+        else if (batch.inFlight && batch.sentMs <= sentByMs) overdue = true;
       }
       this.wake(queue);
     }
@@ -124,7 +124,8 @@ export class Pipeline {
       queue.useProducerId(transactionalId.identity);
       return true;
     }
-    // The queue needs a new id because its sequences have a gap, but a transaction cannot change its producer id.
+    // The queue has an id and still needs one. That means that a failed batch has left a gap in its sequence numbers, which only a new producer id repairs.
+    // A transaction cannot change its producer id, so the remaining batches fail.
     const why = "records that were sent earlier in the transaction are missing in the log";
     this.fail(queue, new ProtocolError("OUT_OF_ORDER_SEQUENCE_NUMBER", why, { notAppended: true }));
     return false;
@@ -159,7 +160,7 @@ export class Pipeline {
       const batch = queue.take(this.#cluster.host.clock.monotonicMs());
       if (batch === null || batch.encoded !== null) return batch;
       this.#encode(queue, batch);
-      // If the batch is still being compressed, or has failed, the loop goes on with the next batch of the queue.
+      // Without compression the batch is encoded by now. If it is still being compressed, or has failed (`settled`), try the next batch of the queue.
       if (batch.encoded !== null && !batch.settled) return batch;
     }
   }

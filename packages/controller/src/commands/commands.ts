@@ -18,8 +18,8 @@ import { WaitingCommands } from "./waiting-commands.ts";
 
 /** The answer to creating topics or partitions, or to a shutdown, waits at most this long for brokers to apply the decision. */
 const APPLIED_WITHIN_MS = 1000;
-/** A command waits at most this long for brokers to become live, or half of its own timeout if that is shorter. A broker starts faster than this. */
-const LIVE_WITHIN_MS = 2000;
+/** A command stays in `#deferred` at most this long, or half of its own timeout if that is shorter. That is enough for a starting broker to become live. */
+const MAX_DEFERRAL_MS = 2000;
 /** The most commands in `#deferred`. Further commands are decided at once, without waiting. */
 const MAX_DEFERRED = 1000;
 /** The log index in a refusal that depends on no entry of the log. */
@@ -58,18 +58,20 @@ const noop = (): void => {};
  * records to a `Draft` of the next log entry. The answer is sent once these are committed. */
 export class Commands {
   readonly #options: CommandsOptions;
-  /** Commands that cannot be decided yet and were answered with `waiting`. Their brokers are told when to send them again. */
+  /** Commands that cannot be decided yet, for example because a new topic needs a broker that is still starting. They were answered with `waiting`, and
+   * their brokers are told when to send them again. */
   readonly #waiting = new WaitingCommands();
-  /** Commands that cannot be decided yet and are retried here, because they come from brokers of an older version, which do not understand the answer
-   * `waiting` and do not set `mayWait`. */
+  /** Commands of older brokers that cannot be decided yet. These brokers do not understand the answer `waiting`, so the controller keeps their commands
+   * and retries them itself. */
   #deferred: Deferred[] = [];
 
   constructor(options: CommandsOptions) {
     this.#options = options;
   }
 
-  /** Queues a command. If it removes a voter, the leader first finds out which other voters are alive. If it is a registration that affects very many
-   * partitions, part of its work is queued first, as separate decisions. */
+  /** Queues a command. Two kinds of command need preparation:
+   * - Before removing a voter, the leader finds out which other voters are alive, because those must still form a majority.
+   * - A broker's registration may affect very many partitions. Part of that work is queued first, in smaller decisions, so as not to delay heartbeats. */
   enqueue(session: BrokerSession, request: pb.SessionRequest, command: pb.Command, bytes: number): void {
     const { state, environment, proposer, brokerWatch, confirmAlive } = this.#options;
     const task = this.#task(session, request, command, bytes);
@@ -99,7 +101,8 @@ export class Commands {
     session.reply(refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", NO_INDEX));
   }
 
-  /** Retries the commands that wait for the key `awaited`, such as a group or the set of live brokers, which has changed. */
+  /** Called when the part of the state with the key `awaited` has changed, such as a group or the set of live brokers. Has brokers resend the commands
+   * that wait for it. Deferred commands have no key, so all of them are retried. */
   retryWaitingFor(awaited: string): void {
     this.#waiting.notifyChanged(awaited);
     this.#retryDeferred();
@@ -115,7 +118,7 @@ export class Commands {
     for (const { task } of deferred) if (!this.#options.proposer.submit(task)) task.expire();
   }
 
-  /** Retries the deferred commands as soon as one of them has waited long enough. The answer to an expired command says what it was waiting for. */
+  /** Retries all deferred commands once one of them has reached its `untilMs`. That command may wait no longer, so its handler now answers it. */
   tick(nowMs: number): void {
     this.#waiting.expire(nowMs);
     if (this.#deferred.some(({ untilMs }) => untilMs <= nowMs)) this.#retryDeferred();
@@ -130,7 +133,7 @@ export class Commands {
   #task(session: BrokerSession, request: pb.SessionRequest, command: pb.Command, bytes: number): Task {
     const { sequence, timeoutMs } = command;
     const startedMs = this.#options.host.clock.monotonicMs();
-    const waitUntilMs = startedMs + Math.min(LIVE_WITHIN_MS, timeoutMs / 2);
+    const waitUntilMs = startedMs + Math.min(MAX_DEFERRAL_MS, timeoutMs / 2);
     const refuse = (error: ErrorName, text: string): void => session.reply(refusal(sequence, error, text, NO_INDEX));
     const task: Task = {
       bytes,
@@ -165,7 +168,7 @@ export class Commands {
     } catch (error) {
       if (isOrdinaryBug(error)) return this.#refuseAfterBug(session, command, error);
       if (!(error instanceof RetryLaterError)) throw error;
-      // A broker that sets `mayWait`, to either value, understands the answer `waiting`. The command of an older broker is retried here.
+      // The command cannot be decided yet. A broker that sets `mayWait`, to either value, understands the answer `waiting`; an older broker leaves it unset.
       if (command.mayWait !== undefined) return this.#waiting.add(error.awaited, session, command.sequence, host.clock.monotonicMs());
       this.#deferred.push(deferred);
       return noop;
@@ -183,6 +186,7 @@ export class Commands {
       nodeId,
       quorum,
       voterCount: Math.max(state.voters.length, environment.config.controllerQuorumVoters.length),
+      // Whether the handler may postpone the command by throwing RetryLaterError. A newer broker says so; for an older one, the limits of `#deferred` apply.
       mayWait: command.mayWait ?? (host.clock.monotonicMs() < waitUntilMs && this.#deferred.length < MAX_DEFERRED),
       memberWatch: memberWatch(),
       shareMembers,
@@ -248,7 +252,8 @@ function leavingVoter({ command }: pb.Command): number | null {
   return command.case === "changeVoters" && command.value.change !== pb.ChangeVotersCall_Change.ADD ? command.value.nodeId : null;
 }
 
-/** Whether the command's records must begin an entry: a broker's epoch is the index of the entry that registers it, and one entry changes one voter. */
+/** Whether the command's records must begin a new log entry, so that two such commands never share one. A registration needs that because the index of
+ * its entry becomes the broker's epoch. A change of voters needs it because one entry may change only one voter. */
 function startsEntry({ command }: pb.Command): boolean {
   return command.case === "register" || command.case === "changeVoters";
 }

@@ -50,7 +50,8 @@ export class LogCore {
   compaction: CompactionState;
   /** The running compaction; null if there is none. It may remove tombstones and transaction markers below the offset `tombstonesRemovedTo`. */
   compacting: { readonly tombstonesRemovedTo: number; stop(): void } | null = null;
-  /** The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. */
+  /** The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. A running compaction gives up if the
+   * truncation has reached the offsets that it works on. */
   lowestTruncation = Infinity;
   startOffset: number;
   /** The start offset that the log would have after a power failure. */
@@ -73,12 +74,12 @@ export class LogCore {
   needsDirectorySync = false;
   /** Whether the log has a directory. */
   onDisk: boolean;
-  /** Whether the log had no directory when it was opened. Then no segment file can exist already. */
+  /** Whether the log had no directory when it was opened, and so has no files left over from an earlier run. */
   readonly isNew: boolean;
   closed = false;
-  /** Whether the log is being truncated, reset, or continued after a gap. Nothing may be appended meanwhile. */
+  /** Whether the end offset is being moved: by a truncation, a reset, or a skip over offsets that no replica has. Nothing may be appended meanwhile. */
   changingEnd = false;
-  /** Makes the log refuse appends. The writer sets this function. */
+  /** Makes the log refuse appends. The log's writer replaces this default with its own function. */
   fail: (failure: LogFailedError) => void = (failure) => {
     this.failure ??= failure;
   };
@@ -216,7 +217,7 @@ export class LogCore {
     return result;
   }
 
-  /** Tracks a background job, so that {@link settled} waits for it. A failure is only logged, so use this for files that can be rebuilt or removed later.
+  /** Tracks a background job, so that {@link settled} waits for it. A failure is only logged, so use this only for work that can be redone later.
    * @param what the action, worded to follow "Cannot" */
   inBackground(what: string, job: Promise<void>): void {
     const guarded = job

@@ -15,12 +15,13 @@ export class Syncer {
   readonly #durableWaiters = new OffsetWaiters();
   /** The segments that were written to since the last sync began. */
   #unsynced = new Set<Segment>();
+  /** The segments of the latest sync that has begun. */
   #syncing: ReadonlySet<Segment> = new Set();
   /** How far the log is written, synced or not. */
   #writtenEnd: Mark;
   /** The offset up to which a sync was requested. */
   #requestedOffset: number;
-  /** The offset up to which syncs have begun. */
+  /** The end offset of the latest sync that has begun. While `#requestedOffset` is higher, another sync is needed. */
   #begunOffset: number;
   #running: Promise<void> | null = null;
   #markWritesInFlight = 0;
@@ -48,7 +49,8 @@ export class Syncer {
     this.#unsynced.add(segment);
     this.#writtenEnd = end;
     const { flush } = this.#core.settings;
-    // The flush policy `commit` syncs every write at once. The other policies do so only if a requested sync has not begun yet.
+    // The flush policy `commit` syncs every write at once. Under the other policies, a write is synced at once only while a request is outstanding,
+    // for example because `requestSync` was called for batches that were not written yet.
     if (flush.kind === "commit" || this.#requestedOffset > this.#begunOffset) this.requestSync(end.offset);
     else if (flush.kind === "interval") {
       this.#interval ??= this.#core.shared.clock.after(flush.ms, () => {
@@ -58,7 +60,7 @@ export class Syncer {
     }
   }
 
-  /** Requests a sync up to `offset`. It starts once the log is written up to there and the running sync has finished. */
+  /** Requests that the log be synced up to `offset`. A sync covers only what is written when it begins, so further syncs follow until `offset` is covered. */
   requestSync(offset: number): void {
     if (this.#core.failure !== null) return;
     this.#requestedOffset = Math.max(this.#requestedOffset, offset);
@@ -114,11 +116,12 @@ export class Syncer {
         core.shared.syncNames(),
       );
     }
-    // The first batch of an epoch counts as durable only once the log's state file has that epoch. If saving fails, `saveState` has already made the log fail.
+    // Also wait for a save of the log's state that is in flight. It may hold a new leader epoch, which must be saved before its batches count as durable.
+    // An error of that save is ignored here, because `saveState` has already made the log fail.
     const [outcomes] = await Promise.all([Promise.allSettled(syncs), core.stateSaving?.catch(() => {})]);
     const failures = outcomes.filter((outcome) => outcome.status === "rejected").map(({ reason }): unknown => reason);
     // Running out of file descriptors is temporary. Every other error is fatal, and so takes precedence.
-    if (failures.length > 0) return this.#failed(failures.find((error) => !isOutOfFiles(error)) ?? failures[0]);
+    if (failures.length > 0) return this.#onSyncError(failures.find((error) => !isOutOfFiles(error)) ?? failures[0]);
     if (core.failure === null) this.#writeMark(end);
   }
 
@@ -152,15 +155,16 @@ export class Syncer {
     const core = this.#core;
     const newSegment = end.segmentBase !== core.durable.segmentBase;
     core.durable = end;
-    // `relaxedDurability` is a stored flag: batches may have been acknowledged unsynced, under another flush policy. It is cleared once they are all synced.
+    // An earlier flush policy may have acknowledged batches without syncing them, which the stored flag `relaxedDurability` records.
+    // The policy `commit` adds no such batches, so the flag is cleared once the last of them is synced.
     if (core.settings.flush.kind === "commit") core.relaxedDurability.synced(end.offset);
-    // Saving the state advances the recovery point, so that recovery does not scan the full, durable segment again.
+    // The previous segment is now completely synced. Saving the state moves the recovery point past it, so that recovery need not scan it.
     if (newSegment) void core.saveState().catch(() => undefined);
     this.#durableWaiters.advance(end.offset);
     core.notifyProgress();
   }
 
-  #failed(error: unknown): void {
+  #onSyncError(error: unknown): void {
     const { path } = this.#core;
     if (!isOutOfFiles(error)) return this.#fatal(`Cannot sync ${path}`, error);
     const text = `Cannot open ${path} to sync it: this process has no file descriptors left; raise its limit (ulimit -n) or lower log.open.files.max. The log refuses appends until then; its records can be read`;

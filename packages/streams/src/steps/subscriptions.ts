@@ -80,8 +80,9 @@ interface AddressedAnswer extends Pick<Subscription, "key" | "partition"> {
 class AnswerWorker<W, N> implements Worker {
   readonly #context: StepContext;
   readonly #other: TableParts<W, N>;
-  /** Stores the partition of each subscriber, and the subscriber count of each foreign key. Without exactly-once, a crash may lose updates and leave a count
-   * too small, so subscribers are recounted before a count is deleted. */
+  /** Has two kinds of entries: `{ foreign, key }` holds the partition of a subscriber, and `{ foreign, key: null }` the number of subscribers of that foreign
+   * key. The count saves a scan: a foreign key without a count has no subscribers. Without exactly-once, a crash may lose updates and leave a count too
+   * small. So a count that drops to 0 is deleted only after a scan has confirmed it. */
   readonly #subscribers: Store<number, SubscriptionKey>;
   readonly #values: Lookup<W, N>;
 
@@ -103,12 +104,13 @@ class AnswerWorker<W, N> implements Worker {
     const { key, partition, isWanted } = record.value;
     const foreign = textOf(this.#other.keys.encode(foreignKey));
     const { before } = this.#subscribers.change({ foreign, key }, () => (isWanted ? partition : null));
+    const wasSubscribed = before !== null;
     const countKey = { foreign, key: null };
     const storedCount = this.#subscribers.get(countKey) ?? 0;
     // Even if the stored count is too small, the new one is never negative, and is at least 1 after a subscription.
-    const count = Math.max(storedCount + Number(isWanted) - Number(before !== null), Number(isWanted));
+    const count = Math.max(storedCount + Number(isWanted) - Number(wasSubscribed), Number(isWanted));
     if (count !== storedCount) this.#subscribers.set(countKey, count);
-    if (count === 0 && before !== null) this.#recount(countKey);
+    if (count === 0 && wasSubscribed) this.#recount(countKey);
     if (isWanted) this.#sendAnswer(record, { key, partition, answer: { foreign, value: this.#valueOf(foreignKey) } });
   }
 
@@ -118,7 +120,9 @@ class AnswerWorker<W, N> implements Worker {
     // `later` runs the callback once the scan has finished. The next commit waits for that.
     void this.#context.later(this.#subscribersOf(foreign), (keys) => {
       if ((this.#subscribers.get(countKey) ?? 0) > 0) return; // others have subscribed meanwhile
-      this.#subscribers.set(countKey, keys.filter((key) => this.#subscribers.get({ foreign, key }) !== null).length || null);
+      // Some of the keys may have unsubscribed during the scan.
+      const count = keys.filter((key) => this.#subscribers.get({ foreign, key }) !== null).length;
+      this.#subscribers.set(countKey, count || null);
     });
   }
 
@@ -164,8 +168,8 @@ function subscriptionKeyBytes(foreign: string, ...rest: readonly number[]): Buff
   return Buffer.concat([length, bytesOf(foreign), Buffer.from(rest)]);
 }
 
-/** Sorts the subscribers of one foreign key next to each other: the length of the foreign key in 4 bytes, the foreign key, and for a subscriber a byte 1 and
- * its key. */
+/** Encodes the length of the foreign key in 4 bytes, then the foreign key, and for a subscriber also `KEY_SEPARATOR` and the subscriber's key. So all
+ * subscribers of one foreign key share a prefix, and one range scan finds them. */
 const subscriptionKeyCodec: Codec<SubscriptionKey> = {
   name: "foreign key",
   encode: ({ foreign, key }) =>

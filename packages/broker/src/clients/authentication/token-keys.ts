@@ -26,8 +26,8 @@ export interface TokenKeysOptions {
   readonly signal: AbortSignal;
 }
 
-/** Caches the public keys that verify tokens. The first token causes them to be fetched; afterwards they are refreshed in the background. Only a token that is signed
- * with an unknown key waits for a fetch. */
+/** Caches the public keys that verify OAuth tokens (JWTs). The first token causes them to be fetched; afterwards they are refreshed in the background.
+ * From then on, only a token that is signed with an unknown key waits for a fetch. */
 export class TokenKeys {
   readonly #options: TokenKeysOptions;
   #keys: LocalJWKSet | null = null;
@@ -66,7 +66,8 @@ export class TokenKeys {
     );
   }
 
-  /** Fetches the keys, unless the backoff since the last fetch has not elapsed: tokens that name made-up keys must not cause a request each. */
+  /** Fetches the keys, or waits for the fetch in progress. Does nothing during the backoff after a fetch, so that tokens that name made-up keys cannot
+   * cause a request each. */
   async #fetchUnlessRecent(): Promise<void> {
     const { config, clock } = this.#options;
     const { saslOauthbearerJwksEndpointRetryBackoffMs: initialMs, saslOauthbearerJwksEndpointRetryBackoffMaxMs: maxMs } = config;
@@ -133,5 +134,6 @@ async function verifyWith(keys: LocalJWKSet, token: string, options: JWTVerifyOp
 /** Whether the token may be signed with a key that its issuer added after the last fetch. */
 function mayNeedNewKeys(error: unknown, token: string): boolean {
   if (error instanceof errors.JWKSNoMatchingKey) return true;
+  // A token without a key id (`kid`) is tried with the known keys, so a missing key shows up as a wrong signature.
   return error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined;
 }

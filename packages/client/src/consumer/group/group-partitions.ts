@@ -37,9 +37,11 @@ export class GroupPartitions implements PartitionSource {
   /** Settles when the consumer has left the group because it had no reader: neither a `for await` loop nor a call of `consumer.run`. */
   #leavingWhileIdle: Promise<void> = Promise.resolve();
   #started: Promise<void> | null = null;
+  /** Set while `start` waits for the first assignment; its functions end that wait. */
   #joining: { readonly joined: () => void; readonly refused: (error: Error) => void } | null = null;
-  #leaving: Promise<void> | null = null;
-  /** Whether the consumer is leaving the group, so that it takes over no more partitions. */
+  /** The result of {@link leave}, which runs only once. */
+  #finalLeave: Promise<void> | null = null;
+  /** True while the consumer is leaving the group, for good or because it is idle. New assignments are ignored meanwhile. */
   #isLeaving = false;
 
   constructor(options: GroupPartitionsOptions) {
@@ -90,7 +92,8 @@ export class GroupPartitions implements PartitionSource {
       for (;;) {
         const cursor = await this.partitions.next(signal);
         if (cursor !== null || this.#endDetector === null || ended.signal.aborted) return cursor;
-        // Other members may still be reading, or die and leave their partitions to this consumer.
+        // With `until: "end"`, this consumer has read its own partitions to the end. It goes on until the whole group has reached the end, because
+        // another member may die and leave unread partitions to this one.
         if (await this.#endDetector.isReached(ended.signal)) return null;
         if (this.partitions.finished && !ended.signal.aborted) await this.partitions.waitForWake(END_CHECK_INTERVAL_MS);
       }
@@ -112,7 +115,8 @@ export class GroupPartitions implements PartitionSource {
     return this.#member.id;
   }
 
-  /** Called once a former process with the same instance id is fenced, so that this member need not wait for that process's session to expire. */
+  /** Lets this member replace a former process with the same instance id, without waiting for that process's session to expire. Call it only once that
+   * process is fenced. `transactionalId` is that of this process; empty if it has none. */
   takeOver(transactionalId: string): void {
     this.#member.takeOver(transactionalId);
   }
@@ -133,14 +137,16 @@ export class GroupPartitions implements PartitionSource {
 
   /** Waits for the record in progress, commits what is processed and leaves the group. */
   leave(): Promise<void> {
-    this.#leaving ??= this.#leave();
-    return this.#leaving;
+    this.#finalLeave ??= this.#leave();
+    return this.#finalLeave;
   }
 
   async #start(): Promise<void> {
     const { cluster, group, signal } = this.#options;
     const newLimit = () => deadline(cluster.host.clock, cluster.requestTimeoutMs, "Joining the group", signal);
     let limit = newLimit();
+    // `limit.signal` also aborts when the consumer's own `signal` does, which is no timeout.
+    const hasTimedOut = (): boolean => limit.signal.aborted && !signal.aborted;
     this.partitions.setFailure(null);
     try {
       await abortable(this.#leavingWhileIdle, limit.signal);
@@ -148,9 +154,10 @@ export class GroupPartitions implements PartitionSource {
       await this.#handover.prepare(limit.signal);
       const joined = new Promise<void>((resolve, reject) => (this.#joining = { joined: resolve, refused: reject }));
       this.#member.join();
-      // The session of a killed process with the same instance id may outlast `requestTimeoutMs`. The member decides when it has waited long enough.
+      // A killed process with the same instance id blocks the join until its session expires, which may take longer than `requestTimeoutMs`.
+      // So a timeout only starts a new deadline while the member waits for that session. The member itself gives up if that takes too long.
       const extendOrRethrow = (error: unknown): void => {
-        if (!limit.signal.aborted || signal.aborted || !this.#member.waitsForInstanceId) throw error;
+        if (!hasTimedOut() || !this.#member.waitsForInstanceId) throw error;
         limit = newLimit();
       };
       for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
@@ -159,7 +166,7 @@ export class GroupPartitions implements PartitionSource {
       this.#missingTopicsWatch?.start();
       this.#noPartitionsWatch.start();
     } catch (error) {
-      if (!limit.signal.aborted || signal.aborted) throw error;
+      if (!hasTimedOut()) throw error;
       const why = cluster.connectionErrors ?? messageOf(this.#member.failure ?? error);
       this.#member.stop();
       this.#handover.dropAll();

@@ -26,7 +26,7 @@ export class SimulatedVoter {
   applied: { readonly index: number; readonly hash: number };
   /** The nodes that need a snapshot from this one, in the order of the requests. */
   wantedSnapshots: Voter[] = [];
-  /** Whether the leader has notified the node that it lacks entries which it had acknowledged. */
+  /** Whether this node has lost entries that it had acknowledged, and the leader has told it so. It then ignores all messages, and must be wiped. */
   suspended = false;
   readonly #limits: Limits;
   readonly #random: Randomness;
@@ -38,7 +38,7 @@ export class SimulatedVoter {
   #loads: Load[] = [];
   /** The id of the last disk write that Raft asked for. */
   #lastPersist = 0;
-  /** The id of the last write that was reported as synced. Used only by the sabotage `persisted-before-synced`. */
+  /** Only for the sabotage `persisted-before-synced`, which tells Raft that writes are synced without syncing them: the id of the last such write. */
   #reportedWrites = 0;
 
   constructor(self: Voter, disk: SimulatedDisk, limits: Limits, random: Randomness, sabotage: Sabotage | null) {
@@ -60,7 +60,7 @@ export class SimulatedVoter {
     return this.#carryOut(this.raft.step(input));
   }
 
-  /** Installs a complete snapshot and restarts the node from it. */
+  /** Installs a complete snapshot and restarts the node from it. As in a crash, `random` decides which unsynced writes survive the restart. */
   install(snapshot: Checkpoint, random: Randomness): void {
     this.disk.crash(random, snapshot);
     this.#restartFromDisk();
@@ -110,7 +110,7 @@ export class SimulatedVoter {
     this.#restartFromDisk();
   }
 
-  /** Restarts the node with an old copy of its disk but its current vote, because no algorithm can tolerate a forgotten vote. */
+  /** Restarts the node with an old copy of its disk. The current term and vote are kept, because Raft cannot be safe if a node forgets its vote. */
   restoreCopy(copy: SimulatedDisk): void {
     copy.term = this.disk.term;
     copy.votedFor = this.disk.votedFor;
@@ -118,7 +118,7 @@ export class SimulatedVoter {
     this.#restartFromDisk();
   }
 
-  /** Restarts the node with an empty directory of another id. */
+  /** Restarts the node with an empty disk. The new `directoryId` makes it a different voter with the same node id (KIP-853). */
   wipe(directoryId: string): void {
     this.self = { nodeId: this.self.nodeId, directoryId };
     this.disk = new SimulatedDisk();
@@ -141,6 +141,7 @@ export class SimulatedVoter {
     const { persist, messagesAfterPersist, messages, committed } = effects;
     for (const load of effects.loads) this.#loads.push(load);
     for (const peer of effects.snapshots) this.wantedSnapshots.push(peer);
+    // A leader gets the effect `suspended` too, but there it names a follower.
     if (effects.suspended?.voter === this.self) this.suspended = true;
     if (persist !== null) {
       this.#lastPersist = persist.id;

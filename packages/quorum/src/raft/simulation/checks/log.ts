@@ -45,16 +45,14 @@ export class LogChecks {
     const node = voter.self.nodeId;
     const { role, term } = voter.raft;
     if (truncateFrom !== null) {
-      rule(
-        before.role !== "leader" || role !== "leader" || before.term !== term,
-        "R2 LeaderAppendOnly",
-        () => `node ${node} truncates its log at ${truncateFrom} as a leader`,
-      );
+      const remainsLeader = before.role === "leader" && role === "leader" && before.term === term;
+      rule(!remainsLeader, "R2 LeaderAppendOnly", () => `node ${node} truncates its log at ${truncateFrom} as a leader`);
       rule(
         truncateFrom > before.commitIndex,
         "R12 NoHoleNoGhost",
         () => `node ${node} truncates its log at ${truncateFrom}, but has committed up to ${before.commitIndex}`,
       );
+      // The history keeps the hashes of this node's log by index. Drop those of the truncated entries.
       this.#history.hashes(node).length = truncateFrom;
     }
     this.#history.written(voter.self, entries);
@@ -63,7 +61,7 @@ export class LogChecks {
   #checkCommit({ voter, before, effects }: Step): void {
     const { term, commitIndex, lastIndex } = voter.raft;
     const node = voter.self.nodeId;
-    const { committed: history } = this.#history;
+    const { committed } = this.#history;
     rule(
       commitIndex >= before.commitIndex && commitIndex <= lastIndex,
       "R11 ApplyOrder",
@@ -75,7 +73,7 @@ export class LogChecks {
       for (let index = before.commitIndex + 1; index <= commitIndex; index++) {
         const hash = hashes[index];
         rule(hash !== undefined, "R11 ApplyOrder", () => `node ${node} commits ${index}, which is not in its log`);
-        const committedEntry = history[index - 1];
+        const committedEntry = committed[index - 1];
         rule(
           committedEntry === undefined || committedEntry.hash === hash,
           "R5 StateMachineSafety",
@@ -83,7 +81,7 @@ export class LogChecks {
         );
         const entry = committedEntry === undefined ? voter.disk.entryAt(index) : undefined;
         // The first node that commits an entry adds it to the history. `inTerm` is the term in which the entry was committed.
-        if (entry !== undefined) history.push({ term: entry.term, hash, inTerm: term, voters: entry.voters });
+        if (entry !== undefined) committed.push({ term: entry.term, hash, inTerm: term, voters: entry.voters });
       }
     }
     const { index, hash } = voter.applied;
