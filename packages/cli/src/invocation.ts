@@ -56,7 +56,8 @@ export function clusterOptions(options: ClusterFlags, context: CommandContext): 
   };
 }
 
-/** The address of a node that `ottla start` runs, then those of a cluster that `ottla cluster start` runs here, any of whose nodes may be down. */
+/** The default address of `ottla start`, then the nodes of a cluster that `ottla cluster start` runs in ./ottla-cluster. All nodes are listed, because any
+ * of them may be down. 127.0.0.1:9093 is left out because it duplicates the first address. */
 function defaultBootstrap(): string[] {
   return ["localhost:9093", ...localClusterAddresses(defaultClusterDirectory).filter((address) => address !== "127.0.0.1:9093")];
 }
@@ -64,7 +65,7 @@ function defaultBootstrap(): string[] {
 /** Runs `work` with a client that has reached a node, and closes the client afterwards.
  * @throws Error within seconds when no node can be reached */
 export async function withClient<T>(options: ClusterOptions, work: (ottla: Ottla) => Promise<T>): Promise<T> {
-  // `connect` checks that a node can be reached. `connection.logger`, which the client gets, prints why the attempts fail.
+  // `connection.connect` waits until a node is reached. The client logs to `connection.logger`, which tells the user why connection attempts fail.
   const connection = initialConnection(options);
   return await withClientUnchecked(
     options,

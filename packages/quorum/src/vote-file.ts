@@ -20,7 +20,7 @@ const NO_VOTE = -1;
  * forgets its vote could help to elect two leaders in one term, so the controller does not start if neither slot can be read. */
 export class VoteFile {
   readonly #file: DiskFile;
-  /** The number of the last write. The slot with the higher number is the newer one. */
+  /** The number of the last write. Odd numbers go to the first slot, even ones to the second; the slot with the higher number is the newer one. */
   #sequence: number;
   /** The term and vote in the file when it was opened. */
   readonly restored: Vote;
@@ -37,13 +37,13 @@ export class VoteFile {
     if (!(await disk.exists(path))) return null;
     const file = await disk.open(path, "write");
     const bytes = new Uint8Array(FILE_BYTES);
-    const length = await file.read(bytes, 0);
-    const slots = SLOT_POSITIONS.map((at) => readSlot(bytes, at, length)).filter((slot) => slot !== null);
+    const bytesRead = await file.read(bytes, 0);
+    const slots = SLOT_POSITIONS.map((at) => readSlot(bytes, at, bytesRead)).filter((slot) => slot !== null);
     const newest = slots.toSorted((a, b) => b.sequence - a.sequence)[0];
     if (newest === undefined) {
       await file.close();
       throw new DamagedControllerError(
-        `Cannot read the vote of this controller: neither slot of ${path} (${length} bytes) has a valid checksum, so this node could vote twice in one term. ` +
+        `Cannot read the vote of this controller: neither slot of ${path} (${bytesRead} bytes) has a valid checksum, so this node could vote twice in one term. ` +
           `Restore the file from a copy, or remove this node's controller directory so that it returns as a new voter; if this is the only controller, removing the directory loses the cluster's metadata`,
       );
     }
@@ -92,8 +92,8 @@ function encodeSlot(sequence: number, vote: Vote): Uint8Array {
 }
 
 /** Decodes the slot at `at`; null if it is incomplete or damaged. */
-function readSlot(file: Uint8Array, at: number, length: number): { sequence: number; vote: Vote } | null {
-  if (at + SLOT_BYTES > length) return null;
+function readSlot(file: Uint8Array, at: number, bytesRead: number): { sequence: number; vote: Vote } | null {
+  if (at + SLOT_BYTES > bytesRead) return null;
   const bytes = Buffer.from(file.buffer, file.byteOffset + at, SLOT_BYTES);
   if (bytes.readUInt32BE(0) !== MAGIC || bytes.readUInt32BE(SLOT_BYTES - 4) !== crc32c(bytes.subarray(0, SLOT_BYTES - 4))) return null;
   const nodeId = bytes.readInt32BE(20);

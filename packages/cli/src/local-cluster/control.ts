@@ -18,12 +18,12 @@ const actions: readonly NodeAction[] = ["kill", "stop", "restart"];
 /** Runs inside `ottla cluster start`, and receives `ottla cluster kill`, `stop` and `restart` from other terminals of this user over a local socket. */
 export class ControlServer implements AsyncDisposable {
   readonly #server: Server;
-  readonly #socket: string;
+  readonly #socketPath: string;
   readonly #dataDir: string;
 
-  private constructor(server: Server, socket: string, dataDir: string) {
+  private constructor(server: Server, socketPath: string, dataDir: string) {
     this.#server = server;
-    this.#socket = socket;
+    this.#socketPath = socketPath;
     this.#dataDir = dataDir;
   }
 
@@ -36,32 +36,35 @@ export class ControlServer implements AsyncDisposable {
         `The cluster in ${dataDir} is already running, in process ${other.pid}; stop that process, or choose another directory with --data-dir and other ports with --base-port`,
       );
     }
-    const socket = await newSocketPath();
+    const socketPath = await newSocketPath();
     const server = createServer((connection) => serve(connection, cluster));
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject);
-      server.listen(socket, resolve);
+      server.listen(socketPath, resolve);
     });
     const bootstrap = cluster.nodes.map(({ plan }) => plan.grpc);
-    await writeFile(controlFilePath(dataDir), `${JSON.stringify({ pid: process.pid, socket, bootstrap } satisfies ControlFile)}\n`);
-    return new ControlServer(server, socket, dataDir);
+    // Commands in other terminals read this file to find the socket and the gRPC addresses of the nodes.
+    const controlFile: ControlFile = { pid: process.pid, socket: socketPath, bootstrap };
+    await writeFile(controlFilePath(dataDir), `${JSON.stringify(controlFile)}\n`);
+    return new ControlServer(server, socketPath, dataDir);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await new Promise((resolve) => this.#server.close(resolve));
     await rm(controlFilePath(this.#dataDir), { force: true });
-    if (process.platform !== "win32") await rm(dirname(this.#socket), { recursive: true, force: true });
+    if (process.platform !== "win32") await rm(dirname(this.#socketPath), { recursive: true, force: true });
   }
 }
 
-/** A socket in the system's temporary directory, because its path may have at most 107 bytes. On Windows a named pipe, which vanishes with its server. */
+/** The path of a Unix socket may have at most 107 bytes, so the socket goes into the system's temporary directory and not into the data directory.
+ * Windows uses a named pipe instead, which needs no cleanup. */
 async function newSocketPath(): Promise<string> {
   if (process.platform === "win32") return `\\\\.\\pipe\\ottla-cluster-${randomUUID()}`;
   return join(await mkdtemp(join(tmpdir(), "ottla-cluster-")), "control");
 }
 
 function serve(connection: Socket, cluster: LocalCluster): void {
-  connection.on("error", () => {}); // the command ended early: its action is carried out all the same
+  connection.on("error", () => {}); // if the sending command disconnects early, its action is still carried out
   createInterface({ input: connection }).once("line", (line) => {
     void perform(line, cluster).then((answer) => connection.end(`${JSON.stringify(answer)}\n`));
   });
@@ -101,7 +104,7 @@ export async function requestAction(dataDir: string, action: NodeAction, nodeId:
   return done;
 }
 
-/** Returns null if no cluster runs in the directory. */
+/** Connects to the control socket of the cluster in this directory; null if no cluster runs there. */
 async function connectTo(dataDir: string): Promise<{ pid: number; socket: Socket } | null> {
   const text = await readFile(controlFilePath(dataDir), "utf8").catch((error: unknown) => {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return null;
@@ -109,7 +112,7 @@ async function connectTo(dataDir: string): Promise<{ pid: number; socket: Socket
   });
   if (text === null) return null;
   const { pid, socket: path }: ControlFile = JSON.parse(text);
-  // A process that was killed leaves its file behind, with a socket that refuses connections.
+  // A process that was killed leaves its control file behind, with a socket that refuses connections.
   const socket = connect(path);
   return new Promise((resolve) => {
     socket.once("connect", () => resolve({ pid, socket })).once("error", () => resolve(null));

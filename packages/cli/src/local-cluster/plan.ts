@@ -70,7 +70,7 @@ export function plan({ dataDir, nodes, basePort, settings }: PlanOptions): NodeP
   });
 }
 
-/** The number of nodes that the directory holds: their ids are numbered from 1 without gaps. */
+/** The number of nodes that have data in the directory. Ids run from 1 without gaps, so this is the highest N among the subdirectories node-N. */
 export async function countNodesIn(dataDir: string): Promise<number> {
   const names = await readdir(dataDir).catch((error: unknown) => {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];

@@ -19,8 +19,9 @@ export interface WireProxyOptions {
 /** The proxy of `ottla debug wire`: forwards bytes between Kafka clients and servers, and prints each request and answer. */
 export class WireProxy {
   readonly #options: WireProxyOptions;
-  /** The proxy's listeners, keyed by the address of the broker that each forwards to. The key of the initial listener is "" if it has several targets. */
-  readonly #servers = new Map<string, Promise<Server>>();
+  /** The proxy's listeners, keyed by the address of the broker that each forwards to. There is one at `options.listen`, and with `follow` one more
+   * for each other broker that an answer has named. */
+  readonly #listeners = new Map<string, Promise<Server>>();
   readonly #sockets = new Set<Socket>();
   #connections = 0;
   #address: Address = { host: "", port: 0 };
@@ -34,11 +35,12 @@ export class WireProxy {
     const proxy = new WireProxy(options);
     // A test connection, so that a wrong address is reported at once and not when the first client connects.
     (await dial(options.targets)).destroy();
-    const server = proxy.#listen(options.listen, options.targets);
+    const listener = proxy.#listen(options.listen, options.targets);
+    // With one target, this listener is the proxy's address for that broker. With several it stands for no particular broker, so its key is "".
     const [only, ...others] = options.targets;
-    if (only && others.length === 0) proxy.#servers.set(formatAddress(only), server);
-    else proxy.#servers.set("", server);
-    proxy.#address = { host: options.listen.host, port: portOf(await server) };
+    if (only && others.length === 0) proxy.#listeners.set(formatAddress(only), listener);
+    else proxy.#listeners.set("", listener);
+    proxy.#address = { host: options.listen.host, port: portOf(await listener) };
     return proxy;
   }
 
@@ -48,20 +50,20 @@ export class WireProxy {
 
   async close(): Promise<void> {
     for (const socket of this.#sockets) socket.destroy();
-    for (const server of this.#servers.values()) (await server).close();
+    for (const listener of this.#listeners.values()) (await listener).close();
   }
 
   async #listen(at: Address, targets: readonly Address[]): Promise<Server> {
-    const server = createServer({ noDelay: true, pauseOnConnect: true }, (client) => void this.#accept(client, targets));
+    const listener = createServer({ noDelay: true, pauseOnConnect: true }, (client) => void this.#accept(client, targets));
     await new Promise<void>((resolve, reject) => {
-      server.once("error", (error) =>
+      listener.once("error", (error) =>
         reject(
           new Error(`Cannot listen on ${formatAddress(at)}: ${error.message}; choose another address with --listen`, { cause: error }),
         ),
       );
-      server.listen(at.port, at.host, resolve);
+      listener.listen(at.port, at.host, resolve);
     });
-    return server;
+    return listener;
   }
 
   async #accept(client: Socket, targets: readonly Address[]): Promise<void> {
@@ -76,11 +78,11 @@ export class WireProxy {
       server.on("error", () => {});
       client.on("close", () => server.destroy());
       server.on("close", () => client.destroy());
-      const closer = new Promise<string>((resolve) => {
+      const closedBy = new Promise<string>((resolve) => {
         client.once("end", () => resolve("client")).once("close", () => resolve("client"));
         server.once("end", () => resolve("server")).once("close", () => resolve("server"));
       });
-      void closer.then((who) => note(`closed by the ${who}`));
+      void closedBy.then((who) => note(`closed by the ${who}`));
       this.#forward(connection, client, server);
     } catch (error) {
       note(messageOf(error));
@@ -97,7 +99,7 @@ export class WireProxy {
       onFrame: (frame) => print(decoder.request(frame)),
       onBroken: () => reportNotKafka("client"),
     });
-    if (follow) this.#forwardResponses(client, server, decoder, () => reportNotKafka("server"));
+    if (follow) this.#forwardRewritten(client, server, decoder, () => reportNotKafka("server"));
     else
       forwardUnchanged(server, client, {
         onFrame: (frame) => print(decoder.answer(frame).event),
@@ -106,21 +108,25 @@ export class WireProxy {
     client.resume();
   }
 
-  /** Forwards responses to the client, replacing each broker address in them with an address of this proxy. */
-  #forwardResponses(client: Socket, server: Socket, decoder: MessageDecoder, onBroken: () => void): void {
+  /** Forwards answers to the client, replacing each broker address in them with an address of this proxy. */
+  #forwardRewritten(client: Socket, server: Socket, decoder: MessageDecoder, onBroken: () => void): void {
     const splitter = new FrameSplitter();
     let sending: Promise<void> = Promise.resolve();
     server.on("data", (chunk: Buffer) => {
       const wasBroken = splitter.broken;
       const frames = splitter.push(chunk);
       if (splitter.broken && !wasBroken) onBroken();
-      // Once the stream is not Kafka's protocol, bytes pass unparsed: first all that the splitter holds, then each chunk as it arrives.
-      const unread = splitter.broken ? (wasBroken ? chunk : splitter.rest()) : null;
+      // The splitter is `broken` once it finds that the stream is not Kafka's protocol. At that moment, forward the bytes that it still holds.
+      // After that, forward each chunk as it is.
+      const unparsed = splitter.broken ? (wasBroken ? chunk : splitter.rest()) : null;
       // Rewriting an answer may wait for a new listener, so the answers are chained to keep their order.
       sending = sending
         .then(async () => {
-          for (const frame of frames) if (!(await this.#sendAnswer(frame, client, decoder))) pauseUntilDrained(server, client);
-          if (unread) client.write(unread);
+          for (const frame of frames) {
+            const hasRoom = await this.#sendAnswer(frame, client, decoder);
+            if (!hasRoom) pauseUntilDrained(server, client);
+          }
+          if (unparsed) client.write(unparsed);
         })
         .catch(() => void client.destroy());
     });
@@ -131,11 +137,12 @@ export class WireProxy {
   async #sendAnswer(frame: Uint8Array, client: Socket, decoder: MessageDecoder): Promise<boolean> {
     const { event, api, version, correlationId } = decoder.answer(frame);
     this.#options.print(event);
-    const parts =
+    // An answer is forwarded unchanged if it could not be decoded (the condition below), or if it has no address (`rewriteAddresses` returns null).
+    const rewritten =
       api && version !== undefined && correlationId !== undefined && event.kind !== "note" && event.fields !== undefined
         ? await rewriteAddresses(api, version, correlationId, event.fields, (address) => this.#proxyAddressFor(address, client))
         : null;
-    const bytes = parts === null ? frame : Buffer.concat(parts);
+    const bytes = rewritten === null ? frame : Buffer.concat(rewritten);
     const size = Buffer.alloc(4);
     size.writeInt32BE(bytes.length);
     client.write(size);
@@ -145,11 +152,12 @@ export class WireProxy {
   /** The address at which this proxy listens for connections to a broker. It begins to listen there when an answer first names the broker. */
   async #proxyAddressFor(broker: Address, client: Socket): Promise<Address> {
     const key = formatAddress(broker);
-    const listening = this.#servers.get(key) ?? this.#listen({ host: this.#options.listen.host, port: 0 }, [broker]);
-    this.#servers.set(key, listening);
+    const listening = this.#listeners.get(key) ?? this.#listen({ host: this.#options.listen.host, port: 0 }, [broker]);
+    this.#listeners.set(key, listening);
     const { host } = this.#options.listen;
-    const anyHost = host === "0.0.0.0" || host === "::";
-    return { host: anyHost ? (client.localAddress ?? host) : host, port: portOf(await listening) };
+    // A client cannot connect to a wildcard address, so give it the address at which it has already reached the proxy.
+    const isWildcard = host === "0.0.0.0" || host === "::";
+    return { host: isWildcard ? (client.localAddress ?? host) : host, port: portOf(await listening) };
   }
 
   #trackSocket(socket: Socket): void {
@@ -158,8 +166,8 @@ export class WireProxy {
   }
 }
 
-function portOf(server: Server): number {
-  return (server.address() as AddressInfo).port;
+function portOf(listener: Server): number {
+  return (listener.address() as AddressInfo).port;
 }
 
 interface FrameCallbacks {
@@ -185,7 +193,8 @@ function pauseUntilDrained(from: Socket, to: Socket): void {
   to.once("drain", () => from.resume());
 }
 
-/** @throws Error with the reason for each address */
+/** Connects to the first of the targets that accepts a connection.
+ * @throws Error if none does, with the reason for each */
 async function dial(targets: readonly Address[]): Promise<Socket> {
   const failures: string[] = [];
   for (const { host, port } of targets) {

@@ -10,7 +10,8 @@ import { MAX_RECORD_BYTES } from "./settings.ts";
 /** The maximum size of a record apart from its key, value and headers: lengths, deltas and attributes. */
 const RECORD_OVERHEAD_BYTES = 32;
 const HEADER_OVERHEAD_BYTES = 10;
-/** Text keys of up to this length stay text until they are written into a batch. Longer ones become bytes at once, because their hash needs the bytes. */
+/** The partitioner hashes text keys of up to this length in a scratch buffer, so they stay text until they are written into a batch. A longer key is
+ * converted to bytes at once, and those serve for both the hash and the batch. */
 export const MAX_TEXT_KEY_LENGTH = 40;
 /** Up to this length, a string is estimated at three bytes per character, because computing its exact size is slower. */
 const MAX_ESTIMATED_LENGTH = 1_000;
@@ -43,12 +44,13 @@ export function toOutgoing(topic: string | Topic<unknown, unknown>, input: Outgo
   const key = typeof encodedKey === "string" && encodedKey.length > MAX_TEXT_KEY_LENGTH ? Buffer.from(encodedKey) : encodedKey;
   const value = encodeField(name, "value", typeof topic === "string" ? null : topic.value, input.value);
   let bytes = RECORD_OVERHEAD_BYTES + maxBytesOf(key) + maxBytesOf(value);
-  const given =
+  const inputHeaders =
     input.deliverAt === undefined
       ? (input.headers ?? NO_HEADERS)
       : withDeliveryTime(name, input.headers ?? NO_HEADERS, input.deliverAt, nowMs);
-  if (Array.isArray(given) && given.length === 0) return checkSize(name, { key, value, headers: NO_HEADERS, timestamp, partition, bytes });
-  const headers = encodeOrThrow(name, "headers", () => toHeaders(given));
+  if (Array.isArray(inputHeaders) && inputHeaders.length === 0)
+    return checkSize(name, { key, value, headers: NO_HEADERS, timestamp, partition, bytes });
+  const headers = encodeOrThrow(name, "headers", () => toHeaders(inputHeaders));
   for (const header of headers)
     bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value === null ? 0 : header.value.length);
   return checkSize(name, { key, value, headers, timestamp, partition, bytes });
@@ -57,12 +59,12 @@ export function toOutgoing(topic: string | Topic<unknown, unknown>, input: Outgo
 /** Returns the headers plus the one that tells share groups when to deliver the record.
  * @throws OptionError for a time that a share group could not read, or that is obviously a mistake */
 function withDeliveryTime(topic: string, headers: HeadersInput, deliverAt: number, nowMs: number): HeadersInput {
-  // A delay, or a time in seconds, would be a time in 1970, and the record would be delivered at once.
-  const isMistaken = deliverAt > 0 && deliverAt < nowMs / 100;
-  if (!Number.isSafeInteger(deliverAt) || deliverAt < 0 || deliverAt > LATEST_DELIVERY_MS || isMistaken)
+  // A value below 1 % of the current time is a date in 1970, so the record would be delivered at once. The caller probably meant a delay, or seconds.
+  const isDelayOrSeconds = deliverAt > 0 && deliverAt < nowMs / 100;
+  if (!Number.isSafeInteger(deliverAt) || deliverAt < 0 || deliverAt > LATEST_DELIVERY_MS || isDelayOrSeconds)
     throw new OptionError(
       "deliverAt",
-      `Cannot send to "${topic}" for delivery at ${deliverAt}: it must be whole milliseconds since 1970, such as Date.now() + 3_600_000${isMistaken ? ", not a delay or seconds" : ""}`,
+      `Cannot send to "${topic}" for delivery at ${deliverAt}: it must be whole milliseconds since 1970, such as Date.now() + 3_600_000${isDelayOrSeconds ? ", not a delay or seconds" : ""}`,
     );
   const pairs = Array.isArray(headers) ? headers : Object.entries(headers);
   return [...pairs, [DELIVER_AT, String(deliverAt)]];
@@ -86,6 +88,8 @@ function maxBytesOf(field: Uint8Array | string | null): number {
   return field.length <= MAX_ESTIMATED_LENGTH ? MAX_CHARACTER_BYTES * field.length : Buffer.byteLength(field);
 }
 
+/** Encodes a key or a value. The result may be a string, which becomes UTF-8 when it is written into a batch.
+ * @param codec null if the topic was given by its name only */
 function encodeField(topic: string, what: "key" | "value", codec: Codec<unknown> | null, value: unknown): Uint8Array | string | null {
   if (value === null) return null;
   if (codec === null && (typeof value === "string" || value instanceof Uint8Array)) return value;

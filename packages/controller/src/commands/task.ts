@@ -3,17 +3,18 @@ import type { Draft } from "../state/draft.ts";
 
 /** An item in the leading controller's queue: a broker's command, or work that the controller initiates itself. */
 export interface Task {
+  /** The size that counts towards the queue's limit. */
   readonly bytes: number;
   /** The task expires if it is not decided by this monotonic time. */
   readonly deadlineMs: number;
-  /** Whether its records must be the first of their entry. */
+  /** Several tasks usually share one Raft log entry. True if this task's records must be the first in their entry. */
   readonly startsEntry: boolean;
   /** Reads the state and writes the resulting records to `draft`, the log entry being built.
-   * @returns the callback that sends the answer; it runs once the records, and everything that the decision has seen, are committed */
+   * @returns the callback that sends the answer; it runs once these records are committed, and all earlier ones that the decision may have read */
   decide(draft: Draft): () => void;
   /** Called instead of `decide` when the deadline has passed. */
   expire(): void;
-  /** Called when the records could not be appended; they are undone. */
+  /** Called when the task's records could not be appended to the log. Their effect on the state is undone. */
   refuse(error: ProtocolError): void;
 }
 
@@ -22,7 +23,7 @@ const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 
 const noop = (): void => {};
 
-/** Wraps a decision that the controller initiates itself in a task, which has no deadline and sends no answer.
+/** Creates a task for work that the controller initiates itself. The task has no deadline and sends no answer.
  * @param refused called when the records could not be appended */
 export function internalTask(run: (draft: Draft) => void, refused: (error: ProtocolError) => void = noop): Task {
   return {

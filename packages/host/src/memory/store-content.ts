@@ -9,12 +9,13 @@ const bytes = (key: string): Uint8Array => new Uint8Array(Buffer.from(key, "lati
 /** The entries of one simulated key-value store, which stands in for LevelDB in tests. Batches of writes are atomic, and crashes can be simulated. */
 export class StoreContent {
   #entries = new Map<string, Uint8Array>();
+  /** A cache of the keys in order; null when it must be rebuilt. */
   #sorted: string[] | null = null;
   /** The values before the last batch, to undo it. */
   #undo: (readonly [key: string, before: Uint8Array | undefined])[] = [];
   /** The batches in progress. A power failure keeps each of them entirely or not at all. */
   readonly #inFlight = new Set<readonly StoreOperation[]>();
-  /** The durable entries, while there are batches that were not synced; null when all are durable. */
+  /** A copy of the entries from before the first unsynced batch, to which a power failure rolls back; null while no batch is unsynced. */
   #durable: Map<string, Uint8Array> | null = null;
   /** The batches that were not synced, in order. A power failure may lose the last ones. */
   #unsynced: (readonly StoreOperation[])[] = [];
@@ -41,6 +42,7 @@ export class StoreContent {
     this.#inFlight.add(batch);
   }
 
+  /** @param durably whether the write is synced, which makes all earlier batches durable too */
   finish(batch: readonly StoreOperation[], durably: boolean): void {
     this.#inFlight.delete(batch);
     if (!durably) {
@@ -77,6 +79,7 @@ export class StoreContent {
     return copy;
   }
 
+  /** Undoes the last batch, as LevelDB does when its log is damaged. */
   loseLastBatch(): void {
     for (const [key, before] of this.#undo.toReversed()) {
       if (before === undefined) this.#entries.delete(key);
@@ -86,7 +89,7 @@ export class StoreContent {
     this.#sorted = null;
   }
 
-  /** Flips a bit in the value of the n-th key. Returns false if there is no such byte. */
+  /** Flips a bit in byte `offset` of a value. `index` is the position of its key in key order. Returns false if there is no such byte. */
   flipBit(index: number, offset: number): boolean {
     this.#sorted ??= [...this.#entries.keys()].sort();
     const key = this.#sorted[index];
@@ -110,10 +113,12 @@ export class StoreContent {
     this.#unsynced = [];
   }
 
+  /** Applies or drops each unfinished batch, as `keep` says. */
   #settleInFlight(keep: KeepUnsynced, random: SeededRandom): void {
     this.#sorted = null;
     for (const batch of this.#inFlight) {
       if (keep === "none" || (keep === "random" && random.below(2) !== 0)) continue;
+      // A killed process may leave unsynced batches. This one comes after them, so a later power failure may lose it too.
       if (this.#durable !== null) this.#unsynced.push(batch);
       this.#apply(batch);
     }

@@ -10,11 +10,12 @@ const FAST_POLL_MS = 500;
 
 export interface Space {
   readonly freeBytes: number;
+  /** The value of log.min.free.bytes, with its automatic default resolved. */
   readonly limitBytes: number;
   /** Whether the free space is below the limit. Appends should be refused meanwhile. */
   readonly low: boolean;
-  /** Whether the free space has fallen below a few MB. Stays true until `low` is false again. Meanwhile even followers should not append, because deleting
-   * data also needs to write and depends on the remaining space. */
+  /** Whether the free space has fallen below a second threshold of a few MB; see {@link fullBelow}. Stays true until `low` is false again. Meanwhile even
+   * followers should not append: deleting data involves writes too, and the last free bytes are kept for those. */
   readonly full: boolean;
 }
 
@@ -26,7 +27,7 @@ export interface FreeSpaceOptions {
   readonly logger: Logger;
 }
 
-/** Watches the free space of the file system, and keeps a {@link Reserve}: a file whose space is released when the disk is full. */
+/** Watches the free space of the file system, and keeps a {@link Reserve}: a file whose space is released, part by part, when the disk is full. */
 export class FreeSpace {
   readonly #options: FreeSpaceOptions;
   readonly #reserve: Reserve;
@@ -34,7 +35,7 @@ export class FreeSpace {
   #timer: Timer | null = null;
   #polling: Promise<void> | null = null;
   #bytesSincePoll = 0;
-  #usesReserve = false;
+  #hasWarnedOfFullDisk = false;
   #closed = false;
 
   private constructor(options: FreeSpaceOptions, reserve: Reserve) {
@@ -63,13 +64,13 @@ export class FreeSpace {
   wrote(bytes: number): void {
     this.#bytesSincePoll += bytes;
     const { freeBytes, limitBytes, low, full } = this.#space;
-    // Half of the distance to the next threshold, with a minimum so that it is not measured too often.
+    // Measure again when half of the space above the next threshold has been written. The minimums prevent constant measuring close to a threshold.
     const pollAfterBytes = low ? Math.max(MIB / 8, (freeBytes - fullBelow(limitBytes)) / 2) : Math.max(MIB, (freeBytes - limitBytes) / 2);
     if (!full && this.#bytesSincePoll >= pollAfterBytes) void this.poll();
   }
 
-  /** Measures how many bytes compaction may write. It leaves the space that appends need; while appends are refused anyway, it may use half of the
-   * free space. */
+  /** Measures how many bytes compaction may write. Normally that is the free space above the limit, so that compaction does not cause appends to be
+   * refused. While they are refused anyway, it is half of the free space. */
   async spareBytes(): Promise<number> {
     await this.poll();
     const { freeBytes, limitBytes, low } = this.#space;
@@ -79,7 +80,8 @@ export class FreeSpace {
   /** Runs a write that is needed to free space. If the disk is full, the write is repeated after a part of the reserve was released, until it
    * succeeds or the reserve is used up. */
   async withReserve<T>(write: () => Promise<T>): Promise<T> {
-    // The number of attempts is limited, because the reserve may be filled again meanwhile: if only a quota is used up, the file system reports free space.
+    // Count the attempts, because the reserve may never run out: when a disk quota is exceeded, the file system still reports free space, so polling
+    // keeps refilling the reserve.
     for (let left = RESERVE_PARTS; ; left--) {
       try {
         return await write();
@@ -136,15 +138,16 @@ export class FreeSpace {
   }
 
   async #fillReserve(): Promise<void> {
+    // Refill only with room to spare, so that the refill itself does not bring the free space down to the limit.
     if (this.#space.freeBytes < this.#space.limitBytes + 2 * RESERVE_BYTES) return;
     await this.#reserve.fill();
-    this.#usesReserve = false;
+    this.#hasWarnedOfFullDisk = false;
   }
 
   #onDiskFull(): void {
     void this.poll();
-    if (this.#usesReserve) return;
-    this.#usesReserve = true;
+    if (this.#hasWarnedOfFullDisk) return;
+    this.#hasWarnedOfFullDisk = true;
     this.#options.logger.warn(
       { path: this.#options.directory },
       "The disk is full; space that was kept in reserve is used now, so that topics and records can still be deleted. Free some space",

@@ -4,7 +4,7 @@ import { asBuffer, bytesOf, encodedText, textOf, latin1Encoder } from "../state/
 import type { Change, Windowed } from "./record.ts";
 import { dateText, readDate } from "./dates.ts";
 
-/** The start and the end of a window are written as two 32-bit numbers each, the higher one first. */
+/** The start or end time of a window is a 64-bit big-endian number, which is read and written as two 32-bit words. */
 const TIME_BYTES = 8;
 const HIGH_WORD_FACTOR = 2 ** 32;
 
@@ -15,7 +15,7 @@ export function stateCodec<T>(): Codec<T> {
     ...text,
     encode(value) {
       const encoded = text.encode(value);
-      // Searching the value is needed only if its JSON contains an empty object.
+      // A Map or a Set shows up as {}, so search the value for one only if its JSON contains {}.
       if (typeof value === "object" && asBuffer(encoded).includes("{}")) throwIfMapOrSet(value);
       return encoded;
     },
@@ -48,7 +48,7 @@ export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
   return {
     name: `windowed ${keys.name}`,
     // The bytes are put together as a Latin-1 string, one character for each byte: start, end, key.
-    encode: latin1Encoder(({ key, start, end }) => `${timeText(start)}${timeText(end)}${encodedText(keys, key)}`),
+    encode: latin1Encoder(({ key, start, end }) => `${latin1Time(start)}${latin1Time(end)}${encodedText(keys, key)}`),
     decode(bytes) {
       const view = asBuffer(bytes);
       return {
@@ -63,13 +63,14 @@ export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
 /** The codec of windowed keys in output topics: `{"key":"DE","start":"2026-12-20T10:00:00.000Z","end":"2026-12-20T10:01:00.000Z"}`. */
 export function windowedText<K>(keys: Codec<K>): Codec<Windowed<K>> {
   const text = json<{ key: string | { base64: string }; start: string; end: string }>();
-  const isText = (keys as Codec<unknown>) === string();
+  const hasStringKeys = (keys as Codec<unknown>) === string();
+  // A string key need not be encoded and decoded again: `toWellFormed` replaces lone surrogates, just as encoding it as UTF-8 would.
   const keyJson = (key: unknown): string =>
-    JSON.stringify(isText && typeof key === "string" ? key.toWellFormed() : textOrBase64(keys.encode(key as K)));
+    JSON.stringify(hasStringKeys && typeof key === "string" ? key.toWellFormed() : textOrBase64(keys.encode(key as K)));
   return {
     name: `windowed ${keys.name}`,
-    // `writesText` makes an `encode` from a function that returns text. This gives the same bytes as `text.encode({ key, start, end })`, in half the time.
-    encode: writesText(({ key, start, end }) => `{"key":${keyJson(key)},"start":"${isoOf(start)}","end":"${isoOf(end)}"}`),
+    // Building the JSON by hand gives the same bytes as `text.encode`, in half the time. `writesText` converts the returned string to bytes.
+    encode: writesText(({ key, start, end }) => `{"key":${keyJson(key)},"start":"${isoText(start)}","end":"${isoText(end)}"}`),
     decode(bytes) {
       const { key, start, end } = text.decode(bytes);
       const encoded = typeof key === "string" ? Buffer.from(key) : Buffer.from(key.base64, "base64");
@@ -98,7 +99,7 @@ function readTime(bytes: Buffer, at: number): number {
 
 const MAX_CACHED_TEXTS = 1_000;
 
-/** Memoizes a function that formats timestamps. Most results belong to a few windows, and formatting a time takes longer than all the rest of a key. */
+/** Memoizes a function that formats timestamps. That is the slowest part of encoding a windowed key, and most keys share a few windows. */
 function cached(write: (ms: number) => string): (ms: number) => string {
   const texts = new Map<number, string>();
   return (ms) => {
@@ -111,6 +112,6 @@ function cached(write: (ms: number) => string): (ms: number) => string {
   };
 }
 
-const isoOf = cached(dateText);
+const isoText = cached(dateText);
 /** The {@link startBytes} of a time as Latin-1 text, one character for each byte. */
-const timeText = cached((ms) => textOf(startBytes(ms)));
+const latin1Time = cached((ms) => textOf(startBytes(ms)));

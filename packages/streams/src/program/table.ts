@@ -18,7 +18,7 @@ export interface Lookup<V, K> {
   get(key: K, atMs?: number): V | null;
 }
 
-/** The internals of a {@link Table}: the step that emits its changes, its codecs, and the ways to read its values. */
+/** The internals of a {@link Table}: the step (processor node) that emits its changes, its codecs, and the ways to read its values. */
 export interface TableParts<V, K> {
   /** The base for the default names of stores and internal topics. */
   readonly name: string;
@@ -32,8 +32,8 @@ export interface TableParts<V, K> {
   lookup(stores: Stores): Lookup<V, K>;
   /** Yields all keys with their values. For a windowed table, only the windows that begin between `fromMs` and `toMs`. */
   scan(stores: Stores, fromMs: number, toMs: number): AsyncIterable<readonly [key: K, value: V]>;
-  /** Whether the table is a join in which one record may change both sides. The join then forwards two changes, and the intermediate value is one that the
-   * table never really had. */
+  /** Whether one input record may cause two changes of a key. That happens in a join whose two sides derive from the same topic. The value between the
+   * two changes pairs one side's new value with the other side's old one, so the table never really had it. */
   readonly changesTwice?: boolean;
   /** The codec of the keys without their windows; only tables with windows have it. */
   readonly groupKeys?: Codec<unknown>;
@@ -41,7 +41,7 @@ export interface TableParts<V, K> {
   windowsOf?(stores: Stores, key: unknown, fromMs: number, toMs: number): WindowResult<V>[];
   /** The time-windowed tables from which this table is computed, itself included. Session tables are not listed. */
   readonly windowed?: readonly WindowedTable[];
-  /** The value history of each table with `read: "by-time"` from which this table is computed. */
+  /** Where earlier values are stored, for lookups by time: one entry for each table with `read: "by-time"` that this table is, or is computed from. */
   readonly former?: readonly FormerValues[];
 }
 
@@ -51,8 +51,8 @@ export interface WindowedTable {
   readonly times: StoreDefinition<number, string>;
   /** Whether each result is emitted once, when its window closes. */
   readonly onClose: boolean;
-  /** Other tables that are joined with this one look up its results when their own windows close. These are the stores of their stream times. This table
-   * keeps each result until all these times have passed its window. */
+  /** The `times` of each joined table that has `onClose`. Such a table looks up this table's result only when its own window closes, which may be much
+   * later. So this table keeps a result until the stream time of each of those tables has passed the window. */
   readonly neededBy: Set<StoreDefinition<number, string>>;
 }
 
@@ -94,8 +94,9 @@ export class Table<V, K = string> {
 
   /** Pairs the values of the two tables for each key that both have. The tables must have the same keys and be co-partitioned. */
   join<W, R>(other: Table<W, K>, pair: (value: V, other: W) => R): Table<R, K>;
-  /** Joins by a foreign key: pairs each value with the one that the other table has under the key that `key` returns, such as an order with its customer. The result has the keys
-   * of this table, and changes with both. If a value of the other table changes, all results that use it are updated in one transaction. */
+  /** Joins by a foreign key, such as orders with their customers: for each value of this table, `key` returns the key to look up in the other table.
+   * The result has the keys of this table, and is updated when either table changes. If a value of the other table changes, all results that use it are
+   * updated in one transaction. */
   join<W, N, R>(
     other: Table<W, N>,
     key: (value: V, key: K) => N | null,
@@ -144,13 +145,13 @@ export class Table<V, K = string> {
     return new Table(computedTable(kind, this.parts, values, change));
   }
 
-  #join(kind: string, other: unknown, [first, second, options]: readonly unknown[], isOuter: boolean): Table<unknown, K> {
+  #join(kind: string, other: unknown, [first, second, options]: readonly unknown[], isLeftJoin: boolean): Table<unknown, K> {
     // join(other, pair) joins by the tables' own keys; join(other, key, pair, options) joins by a foreign key.
     if (second === undefined) {
       const pair = first as Pair;
       return new Table(
         joinTables(kind, this.parts, (other as Table<unknown, K>).parts, (value, match) =>
-          value === null || (match === null && !isOuter) ? null : pair(value, match),
+          value === null || (match === null && !isLeftJoin) ? null : pair(value, match),
         ),
       );
     }
@@ -162,15 +163,16 @@ export class Table<V, K = string> {
       );
     const { name = `${this.parts.name}-by-${parts.name}` } = (options as ForeignJoinOptions | undefined) ?? {};
     const [key, pair] = [first as (value: V, key: K) => unknown, second as Pair];
-    return new Table(foreignJoin({ kind, name, table: this.parts, other: parts, isOuter, key, pair }));
+    return new Table(foreignJoin({ kind, name, table: this.parts, other: parts, isOuter: isLeftJoin, key, pair }));
   }
 }
 
 export interface TopicTableOptions<K> {
   /** The codec of the keys. Text by default. */
   readonly key?: Codec<K>;
-  /** How a join with a stream reads the table. `first` (default): before the stream, so that even old records of the stream are joined with the latest values. `by-time`: together
-   * with the stream, in the order of timestamps, so that each record is joined with the value of its time. */
+  /** How a join with a stream reads the table.
+   * - `first` (default): before the stream, so that even old records of the stream are joined with the latest values.
+   * - `by-time`: together with the stream, in the order of timestamps, so that each record is joined with the value that its key had at that time. */
   readonly read?: "first" | "by-time";
 }
 
@@ -192,9 +194,11 @@ export function table(
     reads: { name, ...codecs, isInternal: false },
     isReadFirst: read === "first",
     convert: unchanged,
+    // `meaning` describes the store's content. State that was written under another description is incompatible.
     store: { name, meaning: "table", ...codecs },
     createUpdater: () => latest,
   });
+  // A table that is read by time also stores its earlier values, so that a record is joined with the value at its timestamp.
   return new Table(read === "first" ? stored : withFormerValues(stored));
 }
 

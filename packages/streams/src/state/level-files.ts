@@ -1,7 +1,7 @@
 import { CodecUnavailableError, type Codecs } from "@ottla/host";
 import { crc32c } from "@ottla/protocol";
 
-/** The footer of a table: the handles of its metaindex and index blocks, padding, and the magic number. */
+/** The footer of a table file: the handles (position and length) of its metaindex and index blocks, padding, and the magic number. */
 const FOOTER_BYTES = 48;
 const MAGIC = 0xdb4775248b80fb57n;
 /** The trailer after each block: its compression type, and a checksum of block and type. */
@@ -15,7 +15,7 @@ const LOG_BLOCK_BYTES = 32 << 10;
 /** In front of each fragment: a checksum, its length and its type. */
 const LOG_HEADER_BYTES = 7;
 
-/** The tags of the manifest (VersionEdit) fields whose payload is not a single varint. */
+/** A manifest is a list of changes (VersionEdit), which consist of tagged fields. After any tag other than these four comes a single varint. */
 const [COMPARATOR, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 5, 6, 7];
 
 /** Verifies the checksums of all blocks of a LevelDB table file. LevelDB does not verify them on reads, so a flipped bit would silently change or hide a
@@ -25,15 +25,16 @@ export async function isTableIntact(bytes: Uint8Array, codecs: Codecs): Promise<
   const table = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC) return false;
   const footer = new FieldReader(table.subarray(table.length - FOOTER_BYTES));
-  // The footer points to the metaindex block and to the index block. The values in these two are the handles of all other blocks.
-  for (let handleCount = 0; handleCount < 2; handleCount++) {
-    const block = blockAt(table, footer);
+  // The first round checks the metaindex block, the second the index block. The values in these two are the handles of all other blocks.
+  for (let round = 0; round < 2; round++) {
+    const block = verifiedBlock(table, footer);
     if (block === null) return false;
     try {
       const index = block.isCompressed ? await codecs.decompress("snappy", block.content, MAX_INDEX_BYTES) : block.content;
-      for (const handle of valuesIn(Buffer.from(index))) if (blockAt(table, new FieldReader(handle)) === null) return false;
+      for (const handle of valuesIn(Buffer.from(index))) if (verifiedBlock(table, new FieldReader(handle)) === null) return false;
     } catch (error) {
-      return error instanceof CodecUnavailableError; // without the codec the index is unreadable, so the other blocks cannot be found and are assumed intact
+      // Without a Snappy codec the other blocks cannot be found, so assume that they are intact. Any other error means that the index is damaged.
+      return error instanceof CodecUnavailableError;
     }
   }
   return true;
@@ -46,17 +47,17 @@ export function liveTableNumbers(manifest: Uint8Array): Set<number> {
   const tables = new Set<number>();
   const fields = new FieldReader(joinFragments(Buffer.from(manifest.buffer, manifest.byteOffset, manifest.length)));
   while (!fields.isAtEnd) {
-    const tag = fields.number();
+    const tag = fields.varint();
     if (tag === COMPARATOR) fields.skip("bytes");
-    else if (tag === COMPACT_POINTER) fields.skip("number", "bytes");
+    else if (tag === COMPACT_POINTER) fields.skip("varint", "bytes");
     else if (tag === DELETED_FILE) {
-      fields.skip("number"); // the level
-      tables.delete(fields.number());
+      fields.skip("varint"); // the level
+      tables.delete(fields.varint());
     } else if (tag === NEW_FILE) {
-      fields.skip("number"); // the level
-      tables.add(fields.number());
-      fields.skip("number", "bytes", "bytes"); // its size, its first and its last key
-    } else fields.skip("number");
+      fields.skip("varint"); // the level
+      tables.add(fields.varint());
+      fields.skip("varint", "bytes", "bytes"); // its size, its first and its last key
+    } else fields.skip("varint");
   }
   return tables;
 }
@@ -81,17 +82,16 @@ interface Block {
   readonly isCompressed: boolean;
 }
 
-/** Reads a block of a table file.
- * @param handle the position and the length of the block
- * @returns null if it does not match its checksum */
-function blockAt(table: Buffer, handle: FieldReader): Block | null {
-  const from = handle.number();
-  const until = from + handle.number();
+/** Reads the next handle from `handle`, and returns the block that it points to.
+ * @returns null if the block is outside the file or does not match its checksum */
+function verifiedBlock(table: Buffer, handle: FieldReader): Block | null {
+  const from = handle.varint();
+  const until = from + handle.varint();
   // The comparison is negated so that NaN, from a truncated handle, fails it too.
   if (!(until + TRAILER_BYTES <= table.length)) return null;
   const crc = crc32c(table.subarray(from, until + 1));
-  const stored = (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0; // LevelDB masks checksums like this, because a CRC of data that contains CRCs is weak
-  if (stored !== table.readUInt32LE(until + 1)) return null;
+  const maskedCrc = (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0; // LevelDB masks checksums like this, because a CRC of data that contains CRCs is weak
+  if (maskedCrc !== table.readUInt32LE(until + 1)) return null;
   return { content: table.subarray(from, until), isCompressed: table[until] === SNAPPY };
 }
 
@@ -100,15 +100,16 @@ function* valuesIn(block: Buffer): Generator<Buffer> {
   // The entries are followed by the block's restart points, 4 bytes each, and by their count in the last 4 bytes.
   const end = block.length - 4 * (1 + block.readUInt32LE(block.length - 4));
   for (const fields = new FieldReader(block); fields.at < end;) {
-    fields.skip("number"); // how much of its key an entry shares with the one before
-    const keyBytes = fields.number();
-    const valueBytes = fields.number();
+    fields.skip("varint"); // how much of its key an entry shares with the one before
+    const keyBytes = fields.varint();
+    const valueBytes = fields.varint();
     fields.at += keyBytes + valueBytes;
     yield block.subarray(fields.at - valueBytes, fields.at);
   }
 }
 
-/** A sequential reader for LevelDB's encodings: varints and length-prefixed bytes. */
+/** A sequential reader for LevelDB's encodings: varints and length-prefixed bytes. Reading past the end yields NaN, which can also end up in `at`.
+ * The comparisons are negated so that NaN counts as the end. */
 class FieldReader {
   at = 0;
   readonly #from: Buffer;
@@ -121,9 +122,7 @@ class FieldReader {
     return !(this.at < this.#from.length);
   }
 
-  /** Reads a varint.
-   * @returns NaN at the end of the buffer */
-  number(): number {
+  varint(): number {
     let number = 0;
     for (let factor = 1; ; factor *= 128) {
       const byte = this.#from[this.at++] ?? NaN;
@@ -132,9 +131,9 @@ class FieldReader {
     }
   }
 
-  skip(...kinds: readonly ("number" | "bytes")[]): void {
+  skip(...kinds: readonly ("varint" | "bytes")[]): void {
     for (const kind of kinds) {
-      const number = this.number();
+      const number = this.varint();
       if (kind === "bytes") this.at += number;
     }
   }

@@ -4,9 +4,10 @@ import { findDamage, isDamage } from "./damage.ts";
 
 export type StateDirectoryHost = Pick<Host, "disk" | "stores" | "codecs">;
 
-/** Prefix of the marker keys that record the numbers of the latest write batches. A gap in the numbers reveals a batch that LevelDB has lost. */
+/** Write batches are numbered, and each one also stores a marker key: this prefix and its number. A gap in the numbers reveals that LevelDB lost a batch. */
 const BATCH_PREFIX = "@batch/";
-/** How many of the latest batches keep their marker key. This is more than fit into LevelDB's log, which is flushed to a table at 32 MB. */
+/** How many of the latest batches keep their marker key. LevelDB can lose batches from its write-ahead log, so the markers must cover that whole log,
+ * which is flushed to a table file at 32 MB. */
 export const RETAINED_BATCH_MARKERS = 200_000;
 
 /** A directory for the state, locked for this process, with the open store in it. */
@@ -27,9 +28,9 @@ export async function openStateDirectory(
   directory: string,
   onDamaged: (what: string) => void,
 ): Promise<StateDirectory | null> {
-  // LevelDB refuses to open a store twice in one process, even from different threads, but the refused attempt releases the kernel's file lock, so another
-  // process could then use the same files. To avoid that, a process first opens an empty guard store as a lock, and opens the real store only if that
-  // succeeds.
+  // LevelDB refuses to open a store twice in one process, even from different threads. But the refused attempt releases the kernel's file lock, so that
+  // another process could use the same files. So open an empty guard store first. A second attempt in this process then fails at the guard, and the
+  // real store keeps its file lock.
   const guard = await openGuard(host, `${directory}.lock`);
   if (guard === null) return null;
   try {
@@ -65,6 +66,8 @@ async function openGuard({ disk, stores }: StateDirectoryHost, directory: string
   }
 }
 
+/** Opens the real store, or replaces it with an empty one if it is damaged.
+ * @returns null if it is in use */
 async function openStore(
   host: StateDirectoryHost,
   directory: string,
@@ -73,14 +76,16 @@ async function openStore(
   let damage = await findDamage(host, directory);
   let store: Store | null = null;
   try {
+    // Open the store even if it is damaged: it must not be deleted while another process uses it.
     store = await openUnlessLocked(host.stores, directory);
     if (store === null) return null;
-    const next = damage === null ? await nextBatch(store) : null;
+    const next = damage === null ? await nextBatchNumber(store) : null;
     if (next !== null) return { store, next };
   } catch (error) {
     if (!isDamage(error)) throw error;
     damage ??= messageOf(error);
   }
+  // The store is damaged. If `damage` is still null, the damage is a gap in the batch numbers.
   await store?.close();
   await host.stores.remove(directory);
   onDamaged(damage ?? "some writes are missing, for example after a power failure");
@@ -88,16 +93,15 @@ async function openStore(
   return store && { store, next: RETAINED_BATCH_MARKERS };
 }
 
-/** The number for the next batch.
- * @returns null if the batch numbers have a gap */
-async function nextBatch(store: Store): Promise<number | null> {
+/** @returns null if the numbers of the stored markers have a gap */
+async function nextBatchNumber(store: Store): Promise<number | null> {
   let next: number | null = null;
   for await (const [key] of store.scan({ from: Buffer.from(BATCH_PREFIX), until: Buffer.from(`${BATCH_PREFIX}~`) })) {
     const number = Number(Buffer.from(key).toString().slice(BATCH_PREFIX.length));
     if (next !== null && number !== next) return null;
     next = number + 1;
   }
-  // Each batch deletes the marker that is RETAINED_BATCH_MARKERS before its own. Numbering starts there, so that no such number is negative.
+  // Batch n deletes the marker n - RETAINED_BATCH_MARKERS. To keep that from being negative, an empty store starts at RETAINED_BATCH_MARKERS, not at 0.
   return next ?? RETAINED_BATCH_MARKERS;
 }
 

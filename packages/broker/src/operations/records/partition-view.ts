@@ -8,12 +8,12 @@ import { nearestReplica } from "./nearest-replica.ts";
 
 /** A snapshot of a partition's state, which a fetch takes before it reads. */
 export interface PartitionView {
-  /** Null when the partition cannot be read; `error` says why. */
+  /** Null if there is an error, unless the error is temporary. */
   readonly partition: Partition | null;
   readonly error: ProtocolError | null;
-  /** Whether the error goes away as soon as the high watermark rises. */
+  /** Whether the error is OFFSET_NOT_AVAILABLE because this replica does not know yet what is committed. The fetch then waits instead of failing at once. */
   readonly isTemporary: boolean;
-  /** Whether the fetch offset is after the end of this log. */
+  /** Whether the error is OFFSET_OUT_OF_RANGE because the client is ahead of this log, as opposed to before its start. */
   readonly isBeyondEnd: boolean;
   /** The leader epoch in which this replica leads or follows; -1 if it has no role. */
   readonly epoch: number;
@@ -43,17 +43,19 @@ export function viewPartition(
   try {
     if (refusal !== null) throw refusal;
     partition = findPartition(parts, wanted.topicId, wanted.partition);
-    // A follower serves only clients in its own rack (KIP-392). Both `require…` methods return how far the client may read, or throw.
+    // A follower serves only clients in its own rack (KIP-392). `requireFollowing` checks the client's offset and epochs, and returns how far it may read.
     if (partition.role === "follower" && rack !== "" && rack === parts.config.brokerRack)
       return viewOf(partition, partition.requireFollowing(wanted.leaderEpoch, wanted.fetchOffset, wanted.lastFetchedEpoch), isolation);
+    // All other clients must read from the leader: `requireReadable` throws if this replica does not lead.
     const readable = partition.requireReadable(wanted.leaderEpoch, wanted.fetchOffset);
     const { startOffset, endOffset } = partition.log;
     if (wanted.fetchOffset < startOffset) throw outOfRange(partition, wanted);
+    // `lastFetchedEpoch` is -1 if the client does not send it. A client that has diverged is told where, even if its offset is beyond the log end.
     const diverging = wanted.lastFetchedEpoch < 0 ? null : divergence(partition, wanted);
     if (diverging === null && wanted.fetchOffset > endOffset) throw outOfRange(partition, wanted);
     const view = viewOf(partition, readable, isolation);
     if (diverging !== null) return { ...view, diverging };
-    // `partition.leader` is this replica's state as the leader; null if it does not lead.
+    // Redirect the client to a follower in its rack, if there is one (else -1). `partition.leader` holds what this leader knows about its followers.
     const nearest = partition.leader === null ? -1 : nearestReplica(parts, context, partition.leader, rack, wanted.fetchOffset);
     return nearest < 0 ? view : { ...view, end: -1, preferredReplica: nearest };
   } catch (cause) {
@@ -103,10 +105,11 @@ export function makeBeyondEndRetriable(view: PartitionView): PartitionView {
 
 /** Compares the records that the client has read with this log.
  * @returns where they diverge; null if they agree up to the fetch offset
- * @throws ProtocolError OFFSET_OUT_OF_RANGE when this log knows nothing of the client's last epoch */
+ * @throws ProtocolError OFFSET_OUT_OF_RANGE when the client's last epoch is newer than all epochs of this log */
 function divergence(partition: Partition, wanted: FetchPartition): { epoch: number; endOffset: number } | null {
   const epochEnd = partition.log.epochEnd(wanted.lastFetchedEpoch);
   if (epochEnd.endOffset < 0) throw outOfRange(partition, wanted);
+  // They diverge if this log lacks the client's last epoch (`epochEnd` then describes an earlier one), or if the client has read past that epoch's end.
   return epochEnd.epoch < wanted.lastFetchedEpoch || epochEnd.endOffset < wanted.fetchOffset ? epochEnd : null;
 }
 

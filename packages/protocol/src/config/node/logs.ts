@@ -20,12 +20,14 @@ export function resolveMinFreeBytes(setting: number, totalBytes: number): number
 const cleanupPolicies = ["delete", "compact"];
 
 function checkCleanupPolicy(items: readonly string[]): void {
-  const isKnown = items.every((item, at) => cleanupPolicies.includes(item) && items.indexOf(item) === at);
-  if (items.length === 0 || !isKnown) throw new InvalidValue("must be delete, compact, or compact,delete");
+  const areKnownAndDistinct = items.every((item, at) => cleanupPolicies.includes(item) && items.indexOf(item) === at);
+  if (items.length === 0 || !areKnownAndDistinct) throw new InvalidValue("must be delete, compact, or compact,delete");
 }
 
-/** The settings for new topics and for the logs of partitions. Each key is a setting's name in camel case: `logRollMs` is log.roll.ms. `except` is a value
- * within the range that is not allowed, `minMeans` documents the smallest value, and `coarser` lists the same setting in larger units. */
+/** The settings for new topics and for the logs of partitions. Each key is a setting's name in camel case: `logRollMs` is log.roll.ms.
+ * - `except` is a value between `min` and `max` that is not allowed.
+ * - `minMeans` is the special meaning of the value `min`, for the documentation.
+ * - `coarser` lists other names under which the setting can be given in larger units. */
 export const logSettings = {
   numPartitions: int({
     default: 1,
@@ -53,7 +55,7 @@ export const logSettings = {
     doc: "Whether a missing topic is created when a client requests it and allows auto-creation.",
   }),
   messageMaxBytes: int({
-    default: MiB + 12,
+    default: MiB + 12, // Kafka's default: 1 MiB plus a batch's offset and length fields
     min: 0,
     max: maxBatchBytes,
     doc: "The largest record batch, in bytes, after compression.",

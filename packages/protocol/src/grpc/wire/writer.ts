@@ -3,27 +3,28 @@ import { ProtocolError } from "../../errors.ts";
 import type { MessageCodec } from "./message.ts";
 import { MAX_DEPTH, MAX_UINT32 } from "./limits.ts";
 
-/** Bytes of this size or more are not copied into the scratch buffer. */
-const REFERENCE_FROM_BYTES = 1024;
+/** A `bytes` field of at least this size is large: the writer keeps a reference to it instead of copying it into the scratch buffer. */
+const MIN_LARGE_FIELD_BYTES = 1024;
 const SCRATCH_BYTES = 16 * 1024;
 /** A scratch buffer that has grown beyond this size is dropped after the message. */
 const KEEP_SCRATCH_BYTES = 1024 * 1024;
 
-interface LargeBytes {
+interface LargeField {
   readonly bytes: Uint8Array;
   /** How many bytes of the scratch buffer come after it in the message. */
   readonly scratchAfter: number;
 }
 
 /** Writes a protobuf message from its end to its start: a value, then its length, then its tag. The length of a nested message is therefore known when it
- * is written, without a first pass for the sizes. Large bytes are copied only once, by `finish`.
+ * is written, without a first pass for the sizes. Everything goes into a reused scratch buffer,
+ * except large fields, which are copied only once, by `finish`.
  * The parameter `field` names the message and the field for error messages. */
 export class Writer {
   #scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
   /** The index of the first written byte in the scratch buffer, which fills from its end. */
   #at = SCRATCH_BYTES;
   #depth = 0;
-  #large: LargeBytes[] = [];
+  #largeFields: LargeField[] = [];
   #largeBytes = 0;
 
   tag(tag: number): void {
@@ -61,7 +62,8 @@ export class Writer {
 
   sint64(value: number, field: string): this {
     const whole = checked(value, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER, field);
-    // The zigzag value needs up to 54 bits, one more than a safe integer has, so its lowest seven bits are computed separately.
+    // The zigzag value is `2 * half`, plus 1 for a negative number. It needs up to 54 bits, one more than a safe integer has, so it is computed in two
+    // parts: its lowest seven bits, which make the first byte of the varint, and the rest.
     const half = whole < 0 ? -(whole + 1) : whole;
     const lowest = (half % 64) * 2 + (whole < 0 ? 1 : 0);
     const rest = Math.floor(half / 64);
@@ -73,8 +75,8 @@ export class Writer {
 
   bytes(value: Uint8Array): this {
     const length = value.length;
-    if (length >= REFERENCE_FROM_BYTES) {
-      this.#large.push({ bytes: value, scratchAfter: this.#scratch.length - this.#at });
+    if (length >= MIN_LARGE_FIELD_BYTES) {
+      this.#largeFields.push({ bytes: value, scratchAfter: this.#scratch.length - this.#at });
       this.#largeBytes += length;
     } else {
       this.#reserve(length);
@@ -89,7 +91,7 @@ export class Writer {
     const length = Buffer.byteLength(value);
     this.#reserve(length);
     this.#at -= length;
-    // Equal lengths mean ASCII. For short text a loop is faster than `Buffer.write`.
+    // Text with one byte per character is ASCII. For short ASCII text, a loop is faster than `Buffer.write`.
     if (length === value.length && length <= 32) for (let i = 0; i < length; i++) this.#scratch[this.#at + i] = value.charCodeAt(i);
     else this.#scratch.write(value, this.#at, length);
     this.#varint(length);
@@ -98,9 +100,9 @@ export class Writer {
 
   message<T>(value: T, codec: MessageCodec<T>, field: string): this {
     if (++this.#depth > MAX_DEPTH) throw unwritable(field, `messages more than ${MAX_DEPTH} deep`);
-    const after = this.#written;
+    const alreadyWritten = this.#written;
     codec.write(this, value);
-    this.#varint(this.#written - after);
+    this.#varint(this.#written - alreadyWritten);
     this.#depth--;
     return this;
   }
@@ -119,18 +121,18 @@ export class Writer {
 
   packed(values: readonly number[], write: (writer: Writer, value: number, field: string) => unknown, tag: number, field: string): void {
     if (values.length === 0) return;
-    const after = this.#written;
+    const alreadyWritten = this.#written;
     for (let i = values.length - 1; i >= 0; i--) write(this, values[i] as number, field);
-    this.#varint(this.#written - after);
+    this.#varint(this.#written - alreadyWritten);
     this.tag(tag);
   }
 
-  /** Assembles the message from its end to its start: pieces of the scratch buffer alternate with the large byte fields. */
+  /** Assembles the message from its end to its start: pieces of the scratch buffer alternate with the large fields. */
   finish(): Uint8Array {
     const message = allocate(this.#written);
     let scratchEnd = this.#scratch.length;
     let end = message.length;
-    for (const { bytes, scratchAfter } of this.#large) {
+    for (const { bytes, scratchAfter } of this.#largeFields) {
       const scratchStart = this.#scratch.length - scratchAfter;
       end -= scratchEnd - scratchStart;
       message.set(this.#scratch.subarray(scratchStart, scratchEnd), end);
@@ -146,7 +148,7 @@ export class Writer {
     if (this.#scratch.length > KEEP_SCRATCH_BYTES) this.#scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
     this.#at = this.#scratch.length;
     this.#depth = 0;
-    if (this.#large.length > 0) this.#large = [];
+    if (this.#largeFields.length > 0) this.#largeFields = [];
     this.#largeBytes = 0;
   }
 
@@ -154,7 +156,7 @@ export class Writer {
     return this.#scratch.length - this.#at + this.#largeBytes;
   }
 
-  /** Writes a negative number with its sign extended to 64 bits. */
+  /** Writes a negative int32 as protobuf requires: sign-extended to 64 bits, which makes a varint of ten bytes. */
   #negative(value: number): void {
     this.#reserve(10);
     this.#at -= 10;
@@ -174,7 +176,7 @@ export class Writer {
     this.#at -= length;
     let at = this.#at;
     let rest = value;
-    // Shifts work on 32 bits, so a larger value is divided first.
+    // JavaScript's shifts work on 32 bits, so divide until the rest fits into 32 bits.
     for (; rest > MAX_UINT32; rest = Math.floor(rest / 128)) this.#scratch[at++] = (rest % 128) | 128;
     for (; rest >= 128; rest >>>= 7) this.#scratch[at++] = (rest & 127) | 128;
     this.#scratch[at] = rest;
