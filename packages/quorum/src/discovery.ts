@@ -19,8 +19,8 @@ const LOG_AGAIN_MS = 10_000;
 /** A problem is reported only after it has lasted this long, because some are transient: a voter that returns with a new directory has no vote for a
  * moment, and of the two streams between two nodes one is opened before the other. */
 const PROBLEM_AFTER_MS = 3_000;
-/** How long other controllers must reject this node for a duplicate node id before it stops. Until their keepalives fail, they may mistake stale streams of
- * this node's previous process for another node. */
+/** This node stops once the other controllers have refused it for this long because its node id is in use. A short refusal can be a mistake: after a
+ * restart, they still hold the streams of this node's previous process until the keepalives fail. */
 const DUPLICATE_AFTER_MS = 10_000;
 
 /** Keeps track of the other controllers. It decides which ones to connect to, tells Raft which are learners, and founds (bootstraps) the cluster when all
@@ -37,13 +37,14 @@ export class Discovery {
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   #loggedText = "";
   #concerns: readonly string[] = [];
-  /** Reports a problem only after it has lasted for a while. */
+  /** `update(text)` of a `Debounced` returns the text once it has stayed the same for the delay, and null until then. */
   readonly #problem: Debounced;
   readonly #duplicateIdError: Debounced;
   /** The learners that were last reported to Raft, joined into a string for comparison. */
   #learners = "";
+  /** Raft's voters at the last {@link update}; null while Raft knows of none. */
   #voters: Voters | null = null;
-  /** The streams to and from each peer when both were last open. */
+  /** For each peer that was reported to Raft as reached, the handshakes of its two streams. A reconnect shows as a new handshake object. */
   readonly #reached = new Map<number, { readonly out: Handshake; readonly in: Handshake }>();
   #timer: Timer | null = null;
   #closed = false;
@@ -82,7 +83,7 @@ export class Discovery {
     if ((this.#engine.raft.voters?.voters ?? null) !== this.#voters) this.update();
   }
 
-  /** Updates the connections and the learners, and then founds a cluster if possible, or looks for problems in the list of voters. */
+  /** Updates the connections and the learners, and then either tries to found a cluster or, if this node has one, updates {@link concerns}. */
   update(): void {
     if (this.#closed || this.#engine.ended) return;
     const { raft } = this.#engine;
@@ -97,12 +98,13 @@ export class Discovery {
       this.#learners = key;
       this.#engine.step({ kind: "learners", learners: learners.map(({ nodeId, directoryId }) => ({ nodeId, directoryId })) });
     }
-    if (this.#voters === null && raft.lastIndex === 0) this.#tryFounding();
-    else this.#checkVoterList(voters);
+    const isInNoCluster = this.#voters === null && raft.lastIndex === 0;
+    if (isInNoCluster) this.#tryFounding();
+    else this.#updateConcerns(voters);
     this.#reportReached();
   }
 
-  #checkVoterList(voters: Voters): void {
+  #updateConcerns(voters: Voters): void {
     const { logger, nodeId, listed } = this.#options;
     this.#waitingFor = [];
     const withoutMajority = this.#engine.raft.leader === null ? lostMajorityAdvice(voters, this.#directories()) : null;
@@ -112,13 +114,13 @@ export class Discovery {
     if (concern !== null) logger.warn({ controller: nodeId }, concern);
   }
 
-  /** The directory ids of this controller and of those that it has reached. */
+  /** By node id, the directory ids of this controller and of those that it has an open stream to. A directory id identifies a disk, as in KIP-853. */
   #directories(): Map<number, Uuid> {
     const { nodeId, directoryId } = this.#options;
-    const reached = [...this.#outbound.links].flatMap(([peer, { handshake }]) =>
+    const connected = [...this.#outbound.links].flatMap(([peer, { handshake }]) =>
       handshake === null ? [] : [[peer, handshake.directoryId] as const],
     );
-    return new Map([[nodeId, directoryId], ...reached]);
+    return new Map([[nodeId, directoryId], ...connected]);
   }
 
   /** Tells Raft about each peer whose streams have just become open in both directions, for the first time or after a reconnect. */
@@ -137,21 +139,23 @@ export class Discovery {
     }
   }
 
+  /** Founds the cluster if all listed voters are ready. Otherwise records in {@link waitingFor} what is missing, and logs it. */
   #tryFounding(): void {
     const { nodeId, directoryId, listed, bootstrap, metadataVersions, logger, host } = this.#options;
     const duplicateId = this.#duplicateIdError.update(this.#outbound.duplicateIdError);
     if (duplicateId !== null) return this.#engine.fail(new Error(`The controllers refuse this node: ${duplicateId}`));
+    // `bootstrap` is controller.quorum.bootstrap.servers, which is set on a controller that joins an existing cluster.
     const state = checkFounding(
       { nodeId, directoryId, listed, joins: bootstrap.length > 0, metadataVersions, links: () => this.#outbound.links },
       this.#options.clusterId(),
     );
     if (state.kind === "ready") {
       this.#waitingFor = [];
-      // In any other role this node has begun the founding already and is campaigning.
+      // Founding begins with an election. A node that is no longer a follower has already started that election.
       if (this.#engine.raft.role !== "follower") return;
       logger.info({ controller: nodeId, voters: voterListText(listed) }, "All listed voters are connected and empty: founding the cluster");
       const { voters, term, level: metadataVersion } = state;
-      // The input "found" tells Raft to found the cluster. `data` is the first entry of its log.
+      // The input "found" tells Raft to found the cluster. `data` is the first entry of its log, `term` the highest term of the other voters.
       return this.#engine.step({ kind: "found", voters, data: this.#options.founding(voters, metadataVersion), term });
     }
     const connected = [...this.#outbound.links].flatMap(([peer, { handshake }]) => (handshake === null ? [] : [{ peer, handshake }]));

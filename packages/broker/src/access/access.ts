@@ -67,7 +67,7 @@ export class Access {
     this.#denialLog = new ClientWarnings(clock, logger, DENIAL_LOG_INTERVAL_MS);
   }
 
-  /** Whether the client may do this operation on this resource. A refusal is logged. */
+  /** Whether the client may do this operation on this resource. A denial is logged. */
   allows(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): boolean {
     if (this.wouldAllow(context, operation, type, name)) return true;
     const question = accessQuestionOf(context, operation, type, name);
@@ -93,7 +93,7 @@ export class Access {
     return allowed;
   }
 
-  /** Whether there can be a resource of this type on which the client may do this operation (KIP-679). A refusal is not logged. */
+  /** Whether there can be a resource of this type on which the client may do this operation (KIP-679). A denial is not logged. */
   allowsAnyResource(context: RequestingClient, operation: AccessOperation, type: ResourceType): boolean {
     return !this.isOn || decideAny(this.#image.acls, this.#policy, accessQuestionOf(context, operation, type, ""));
   }
@@ -113,17 +113,18 @@ export class Access {
     const name = principal ?? ANONYMOUS;
     if (!this.isOn || isSuperUser(this.#policy.superUsers, { principal: name, alias })) return undefined;
     const [firstName = name] = this.namesInRules(context);
+    // `seesWithoutRule`: the consumer also sees topics that have no ACL at all (allow.everyone.if.no.acl.found).
     return { principal: firstName, host: hostOf(peer), seesWithoutRule: this.#policy.allowWithoutAcl };
   }
 
-  /** The names by which ACLs may refer to the client: its principal and its alias. The order matters, because
-   * the controllers' log stores only the first name, and earlier versions read only that one. So the alias comes first if the ACLs and super.users name
-   * the alias but not the principal. */
+  /** The names by which ACLs may refer to the client: its principal and its alias; none for an anonymous client.
+   * The first name should be the one that has rights, because the controllers store only that name in their log, and older controllers ignore the second.
+   * So the principal comes first, unless the ACLs and super.users mention only the alias. */
   namesInRules({ principal, alias }: RequestingClient): readonly string[] {
     if (principal === null) return [];
     if (alias === undefined) return [principal];
-    const isKnown = (name: string): boolean => this.#policy.superUsers.has(name) || this.#image.acls.hasRulesFor(name);
-    return !isKnown(principal) && isKnown(alias) ? [alias, principal] : [principal, alias];
+    const isMentioned = (name: string): boolean => this.#policy.superUsers.has(name) || this.#image.acls.hasRulesFor(name);
+    return !isMentioned(principal) && isMentioned(alias) ? [alias, principal] : [principal, alias];
   }
 
   /** The error for a client that may not do this; null if it may. The text does not tell whether the resource exists. */
@@ -139,7 +140,9 @@ export class Access {
   ): pb.ExplainAccessAnswer {
     const name = principal ?? ANONYMOUS;
     const question = { principal: name, alias, host: hostOf(peer), operation, resourceType, resource: resource || WILDCARD };
-    if (resource !== "" || !decideAny(this.#image.acls, this.#policy, question)) return this.explain(question);
+    const isAllowedOnSome = resource === "" && decideAny(this.#image.acls, this.#policy, question);
+    // If no resource is named and none is allowed, the denial is explained for the resource `*`.
+    if (!isAllowedOnSome) return this.explain(question);
     return { allowed: true, reason: `${question.principal} may do this on some resources of this type`, acl: undefined };
   }
 

@@ -18,7 +18,7 @@ export interface PartitionEnvironment {
   readonly directory: LogDirectory;
   readonly logger: Logger;
   readonly producerExpirationMs: number;
-  /** A follower that has been behind for longer leaves the in-sync set. */
+  /** A follower that has been behind for longer than this leaves the ISR. */
   readonly lagMaxMs: number;
   readonly peers: PartitionPeers;
   /** Called when this broker has become the leader of a partition. */
@@ -31,24 +31,24 @@ export interface PartitionPeers {
   readonly controllersLost: boolean;
   /** The epoch under which a broker is registered, null if it is not. */
   brokerEpoch(nodeId: number): number | null;
-  /** Invariant P8 (docs/invariants.md): whether a broker may join an ISR: it is registered with this broker epoch, and is neither fenced nor shutting down. */
+  /** Whether a broker may join an ISR: it must be registered with this broker epoch, and be neither fenced nor shutting down (P8 in docs/invariants.md). */
   mayJoin(nodeId: number, brokerEpoch: number): boolean;
   /** Sends a leader's proposal of a new ISR to the controllers, and settles the proposal with their reply. */
   propose(proposal: InSyncProposal): void;
-  /** Attaches a follower to its leader, so that the leader starts to send it records. Attaches it again whenever the session between the two brokers is
-   * reopened. */
+  /** Sends the follower's leader an attach request, which asks the leader to start pushing records to the follower. The request is repeated whenever the
+   * session between the two brokers is reopened. */
   follow(follower: Follower): void;
   stopFollowing(follower: Follower): void;
   /** Why the leader of a follower cannot be reached; null while it can, as far as is known. */
   whyUnreachable(follower: Follower): string | null;
-  /** Reports the state of a follower's log to its leader, because it has changed. */
+  /** Tells the leader how far the follower has stored the log. */
   reportProgress(follower: Follower): void;
   /** Sends the leader a new attach request. The response says from which offset replication continues. */
   sendAttachRequest(follower: Follower): void;
   /** Reports the truncation of a log to the controllers, which record it as a cluster event. */
   reportTruncation(truncation: pb.Truncation): void;
-  /** Call this when the metadata image has changed, or when this broker has become the leader of a partition.
-   * @param brokers the brokers that have changed */
+  /** Call this when the metadata image has changed, or when this broker has become the leader of a partition, so that replication adapts to it.
+   * @param brokers the ids of the brokers whose registration has changed */
   changed(brokers: Iterable<number>): void;
 }
 
@@ -66,10 +66,10 @@ export interface ProduceOptions {
   readonly acks: number;
   readonly timeoutMs: number;
   readonly nowMs: number;
-  /** Finds an earlier batch of the same producer that was refused. If this option is omitted, no batch counts as refused. */
+  /** Finds an earlier batch of the same producer that this broker has refused, so that this batch does not overtake it. By default none is found. */
   readonly refusedBefore?: RefusedBefore;
-  /** The number of the producer's open transaction according to the controllers, which number the transactions within each producer epoch; null if they were
-   * not asked. */
+  /** The controllers number a producer's transactions within each producer epoch. This is the number of the transaction that they have confirmed as open;
+   * null if they were not asked. */
   readonly transaction?: number | null;
 }
 

@@ -9,13 +9,14 @@ import { OtherFormatError } from "./header.ts";
 
 /** The most keys that an update writes, in one batch. When more have changed, the whole checkpoint is rewritten in several batches. */
 const MAX_UPDATE_KEYS = 25_000;
-/** A batch that takes longer is logged as a warning. */
+/** An update that takes longer than this is logged as a warning. A complete rewrite is not. */
 const SLOW_MS = 500;
 
 /** One of the two checkpoints, which are updated in turn. */
 interface Checkpoint {
   readonly directory: CheckpointDirectory;
-  /** The checkpoint holds the state after this entry. Null until this process has verified or written it. */
+  /** The index of the last log entry that the checkpoint includes. Null until this process has loaded or written the checkpoint. While it is null, `changed`
+   * stays empty, because the next write rewrites the whole checkpoint. */
   appliedIndex: number | null;
   /** Keys that have changed since `appliedIndex`. */
   changed: Set<FactKey>;
@@ -69,7 +70,7 @@ export class Checkpoints {
     return this.#checkpoints.map(({ directory }) => directory.path);
   }
 
-  /** Loads the newest checkpoint that verifies. The other one is not read: it is rewritten before it is used.
+  /** Loads the newest checkpoint that verifies. The other one is not verified, so its next write rewrites it completely.
    * @param badCheckpoint the directory of a checkpoint to skip, because it led to a wrong state
    * @throws Error for a checkpoint of another format, or one that another process has open */
   async restore(badCheckpoint: string | null): Promise<RestoredCheckpoint | null> {
@@ -113,39 +114,39 @@ export class Checkpoints {
     const [a, b] = this.#checkpoints;
     const older = (a.appliedIndex ?? -1) <= (b.appliedIndex ?? -1) ? a : b;
     const { appliedIndex, appliedTerm, digest } = source;
-    // true: only the changed keys are written. false: the whole checkpoint is rewritten.
-    const update = older.appliedIndex !== null && older.changed.size <= MAX_UPDATE_KEYS;
+    const writesOnlyChanges = older.appliedIndex !== null && older.changed.size <= MAX_UPDATE_KEYS;
     const committed = {
       appliedIndex,
       appliedTerm,
       digest,
       installed: false,
-      facts: update ? source.factsOf(older.changed) : source.allFacts(),
+      facts: writesOnlyChanges ? source.factsOf(older.changed) : source.allFacts(),
     };
     older.changed = new Set();
     older.appliedIndex = appliedIndex;
     this.#changesSinceWrite = 0;
     const startedMs = this.#clock.monotonicMs();
-    this.#writing = update ? older.directory.update(committed) : older.directory.rewrite(committed);
+    this.#writing = writesOnlyChanges ? older.directory.update(committed) : older.directory.rewrite(committed);
     try {
       await this.#writing;
     } finally {
       this.#writing = null;
     }
     const tookMs = Math.round(this.#clock.monotonicMs() - startedMs);
-    if (update && tookMs > SLOW_MS)
+    if (writesOnlyChanges && tookMs > SLOW_MS)
       this.#logger.warn(
         { directory: older.directory.path, tookMs },
         `Writing a checkpoint of the controller took ${tookMs} ms: its disk is failing or overloaded`,
       );
     this.#logger.debug(
-      { directory: older.directory.path, appliedIndex, keys: committed.facts.length, whole: !update },
+      { directory: older.directory.path, appliedIndex, keys: committed.facts.length, whole: !writesOnlyChanges },
       "Wrote a checkpoint of the controller",
     );
     return Math.min(a.appliedIndex ?? 0, b.appliedIndex ?? 0);
   }
 
-  /** Replaces the older checkpoint by a complete and verified state from the leader. No other write may be in progress. */
+  /** Replaces the older checkpoint by a complete and verified state from the leader, and closes both. No other write may be in progress.
+   * This runs without {@link restore}, so the ages are read from the headers on disk. A missing or unreadable checkpoint counts as the older one. */
   async install(received: CheckpointDirectory): Promise<void> {
     const [a, b] = await Promise.all(
       this.#checkpoints.map(async ({ directory }) => {

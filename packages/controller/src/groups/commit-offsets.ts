@@ -60,12 +60,11 @@ class Commit {
     throwIfShareGroup(draft.state, group);
     // A transactional commit adds the group to the producer's transaction.
     if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false });
-    // Older clients do not name the member when they commit in a transaction.
+    // `member` is the group member that the client says it is, if any. Older clients name none in a transactional commit, so such a commit is not checked.
     if (!producer || member) requireMayCommit(context, group, producer !== undefined);
     this.#context = context;
     this.#call = call;
-    // 0 means that offsets.retention.minutes applies.
-    // Below the metadata.version LEVEL_OF_CONSUMER_GROUPS, an offset cannot have a retention time of its own.
+    // Below the metadata.version LEVEL_OF_CONSUMER_GROUPS, an offset cannot have a retention time of its own. With 0, offsets.retention.minutes applies.
     this.#retentionMs = metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS ? 0 : retentionMs;
     this.#mayExceedLimit = draft.state.offsets.count + count > config.offsetsMaxCount;
   }
@@ -82,7 +81,7 @@ class Commit {
         "OFFSET_METADATA_TOO_LARGE",
         `Cannot commit an offset of group "${group}" with ${bytes} bytes of metadata: offset.metadata.max.bytes=${config.offsetMetadataMaxBytes}`,
       );
-    // NO_OFFSET removes the committed offset of the partition, so it cannot exceed the limit.
+    // NO_OFFSET removes the committed offset of the partition, so it cannot exceed offsets.max.count.
     if (this.#mayExceedLimit && offset !== NO_OFFSET) this.#countIfNew(topicId, partition);
     const { decidedAtMs: commitTimeMs } = draft;
     const retentionMs = this.#retentionMs;
@@ -94,6 +93,7 @@ class Commit {
     const { transaction } = this.#call;
     if (!transaction) {
       writeOffsets(draft, this.#accepted);
+      // A commit of NO_OFFSET may have removed the group's last offset. As in Kafka, the group must still exist afterwards.
       if (this.#accepted.length > 0) ensureGroupExists(draft, this.#call.group);
     }
     for (const offset of this.#accepted) {
@@ -111,7 +111,7 @@ class Commit {
     return this.#topic;
   }
 
-  /** @throws ProtocolError POLICY_VIOLATION */
+  /** @throws ProtocolError POLICY_VIOLATION if the group has no offset for this partition yet, and one more would exceed offsets.max.count */
   #countIfNew(topicId: Uint8Array, partition: number): void {
     const { draft, config } = this.#context;
     const { group } = this.#call;
@@ -135,7 +135,8 @@ function requireMayCommit(context: Context, id: string, inTransaction: boolean):
   if (member) {
     if (!group && !draft.state.offsets.ofGroup(id))
       throw new ProtocolError("ILLEGAL_GENERATION", `Member "${member.memberId}" cannot commit: there is no group "${id}"; join it first`);
-    // The member epoch of a consumer (KIP-848) is checked per partition instead: see checkEpoch.
+    // `requireMember` checks the generation of a classic member. A member of the consumer protocol (KIP-848) has a member epoch instead, which `checkEpoch`
+    // checks for each partition.
     const isConsumer = group?.members.get(member.memberId)?.consumer !== undefined;
     requireMember(context, id, member, isConsumer ? undefined : member.generation);
     if (group?.record.phase === pb.GroupRecord_Phase.COMPLETING && !inTransaction) throw rebalanceInProgress(id);
@@ -146,18 +147,19 @@ function requireMayCommit(context: Context, id: string, inTransaction: boolean):
     );
 }
 
-/** Checks the member epoch of a consumer's commit. The epoch may rise while the commit is in flight, so the previous epoch is still accepted for partitions
- * that the consumer holds: no other consumer reads them. Older epochs are refused, because another consumer may have advanced in the partition in between.
+/** Checks the member epoch, which is in the field `generation`, if the member uses the consumer protocol (KIP-848).
+ * The epoch may rise while a commit is in flight. So the previous epoch is accepted too, if the member still holds the partition: then no other member
+ * reads it. Older epochs are refused, because another member may have held the partition in between and committed a later offset.
  * @throws ProtocolError STALE_MEMBER_EPOCH */
 function checkEpoch({ draft, member }: Context, group: string, { topicId, partition }: pb.TopicPartition): void {
   if (!member) return;
   const memberRecord = draft.state.groups.get(group)?.members.get(member.memberId);
   if (!memberRecord?.consumer || member.generation === memberRecord.generation) return;
   const { assigned, revoking } = memberRecord.consumer;
-  const ownsPartition = [...assigned, ...revoking].some(
+  const holdsPartition = [...assigned, ...revoking].some(
     (each) => uuidFromBytes(each.topicId) === uuidFromBytes(topicId) && each.partitions.includes(partition),
   );
-  if (ownsPartition && member.generation === memberRecord.consumer.previousEpoch) return;
+  if (holdsPartition && member.generation === memberRecord.consumer.previousEpoch) return;
   throw new ProtocolError(
     "STALE_MEMBER_EPOCH",
     `Member "${member.memberId}" of group "${group}" is in epoch ${memberRecord.generation}, not ${member.generation}, and does not hold the partition`,

@@ -14,7 +14,7 @@ export interface SegmentSummary {
   readonly endOffset: number;
   readonly sizeBytes: number;
   readonly maxTimestamp: number;
-  /** The wall-clock time of the first append, or of the last one if no record has a timestamp. */
+  /** The wall-clock time of the first append. If no record has a timestamp, it is the time of the last write instead, which retention needs. */
   readonly createdMs: number;
 }
 
@@ -30,6 +30,7 @@ export class Segment {
   modifiedMs = 0;
   /** The number of bytes that are written to the operating system. */
   writtenBytes = 0;
+  /** The largest timestamp within `writtenBytes`; -1 if there is none. */
   writtenMaxTimestamp = -1;
   /** Whether the segment has a file. */
   onDisk = false;
@@ -37,6 +38,7 @@ export class Segment {
   isCompacted = false;
   /** Whether the size of the file was compared with `writtenBytes`. */
   sizeChecked = false;
+  /** The offset and time index; null while it is not in memory. It is loaded on demand and may be evicted. */
   index: SegmentIndex | null = null;
   /** The number of bytes of the segment that its index files cover; -1 if it is not known. */
   bytesCoveredByIndexFiles = -1;
@@ -67,6 +69,7 @@ export class Segment {
   /** Adds a batch at the end of the segment; the caller writes its bytes. */
   add(sizeBytes: number, nextOffset: number, maxTimestamp: number): void {
     assert(nextOffset > this.endOffset, `segment ${this.base} ends at ${this.endOffset}, a batch would end it at ${nextOffset}`);
+    // An index entry has the batch's relative offset, its position, and the largest timestamp before it. So it is added before these fields advance.
     this.index?.add(this.endOffset - this.base, this.sizeBytes, this.maxTimestamp);
     this.sizeBytes += sizeBytes;
     this.endOffset = nextOffset;

@@ -47,7 +47,8 @@ export const brokerSettingRows: ReadonlyMap<string, Setting<number>> = new Map(
   Object.entries(brokerSettingTable).map(([key, setting]) => [dottedName(key), setting]),
 );
 
-/** The topic defaults that may be overridden for a single broker: which segments it deletes does not affect other brokers. */
+/** Most defaults of topic settings are the same on all brokers. These two may be set for a single broker, because each broker deletes its old segments
+ * independently of the others. */
 export const perBrokerLogSettings: ReadonlySet<string> = new Set(["log.retention.ms", "log.retention.bytes"]);
 
 /** Whether a setting is in {@link brokerSettingTable}, or is inert: a setting of Kafka that is checked and stored, but has no effect. */
@@ -62,8 +63,9 @@ export function checkBrokerConfig(name: string, value: string): void {
   const setting = brokerSettingRows.get(name) ?? inertBrokerSettings.get(name);
   const topicLevelName = topicSettingName(name);
   const clusterDefaultName = brokerSettingName(topicLevelName);
-  // The two names differ if `name` is a topic setting or its broker-level default, such as segment.bytes or log.segment.bytes.
-  if (clusterDefaultName !== topicLevelName)
+  // The two functions above translate within a pair such as segment.bytes and log.segment.bytes, and return any other name unchanged.
+  const isTopicSettingOrItsDefault = clusterDefaultName !== topicLevelName;
+  if (isTopicSettingOrItsDefault)
     throw new ProtocolError(
       "INVALID_CONFIG",
       `"${name}" cannot be set for one broker: set ${topicLevelName} for a topic, or ${clusterDefaultName} for all brokers together`,

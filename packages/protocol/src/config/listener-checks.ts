@@ -24,7 +24,7 @@ export function checkListeners(config: NodeConfig, problem: (key: NodeKey, text:
   checkNames(config, problem);
   warnOfNoEffect(config, warn);
   for (const listener of listenersOf(config)) {
-    checkProtocol(listener, configOfListener(config, listener.name), problem);
+    checkCertificates(listener, configOfListener(config, listener.name), problem);
     for (const address of listener.addresses) if (!isLoopback(address.host)) warnIfUnprotected(listener, address, config, warn);
   }
 }
@@ -96,6 +96,8 @@ function warnOfNoEffect(config: NodeConfig, warn: (text: string) => void): void 
   for (const name of ofListeners.keys())
     if (!names.includes(name))
       warn(`listener.name.${name}.… has no effect, because no listener has this name; the listeners are ${names.join(", ")}`);
+  // A SASL_SSL listener ignores the general ssl.client.auth: `clientAuthOf` returns "none" for it. That deserves no warning if "none" is the listener's
+  // own setting.
   for (const { name } of listeners)
     if (
       sslClientAuth !== "none" &&
@@ -107,16 +109,19 @@ function warnOfNoEffect(config: NodeConfig, warn: (text: string) => void): void 
       );
 }
 
-function checkProtocol(
+/** Checks that a TLS listener has a certificate, and a CA if it verifies its peers. `config` includes the listener's own settings. */
+function checkCertificates(
   { name, setting, protocol }: CheckedListener,
   config: NodeConfig,
   problem: (key: NodeKey, text: string) => void,
 ): void {
   const usesProtocol = `makes the listener ${name} use ${protocol}`;
   if (!speaksTls(protocol)) return;
+  // If the listener has settings of its own, the advice names the per-listener form of the setting.
   const prefix = config.ofListeners.has(name.toLowerCase()) ? `listener.name.${name.toLowerCase()}.` : "";
   if (config.sslKeystoreLocation === "" && config.sslKeystoreCertificateChain === "")
     problem(setting, `${usesProtocol}, which requires a certificate; set ${prefix}ssl.keystore.location (ottla cert creates certificates)`);
+  // Nodes always verify each other's certificates, whatever ssl.client.auth says.
   const checksPeerCertificates = name === "node" || clientAuthOf(config, name) !== "none";
   if (checksPeerCertificates && config.sslTruststoreLocation === "" && config.sslTruststoreCertificates === "")
     problem(
@@ -135,6 +140,7 @@ function warnIfUnprotected(
   const alternatives = "keep it inside a network you trust, or bind 127.0.0.1";
   if (protocol === "PLAINTEXT")
     warn(`${opens} WITHOUT ENCRYPTION OR AUTHENTICATION: whoever reaches it can ${risk}; secure it (docs/security.md), ${alternatives}`);
+  // With SSL, only a certificate authenticates a client. The listener for nodes always requires one.
   if (protocol === "SSL" && name !== "node" && configOfListener(config, name).sslClientAuth !== "required")
     warn(`${opens} WITHOUT AUTHENTICATION: whoever reaches it can ${risk}; set ssl.client.auth=required, ${alternatives}`);
 }

@@ -33,14 +33,14 @@ export type ScalarKind =
   | "bytes"
   | "records";
 
-/** A field that not every version has, or that has a default of its own. */
+/** A field that has a default, because it is missing in some versions, tagged, or declared `withDefault`. Other fields are declared as a bare {@link Type}. */
 export interface Field<Read, Written = Read> {
   readonly type: Type<Read, Written>;
   readonly since: number;
   readonly until: number;
   /** The number of a tagged field; undefined for others. */
   readonly tag: number | undefined;
-  /** The value for versions without the field. Undefined: the default of the type, see `defaultOf`. */
+  /** The value for versions without the field. If undefined, it is null for a nullable type, and otherwise 0, false or empty. */
   readonly fallback: Read | undefined;
 }
 
@@ -55,8 +55,8 @@ export const uint16 = scalar<number>("uint16");
 export const int32 = scalar<number>("int32");
 /** A 64-bit number that must be a safe integer. */
 export const int64 = scalar<number>("int64");
-/** A 64-bit number for fields in which clients send the largest possible value. Values beyond the safe integers are read as the nearest safe integer, and the largest
- * and smallest safe integer are written as the largest and smallest 64-bit number. */
+/** A 64-bit number for fields in which clients send Long.MAX_VALUE. Reading clamps a value to the safe integers. Writing turns MAX_SAFE_INTEGER back into
+ * Long.MAX_VALUE, and MIN_SAFE_INTEGER into Long.MIN_VALUE. */
 export const saturatingInt64 = scalar<number>("saturatingInt64");
 export const float64 = scalar<number>("float64");
 export const uuid = scalar<Uuid>("uuid");
@@ -117,9 +117,11 @@ type ReadOf<F> = F extends Field<infer R, unknown> ? R : F extends Type<infer R,
 type WrittenOf<F> = F extends Field<unknown, infer W> ? W : F extends Type<unknown, infer W> ? W : never;
 
 type ReadStruct<F> = Flat<{ readonly [K in keyof F]: ReadOf<F[K]> } & Tags>;
+/** A struct to encode. Its bare types are required (the first mapped type). Its `Field`s have a default, so they are optional (the second). */
 type WrittenStruct<F> = Flat<
   { readonly [K in keyof F as F[K] extends Field<unknown> ? never : K]: WrittenOf<F[K]> } & {
     readonly [K in keyof F as F[K] extends Field<unknown> ? K : never]?: WrittenOf<F[K]>;
   } & Tags
 >;
+/** Merges an intersection into one object type. */
 type Flat<T> = { [K in keyof T]: T[K] };

@@ -24,7 +24,7 @@ export class Writer {
   #dataView = dataView(this.#scratch);
   #at = 0;
   #references: Reference[] = [];
-  /** How many tagged fields are being written. Within them everything is copied, because the size is inserted before the field afterwards. */
+  /** How many nested tagged fields are open. Inside one, even large byte fields are copied, because `endTag` measures and moves it in the scratch buffer. */
   #tagDepth = 0;
 
   bool(value: boolean, field: string): void {
@@ -161,22 +161,23 @@ export class Writer {
   /** Ends a tagged field: moves its bytes to make room for its size, which comes before them but is known only now. */
   endTag(from: number): void {
     const size = this.#at - from;
-    const bytes = uvarintBytes(size);
-    this.#reserve(bytes);
-    this.#scratch.copyWithin(from + bytes, from, from + size);
+    const prefixBytes = uvarintBytes(size);
+    this.#reserve(prefixBytes);
+    this.#scratch.copyWithin(from + prefixBytes, from, from + size);
     this.#at = from;
     this.uvarint(size);
-    this.#at = from + bytes + size;
+    this.#at = from + prefixBytes + size;
     this.#tagDepth--;
   }
 
-  /** Writes the unknown tagged fields from `index` on whose tags are below `before`.
-   * @returns the index of the next one */
-  unknownTags(tags: readonly UnknownTag[], index: number, before: number): number {
-    let next = index;
+  /** Writes unknown tagged fields, starting with `tags[firstIndex]` and stopping at the first tag that is `stopTag` or higher. Tags must be written in
+   * ascending order, so the caller writes its known field `stopTag` next and then continues.
+   * @returns the index of the first field that was not written */
+  unknownTags(tags: readonly UnknownTag[], firstIndex: number, stopTag: number): number {
+    let next = firstIndex;
     for (; next < tags.length; next++) {
       const { tag, bytes } = tags[next] as UnknownTag;
-      if (tag >= before) break;
+      if (tag >= stopTag) break;
       this.uvarint(tag);
       this.uvarint(bytes.length);
       this.#copy(bytes);
@@ -191,18 +192,19 @@ export class Writer {
     this.#scratch[at] = rest;
   }
 
-  /** Returns the parts of the frame. Call `reset` afterwards. */
+  /** Returns the parts of the frame: pieces of the scratch buffer's content, with the referenced byte fields between them. Call `reset` afterwards. */
   finish(): Uint8Array[] {
-    // The result is a Buffer, because a socket would convert another array. It comes from Node's shared pool, which is fine because responses are short-lived.
-    const small = Buffer.from(this.#scratch.subarray(0, this.#at));
+    // The next frame reuses the scratch buffer, so its bytes are copied. The copy is a Buffer, because a socket would have to convert a plain Uint8Array.
+    // A small copy keeps a slab of Node's shared pool alive, which is fine because frames are short-lived.
+    const copied = Buffer.from(this.#scratch.subarray(0, this.#at));
     const parts: Uint8Array[] = [];
     let from = 0;
     for (const { bytes, at } of this.#references) {
-      if (at > from) parts.push(small.subarray(from, at));
+      if (at > from) parts.push(copied.subarray(from, at));
       parts.push(bytes);
       from = at;
     }
-    if (from < this.#at) parts.push(from === 0 ? small : small.subarray(from));
+    if (from < this.#at) parts.push(from === 0 ? copied : copied.subarray(from));
     return parts;
   }
 

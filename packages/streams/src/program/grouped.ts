@@ -36,8 +36,8 @@ abstract class Countable<V, K, R> {
     return this.tableOf(resultOf("reduce", this.parts, { codec: this.parts.values, ...options }, reducing(combine, this.parts.values)));
   }
 
-  /** Builds the table that holds the results. `result` describes the aggregation: its input, its store and how it computes. */
-  protected abstract tableOf<A>(result: AggregationDefinition<A, V, K> & Merging<A>): Table<A, R>;
+  /** Builds the table that holds the results. The definition names the input and the store, and says how results are computed. */
+  protected abstract tableOf<A>(definition: AggregationDefinition<A, V, K> & Merging<A>): Table<A, R>;
 }
 
 /** The methods of grouped streams whose results never have to be merged, that is, all except session windows. */
@@ -49,7 +49,7 @@ abstract class Computable<V, K, R> extends Countable<V, K, R> {
     return this.tableOf(resultOf("aggregate", this.parts, options, adding(begin, add)));
   }
 
-  protected abstract override tableOf<A>(result: AggregationDefinition<A, V, K>): Table<A, R>;
+  protected abstract override tableOf<A>(definition: AggregationDefinition<A, V, K>): Table<A, R>;
 }
 
 /** The records of a stream, grouped by key. Made by `group` and `groupBy` of a stream. */
@@ -61,8 +61,8 @@ export class Grouped<V, K> extends Computable<V, K, K> {
     return windows.kind === "session" ? new GroupedSessions(this.parts, windows) : new GroupedWindows(this.parts, windows);
   }
 
-  protected override tableOf<A>(result: AggregationDefinition<A, V, K>): Table<A, K> {
-    return new Table(resultTable(result));
+  protected override tableOf<A>(definition: AggregationDefinition<A, V, K>): Table<A, K> {
+    return new Table(resultTable(definition));
   }
 }
 
@@ -78,10 +78,10 @@ export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
 
   protected override tableOf<A>(aggregation: AggregationDefinition<A, V, K>): Table<A, Windowed<K>> {
     const windows = this.#windows;
-    const result = { ...aggregation, ...lateRecords(this.parts, windows) };
-    if (windows.kind === "time") return windowTable(result, timeWindows(windows));
-    if (windows.kind === "calendar") return windowTable(result, calendarWindows(windows));
-    return windowTable(result, slidingWindows(windows, result.name, result.keys, this.parts.values));
+    const definition = { ...aggregation, ...lateRecords(this.parts, windows) };
+    if (windows.kind === "time") return windowTable(definition, timeWindows(windows));
+    if (windows.kind === "calendar") return windowTable(definition, calendarWindows(windows));
+    return windowTable(definition, slidingWindows(windows, definition.name, definition.keys, this.parts.values));
   }
 }
 
@@ -111,8 +111,8 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
     );
   }
 
-  protected override tableOf<A>(result: AggregationDefinition<A, V, K> & Merging<A>): Table<A, Windowed<K>> {
-    return sessionTable({ ...result, ...lateRecords(this.parts, this.#windows), windows: this.#windows });
+  protected override tableOf<A>(definition: AggregationDefinition<A, V, K> & Merging<A>): Table<A, Windowed<K>> {
+    return sessionTable({ ...definition, ...lateRecords(this.parts, this.#windows), windows: this.#windows });
   }
 }
 
@@ -124,7 +124,8 @@ function lateRecords<V, K>(
   return lateTopic === null ? {} : { late: { name: lateTopic, key: keys, value: values, isInternal: false } };
 }
 
-/** Builds an aggregation from the user's `begin` and `add`. `checkedResult` throws if one of them returns undefined or a promise. */
+/** Builds an aggregation from the user's `begin` and `add`. `next` gets the result so far as `all`, which is null before the first record.
+ * `checkedResult` throws if `begin` or `add` returns undefined or a promise. */
 function adding<A, V, K>(begin: () => A, add: (all: A, value: V, record: StreamRecord<V, K>) => A) {
   return {
     next: (all: A | null, record: StreamRecord<V, K>): A =>

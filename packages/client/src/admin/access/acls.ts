@@ -28,10 +28,10 @@ export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: 
   return { enabled, superUsers, acls: acls.map(fromWire) };
 }
 
-/** @param force adds the rules even if nobody could change rules afterwards
+/** @param force adds the rules (ACLs) even if they leave nobody with the right to change ACLs
  * @throws AdminError naming each rule that was refused */
 export async function createAcls(cluster: Cluster, acls: readonly Acl[], force: boolean, limits: CallLimits): Promise<void> {
-  // `withIneffective` would also accept rules that can never have an effect, such as those for a host name.
+  // With `withIneffective: false`, the cluster refuses rules that can never match, such as one with a host name instead of an IP address.
   const call = { case: "createAcls", value: { acls: acls.map(toWire), force, withIneffective: false } } as const;
   const { outcomes } = await cluster.call("createAcls", call, limits).catch(tooOld);
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the rule for ${principalAndResource(acls[at])}` }));
@@ -63,6 +63,7 @@ export async function explainAccess(cluster: Cluster, question: AccessQuestion, 
 /** Returns the wire number of an operation or a resource type.
  * @throws OptionError for an unknown name, which an untyped JavaScript caller can pass */
 function numberOf<T extends string>(option: string, numbers: Readonly<Record<T, number>>, name: T): number {
+  // `oneOf` is used only to check the name. It requires a default, but these options have none.
   const defaultName = name;
   return numbers[oneOf(option, name, defaultName, Object.keys(numbers) as T[])];
 }

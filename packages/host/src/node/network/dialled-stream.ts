@@ -36,6 +36,7 @@ export function dialStream(
     const { signal } = options;
     if (signal.aborted) return reject(dialAbortedError(peer, signal));
     const token = randomBytes(CLOSE_TOKEN_BYTES);
+    // The call has no deadline (Infinity), and no host override, parent call or propagation flags.
     const call = channel.createCall(`/${service}`, Infinity, null, null, null);
     const stream = new DialledStream(call, token);
     let session: GrpcSession | null = null;
@@ -52,6 +53,7 @@ export function dialStream(
     writeAttributes(options.attributes, metadata);
     metadata.set(CLOSE_TOKEN_ATTRIBUTE, token.toString("hex"));
     call.start(metadata, {
+      // The peer accepts the session by sending its response headers.
       onReceiveMetadata(answer: Metadata) {
         signal.removeEventListener("abort", onAbort);
         if (signal.aborted) return;
@@ -64,7 +66,8 @@ export function dialStream(
       },
       onReceiveStatus(status: StatusObject) {
         signal.removeEventListener("abort", onAbort);
-        const reason = reasonOf(grpc, status, peer, session !== null);
+        const wasAccepted = session !== null;
+        const reason = reasonOf(grpc, status, peer, wasAccepted);
         if (session === null) reject(new NetworkError(reason));
         else session.end(reason);
         resolveStreamClosed();
@@ -99,7 +102,7 @@ class DialledStream implements Stream {
     this.#call.sendMessageWithContext({ callback }, message.asMessage());
   }
 
-  // Messages pass asynchronous filters inside grpc-js. An early half-close would overtake them, so it waits until all are written.
+  // Messages pass asynchronous filters inside grpc-js. An early half-close would overtake them, so the half-close waits until all are written.
   finish(): void {
     this.#finishing = true;
     if (this.#pendingWrites === 0) this.#call.halfClose();

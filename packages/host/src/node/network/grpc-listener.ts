@@ -13,8 +13,8 @@ import { IDLE_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, SERVER_WINDOW_BYTES, STREA
 import { HANDSHAKE_LIMITS, Handshakes, peerOf } from "./tls/handshakes.ts";
 import { peerCertificate } from "./tls/peer-certificate.ts";
 
-/** How many connections are accepted beyond the limit of sessions. They are needed to answer health checks and to tell other clients why they are refused.
- * Connections beyond that are dropped. */
+/** How many connections are accepted in addition to `maxSessions`, so that a full listener can still answer health checks and tell clients why they are
+ * refused. Any further connection is dropped. */
 const SPARE_CONNECTIONS = 64;
 /** How long a closed session may take to deliver its last messages. A peer that does not read for this long loses its connection, because grpc-js has no
  * other way to drop unsent messages of a stream. */
@@ -74,7 +74,9 @@ export class GrpcListener implements Listener {
       http2.on("session", (connection) => this.#connected(connection));
       endFailedCalls(http2, options.onFailed);
     }
+    // TLS ends here, with the ALPN protocol "h2". grpc-js gets the decrypted socket, which is why its credentials above are insecure.
     this.#handshakes = options.tls ? new Handshakes(options.tls, "h2", (socket) => this.#injector.injectConnection(socket)) : null;
+    // With TLS, there is also room for the connections that are still in their handshake.
     this.#acceptor.maxConnections = options.maxSessions + SPARE_CONNECTIONS + (options.tls ? HANDSHAKE_LIMITS.connections : 0);
     this.#acceptor.on("connection", (socket) => this.#accepted(socket));
   }
@@ -129,7 +131,8 @@ export class GrpcListener implements Listener {
     });
   }
 
-  /** Whether grpc-js has closed the connection by itself, which it does when the client answers no pings. */
+  /** Whether grpc-js has destroyed the connection because the client answered no pings. This is inferred: the connection is destroyed, although this
+   * listener is not closing and the peer has not ended it. */
   #hasPingTimedOut(peer: string): boolean {
     const connected = this.#connections.get(peer);
     return !this.#closing && connected?.connection.destroyed === true && !connected.isEndedByPeer;
@@ -175,7 +178,8 @@ export class GrpcListener implements Listener {
     this.#address = { host: at.host, port: this.#listening.port };
   }
 
-  /** Handles each call before grpc-js wraps it into Node.js streams. Those would read 16 messages ahead, whatever their size, and send one at a time. */
+  /** Builds a grpc-js interceptor that takes over each call and turns it into a session. An ordinary handler would get the call as Node.js streams, which
+   * read 16 messages ahead, whatever their size, and send one at a time. */
   #interceptor(services: ReadonlyMap<string, Service>) {
     const open = (path: string, call: ServerInterceptingCallInterface): void => {
       const service = services.get(path);
@@ -199,6 +203,7 @@ export class GrpcListener implements Listener {
         },
       );
     };
+    // grpc-js calls `start` on the object that the interceptor returns. This `start` does not call `super.start`, so the call never reaches its handler.
     class SessionCall extends this.#grpc.ServerInterceptingCall {
       readonly #path: string;
       readonly #call: ServerInterceptingCallInterface;
@@ -216,7 +221,7 @@ export class GrpcListener implements Listener {
     return (method: { path: string }, call: ServerInterceptingCallInterface) => new SessionCall(method.path, call);
   }
 
-  /** The error with which a new session of this service is refused; null if it is within the limit. Health checks (`forProbes`) have a higher limit. */
+  /** The error with which a new session of this service is refused; null if it is accepted. Health checks (`forProbes`) may exceed `maxSessions`. */
   #refusal({ forProbes }: Service): { code: string; message: string } | null {
     const { maxSessions } = this.#options;
     const at = `${this.#address.host}:${this.#address.port}`;
@@ -254,6 +259,7 @@ function endFailedCalls(server: Http2Server, onFailed: ListenOptions["onFailed"]
     try {
       for (const listener of grpcListeners) listener.call(server, stream, ...call);
     } catch (error) {
+      // An error for a stream that is already destroyed, as after a cancellation, is expected and not reported.
       if (!stream.destroyed) onFailed?.(error);
       stream.close(constants.NGHTTP2_INTERNAL_ERROR);
     }

@@ -25,7 +25,7 @@ import type { SimulatedVoter } from "./voter.ts";
  * Requests to a node:
  * - `propose NODE TEXT...`: appends entries
  * - `read NODE ID`: starts a linearizable read
- * - `found NODE TEXT NODE...`: bootstraps a cluster with these voters
+ * - `found NODE TEXT NODE...`: bootstraps a cluster with these voters and TEXT as its first entry
  * - `change NODE NODE...`: changes the voters to these
  * - `learners NODE NODE...`: sets the learners
  * - `transfer NODE [TO]`: hands over leadership
@@ -35,7 +35,7 @@ import type { SimulatedVoter } from "./voter.ts";
  * - `snapshot NODE`: sends the checkpoint to the first follower that needs it
  * - `wipe NODE`: restarts the node with an empty directory
  * - `save NODE`: copies the disk
- * - `old NODE`: restarts the node with that copy
+ * - `old NODE`: restarts the node with the disk that `save` has copied
  *
  * Output:
  * - `log`: shows the log of every node
@@ -71,9 +71,9 @@ export class Story {
     const node = (): SimulatedVoter => this.#stage.voter(Number(words[0]));
     switch (command) {
       case "voters":
-        return this.#begin(words.map(Number));
+        return this.#addVoters(words.map(Number));
       case "leader":
-        return this.#elect(Number(words[0]), words.slice(2).map(Number));
+        return this.#addVotersAndElect(Number(words[0]), words.slice(2).map(Number));
       case "quietly":
         return this.#stage.quietly(() => this.#run(words.join(" ")));
       case "tick":
@@ -85,6 +85,7 @@ export class Story {
       case "deliver":
         return this.#stage.take(words).forEach((message) => this.#stage.deliver(message));
       case "drop":
+        // `take` removes the messages from the network.
         return void this.#stage.take(words);
       case "settle":
         return this.#stage.settle(words.length === 0 ? [...this.#stage.voters.keys()] : words.map(Number));
@@ -115,6 +116,7 @@ export class Story {
       case "transfer":
         return this.#stage.step(node(), { kind: "transfer", to: words[1] === undefined ? null : Number(words[1]) });
       case "wipe":
+        // An empty directory has a new id: d1 becomes d1'.
         node().wipe(`${node().self.directoryId}'`);
         return this.#stage.print(`${words[0]} restarts with an empty directory, as ${voterText(node().self)}`);
       case "save":
@@ -149,16 +151,16 @@ export class Story {
     }
   }
 
-  #begin(ids: readonly number[]): void {
+  #addVoters(ids: readonly number[]): void {
     this.#stage.addEmptyNodes(
       ids,
       ids.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` })),
     );
   }
 
-  #elect(leader: number, ids: readonly number[]): void {
+  #addVotersAndElect(leader: number, ids: readonly number[]): void {
     this.#stage.quietly(() => {
-      this.#begin(ids);
+      this.#addVoters(ids);
       this.#run(`tick ${leader} ${STORY_LIMITS.electionTicks}`);
       this.#run("settle");
     });

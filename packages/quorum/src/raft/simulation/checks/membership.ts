@@ -7,7 +7,7 @@ import { rule, type Step } from "./step.ts";
 /** Checks that the voters change one step at a time (R15 of docs/invariants.md), and that only replies from voters are counted (R16). */
 export class MembershipChecks {
   readonly #history: History;
-  /** The sets of voters in each node's log, as written to its disk. */
+  /** By node id, the sets of voters in that node's checkpoint and log, oldest first. Each set has the `index` of the entry that introduced it. */
   readonly #sets = new Map<number, VoterSet[]>();
 
   constructor(history: History) {
@@ -37,12 +37,14 @@ export class MembershipChecks {
   after(step: Step): void {
     const { voter, before, input, effects } = step;
     const sets = this.#sets.get(voter.self.nodeId) ?? [];
+    // `persist` is what the node writes to its disk in this step. The same truncation and entries are applied to `sets`.
     const { persist } = effects;
     if (persist !== null) {
-      const cut = persist.truncateFrom;
-      while (cut !== null && (sets.at(-1)?.index ?? 0) >= cut) sets.pop();
+      const { truncateFrom } = persist;
+      while (truncateFrom !== null && (sets.at(-1)?.index ?? 0) >= truncateFrom) sets.pop();
       for (const { index, voters } of persist.entries) {
         if (voters === null) continue;
+        // Only a leader decides on a change; a follower merely copies it. The node may have gained or lost the leadership in this very step.
         if (voter.raft.role === "leader" || before.role === "leader") this.#checkVoterChange(step, sets.at(-1) ?? null, voters);
         sets.push({ index, voters });
       }
@@ -60,6 +62,7 @@ export class MembershipChecks {
     );
   }
 
+  /** @param previous the voters before the change; null if the entry founds (bootstraps) the cluster, and must therefore be the first in the log */
   #checkVoterChange({ voter, before }: Step, previous: VoterSet | null, voters: Voters): void {
     const node = voter.self.nodeId;
     if (previous === null) {
@@ -75,9 +78,10 @@ export class MembershipChecks {
       "R15 ConfigChange",
       () => `node ${node} changes the voters while entry ${previous.index}, the previous change, is not committed`,
     );
-    const committed = this.#history.committed[before.commitIndex - 1];
+    // Entry 1 is at position 0 of `committed`.
+    const lastCommitted = this.#history.committed[before.commitIndex - 1];
     rule(
-      committed?.term === before.term,
+      lastCommitted?.term === before.term,
       "R15 ConfigChange",
       () => `node ${node} changes the voters before it committed an entry of its term ${before.term}`,
     );
@@ -89,13 +93,17 @@ export class MembershipChecks {
     );
   }
 
+  /** Checks that a reply from a non-voter commits nothing, confirms no read, and does not change the node's role. A reply with a higher term is exempt,
+   * because it may make the node step down. */
   #checkNonVoterIgnored({ voter, before, input, effects }: Step, from: Voter): void {
     if (input.kind !== "message" || !input.message.kind.endsWith("-reply") || input.message.term > before.term) return;
     if (includes(before.voters?.voters ?? [], from)) return;
     const { role, commitIndex } = voter.raft;
-    const answered = effects.reads.some(({ index }) => index !== null);
+    const confirmedRead = effects.reads.some(({ index }) => index !== null);
+    // A node that founds a cluster has no voters in its log yet, but must be able to win its election.
+    const mayChangeRole = before.voters === null;
     rule(
-      commitIndex === before.commitIndex && !answered && (before.voters === null || role === before.role),
+      commitIndex === before.commitIndex && !confirmedRead && (mayChangeRole || role === before.role),
       "R16 Identity",
       () => `node ${voter.self.nodeId} counts ${input.message.kind} of ${from.nodeId} (${from.directoryId}), which is not a voter`,
     );
@@ -105,7 +113,8 @@ export class MembershipChecks {
 /** Whether every majority of one set shares a voter with every majority of the other. */
 function majoritiesOverlap(a: Voters, b: Voters): boolean {
   const common = a.filter((voter) => includes(b, voter)).length;
-  // The fewest common voters that a majority of the set must include. Two majorities overlap if together they need more than there are.
-  const fromCommon = (set: Voters): number => Math.max(0, Math.floor(set.length / 2) + 1 - (set.length - common));
-  return fromCommon(a) + fromCommon(b) > common;
+  // A majority that takes all the voters that only its own set has still needs this many of the common voters.
+  const commonNeeded = (set: Voters): number => Math.max(0, Math.floor(set.length / 2) + 1 - (set.length - common));
+  // If the two majorities together need more common voters than there are, they must share one.
+  return commonNeeded(a) + commonNeeded(b) > common;
 }
