@@ -18,7 +18,7 @@ import { WaitingCommands } from "./waiting-commands.ts";
 
 /** The answer to creating topics or partitions, or to a shutdown, waits at most this long for brokers to apply the decision. */
 const APPLIED_WITHIN_MS = 1000;
-/** A command stays in `#deferred` at most this long, or half of its own timeout if that is shorter. That is enough for a starting broker to become live. */
+/** How long a command may wait in `#deferred`, or half of its own timeout if that is shorter. That is enough for a starting broker to become live. */
 const MAX_DEFERRAL_MS = 2000;
 /** The most commands in `#deferred`. Further commands are decided at once, without waiting. */
 const MAX_DEFERRED = 1000;
@@ -118,7 +118,7 @@ export class Commands {
     for (const { task } of deferred) if (!this.#options.proposer.submit(task)) task.expire();
   }
 
-  /** Retries all deferred commands once one of them has reached its `untilMs`. That command may wait no longer, so its handler now answers it. */
+  /** Retries all deferred commands once one of them has reached its `untilMs`. Its handler then sees `mayWait: false`, which tells it to stop waiting. */
   tick(nowMs: number): void {
     this.#waiting.expire(nowMs);
     if (this.#deferred.some(({ untilMs }) => untilMs <= nowMs)) this.#retryDeferred();
@@ -186,7 +186,7 @@ export class Commands {
       nodeId,
       quorum,
       voterCount: Math.max(state.voters.length, environment.config.controllerQuorumVoters.length),
-      // Whether the handler may postpone the command by throwing RetryLaterError. A newer broker says so; for an older one, the limits of `#deferred` apply.
+      // False tells a handler that can do without waiting to answer now. A newer broker sets this itself; for an older one, the limits of `#deferred` apply.
       mayWait: command.mayWait ?? (host.clock.monotonicMs() < waitUntilMs && this.#deferred.length < MAX_DEFERRED),
       memberWatch: memberWatch(),
       shareMembers,
