@@ -17,7 +17,7 @@ export interface InputFormat {
   /** Headers for every record, before those of the record itself. */
   readonly headers: readonly (readonly [string, string])[];
   readonly partition: number | undefined;
-  /** The encoding of text without a byte-order mark; undefined: UTF-8, or bytes that are not text. */
+  /** The encoding of input that has no byte-order mark. If undefined, such input is not converted: it is UTF-8, or not text at all. */
   readonly encoding: string | undefined;
   /** The line ranges to send. Line numbers continue from one file to the next. */
   readonly lines: LineRanges;
@@ -61,7 +61,11 @@ export async function* inputRecords(
 ): AsyncIterable<InputRecord> {
   const sources = files.length > 0 ? files : [STANDARD_INPUT];
   const columns = new NumberColumns();
-  // `csv.numbers` is true: detect the numeric columns; a list: these columns are numeric; false or undefined: all cells stay strings.
+  // `csv.numbers` says which CSV columns are stored as JSON numbers:
+  // - true (--numbers): those that have only numbers, which a first pass over the input finds;
+  // - a list: the listed ones;
+  // - false (--no-numbers): none;
+  // - undefined: none, but a hint at the end names the columns that have only numbers.
   const findsNumbers = format.format === "csv" && format.csv.numbers === true;
   if (findsNumbers) await findNumbers(sources, format, signal, columns);
   const { numbers } = format.csv;
@@ -71,7 +75,8 @@ export async function* inputRecords(
     // `toJson` uses the types that the first pass found. `observe` keeps the cell a string, and collects the numeric columns for the hint below.
     return findsNumbers ? columns.toJson(column, cell) : columns.observe(column, cell);
   });
-  let linesBefore = 0; // in the sources that are finished
+  // Each source continues the line numbers from the last entry of the source before it.
+  let linesBefore = 0;
   reading: for (const source of sources) {
     let line = linesBefore;
     for await (const entry of read(nameOf(source), readText(source, format.encoding, signal))) {
@@ -82,6 +87,7 @@ export async function* inputRecords(
     }
     linesBefore = line;
   }
+  // `columns.names` are the columns in which only numbers were seen.
   const names = columns.names.map((name) => `"${name}"`);
   if (format.csv.numbers === undefined && names.length > 0 && !signal.aborted)
     warn(
@@ -94,7 +100,7 @@ export async function* inputRecords(
  * @throws InputError for a source that can be read only once */
 async function findNumbers(sources: readonly Source[], format: InputFormat, signal: AbortSignal, columns: NumberColumns): Promise<void> {
   for (const source of sources) {
-    // A missing file counts as readable here: reading it reports the error.
+    // A regular file can be read twice, and so can a stream that has `reopen`. A missing file passes this check, because reading it reports the error.
     const isRereadable =
       typeof source === "string"
         ? source !== STANDARD_INPUT && ((await stat(source).catch(() => null))?.isFile() ?? true)

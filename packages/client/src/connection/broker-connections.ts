@@ -4,7 +4,7 @@ import { isSecurityError } from "./connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import type { Security } from "./security.ts";
 
-/** An unreachable broker is tried again after this time, if all reachable ones have been demoted. */
+/** How long after the last attempt `pick` may choose a broker that seems to be down, in place of a reachable one that has been demoted. */
 const RECHECK_MS = 5_000;
 
 export interface BrokerConnectionsOptions {
@@ -28,7 +28,7 @@ export class BrokerConnections {
   readonly #known = new Map<number, BrokerConnection>();
   /** The first cluster that answered. Brokers of another cluster are refused. `label` names the broker that answered, for error texts. */
   #cluster: { readonly id: string; readonly label: string } | null = null;
-  /** Fallback brokers from the first metadata response. They are used only when no bootstrap address answers. */
+  /** The brokers that the cluster named when the client connected. They stand in while `options.brokers` is empty and no bootstrap address answers. */
   #fallbackBrokers: ReadonlyMap<number, Address> = new Map();
   /** Counts the calls of {@link demote}. A connection's `demotion` is this count when it was last demoted, or 0 if it never was. */
   #demotions = 0;
@@ -74,22 +74,29 @@ export class BrokerConnections {
     connection.demotion = ++this.#demotions;
   }
 
-  /** Chooses a connection for a request that any broker can answer. First choice is the healthy broker that responded most recently; demoted brokers
-   * come last and take turns. Second choice is a bootstrap address, demoted ones again last. Otherwise it is the connection whose backoff ends first. */
+  /** Chooses a connection for a request that any broker can answer. A connection is ready if it is not in backoff and its broker does not seem to be down.
+   * The order of preference is:
+   * 1. a ready broker of the metadata, the one that responded most recently;
+   * 2. a ready bootstrap address;
+   * 3. the connection whose backoff ends first.
+   *
+   * Within 1 and 2, demoted connections come last, and the one that was demoted longest ago is the first of them. */
   pick(): BrokerConnection | undefined {
     const isReady = (connection: BrokerConnection): boolean => connection.backoffMs === 0 && !connection.suspect;
     const brokers = this.#options.brokers();
+    // The fallback brokers are used only if the metadata names no brokers and no bootstrap address is ready.
     const nodeIds = brokers.size > 0 || this.#bootstrap.some(isReady) ? brokers.keys() : this.#fallbackBrokers.keys();
     const known = [...nodeIds].flatMap((nodeId) => this.to(nodeId) ?? []);
     const candidates = known.some(isReady) ? known.toSorted((one, other) => other.heardMs - one.heardMs) : this.#bootstrap;
     const ready = candidates.filter(isReady).toSorted((one, other) => one.demotion - other.demotion)[0];
-    // If even the best ready broker was demoted, an unreachable one that has not been tried for a while comes first.
+    // If even the best ready connection has been demoted, prefer a broker that seemed to be down and may have recovered by now.
     if (ready !== undefined) return ready.demotion === 0 ? ready : (candidates.find((each) => this.#mayHaveRecovered(each)) ?? ready);
     // Among connections with the same backoff the one that was tried longest ago comes first, so that all get their turn.
     return [...this.#bootstrap, ...known].toSorted((one, other) => one.backoffMs - other.backoffMs || one.triedMs - other.triedMs)[0];
   }
 
-  /** False once every address has failed with an error that retrying cannot fix. */
+  /** Whether any address may still work. False once every bootstrap address has failed with an error that retrying cannot fix, and every broker of the
+   * metadata has failed with an authentication or TLS error. */
   get anyUsable(): boolean {
     if (this.#bootstrap.some(({ failure }) => failure === null || failure.retriable)) return true;
     const failures = [...this.#options.brokers().keys()].map((nodeId) => this.#known.get(nodeId)?.failure ?? null);
@@ -142,6 +149,7 @@ export class BrokerConnections {
 
   /** Returns an error text if the broker belongs to another cluster than those before it, else null. */
   #clusterMismatch(id: string, label: string): string | null {
+    // The id is empty if the broker sent none.
     if (id === "") return null;
     this.#cluster ??= { id, label };
     const { id: expected, label: first } = this.#cluster;

@@ -2,7 +2,7 @@ import type { Logger } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { errorName, errors, ProtocolError, uuidFromBytes, type ErrorName, type Uuid } from "@ottla/protocol";
 
-/** A topic that a broker does not know may still be new: brokers learn of new topics within a fraction of this time. */
+/** How long a topic that brokers report as unknown is retried. It may have just been created; brokers learn of a new topic in much less than this time. */
 const UNKNOWN_TOPIC_GRACE_MS = 2_000;
 /** The metadata of a broker is outdated for at most this long. If brokers still report an older leader epoch or topic id after this time, the client accepts
  * the older value. */
@@ -13,7 +13,8 @@ export interface PartitionInfo {
   /** The node id of the leader; -1 if there is none. */
   readonly leader: number;
   readonly leaderEpoch: number;
-  /** Set while the client knows `leaderEpoch` only from consumed records or committed offsets, and not its leader: the monotonic time when it learned of it. */
+  /** The client may see a new `leaderEpoch` in consumed records or committed offsets before it knows who leads in that epoch. This is the monotonic time at
+   * which it saw the epoch; undefined once a broker has reported the leader. */
   readonly leaderUnknownSinceMs?: number | undefined;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
@@ -37,8 +38,8 @@ export interface TopicProblem {
   readonly message: string;
   /** The monotonic time of the first of these errors in a row. */
   readonly sinceMs: number;
-  /** Whether the broker had asked the controllers, so that the topic certainly does not exist. */
-  readonly certain: boolean;
+  /** Whether the broker had the controllers' newest metadata when it answered. If so, a topic that it did not know really did not exist. */
+  readonly brokerWasCurrent: boolean;
 }
 
 /** The cached metadata of topics. Brokers may answer with outdated metadata, so for each partition the newest leader epoch wins. */
@@ -82,11 +83,11 @@ export class Topics {
   }
 
   /** Updates the cache from a metadata response.
-   * @param current whether the broker had the newest metadata of the controllers when it answered */
-  apply(answers: readonly pb.TopicMetadata[], current: boolean, nowMs: number): void {
+   * @param brokerWasCurrent whether the broker had the controllers' newest metadata when it answered */
+  apply(answers: readonly pb.TopicMetadata[], brokerWasCurrent: boolean, nowMs: number): void {
     for (const answer of answers) {
       if (answer.errorCode === 0) this.#update(answer, nowMs);
-      else if (answer.name !== "") this.#recordProblem(answer, current, nowMs);
+      else if (answer.name !== "") this.#recordProblem(answer, brokerWasCurrent, nowMs);
     }
   }
 
@@ -145,11 +146,11 @@ export class Topics {
     });
   }
 
-  #recordProblem(answer: pb.TopicMetadata, certain: boolean, nowMs: number): void {
+  #recordProblem(answer: pb.TopicMetadata, brokerWasCurrent: boolean, nowMs: number): void {
     const error = errorName(answer.errorCode);
     const before = this.#problems.get(answer.name);
     const sinceMs = before?.error === error ? before.sinceMs : nowMs;
-    this.#problems.set(answer.name, { error, message: answer.errorMessage, sinceMs, certain });
+    this.#problems.set(answer.name, { error, message: answer.errorMessage, sinceMs, brokerWasCurrent });
   }
 
   #store(topic: TopicInfo): void {
@@ -158,7 +159,8 @@ export class Topics {
   }
 }
 
-/** Returns the entry with the higher leader epoch. If the leader of the cached epoch has been unknown for `MAX_STALE_MS`, the received entry wins anyway. */
+/** Returns the entry with the higher leader epoch, or the received one if the epochs are equal. One exception: if no broker has reported a leader for the
+ * cached epoch within `MAX_STALE_MS`, the client gives up on that epoch and accepts the older one that it received. */
 function newer(known: PartitionInfo | undefined, received: PartitionInfo | undefined, nowMs: number): PartitionInfo | undefined {
   if (known === undefined || received === undefined) return known ?? received;
   const { leaderUnknownSinceMs = nowMs } = known;
@@ -166,18 +168,18 @@ function newer(known: PartitionInfo | undefined, received: PartitionInfo | undef
 }
 
 /** Returns the error to report for a topic; null while a retry may still help.
- * @param known whether the topic existed before */
+ * @param existedBefore whether the cache has earlier metadata of the topic */
 function permanentError(
-  { error, message, sinceMs, certain }: TopicProblem,
+  { error, message, sinceMs, brokerWasCurrent }: TopicProblem,
   name: string,
-  known: boolean,
+  existedBefore: boolean,
   nowMs: number,
 ): ProtocolError | null {
   if (error === "UNKNOWN_TOPIC_OR_PARTITION" || error === "UNKNOWN_TOPIC_ID") {
-    // A known topic that disappears may be about to be created again.
-    if ((known || !certain) && nowMs - sinceMs < UNKNOWN_TOPIC_GRACE_MS) return null;
+    // Retry for a while in two cases: a topic that existed may be about to be created again, and an outdated broker may not know a new topic yet.
+    if ((existedBefore || !brokerWasCurrent) && nowMs - sinceMs < UNKNOWN_TOPIC_GRACE_MS) return null;
     const missing = `there is no topic "${name}"; check the name, or create it (ottla topic create ${name})`;
-    return new ProtocolError(error, known ? `topic "${name}" was deleted` : missing, { notAppended: true });
+    return new ProtocolError(error, existedBefore ? `topic "${name}" was deleted` : missing, { notAppended: true });
   }
   if (errors[error].retriable) return null;
   return new ProtocolError(error, message === "" ? `topic "${name}": ${errors[error].meaning}` : message, { notAppended: true });

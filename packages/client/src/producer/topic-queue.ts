@@ -26,7 +26,8 @@ export class TopicQueue {
   readonly #queues: PartitionQueue[] = [];
   #info: TopicInfo | null = null;
   readonly #calls = new Fifo<SendCall>();
-  /** Whether the topic's metadata is up to date. A record is refused only on fresh metadata, never on cached metadata. */
+  /** A record is never refused because of cached metadata, which may be outdated. It starts a refresh instead, and waits ("refreshing"). After the refresh
+   * the waiting calls are tried once more ("fresh"), and now records may be refused. Then the state is "cached" again. */
   #metadata: "cached" | "refreshing" | "fresh" = "cached";
 
   constructor(name: string, options: TopicQueueOptions) {
@@ -93,6 +94,7 @@ export class TopicQueue {
     for (let call = this.#calls.first; call !== undefined && call.startedMs <= beforeMs; call = this.#calls.first) {
       this.#calls.shift();
       call.refuse(reason());
+      // The callback `admitted` tells the producer that the call no longer waits, so it also runs for a refused call.
       call.admitted?.();
     }
   }
@@ -122,7 +124,7 @@ export class TopicQueue {
   }
 
   /** Refreshes the metadata before a record is refused: another client may have added the partition, or changed the topic's settings.
-   * @returns whether the record has to wait for that */
+   * @returns true if the record must wait for the refresh; false if the metadata is fresh, so that the record can be refused */
   #refreshBeforeRefusing(): boolean {
     if (this.#metadata === "cached") {
       this.#metadata = "refreshing";

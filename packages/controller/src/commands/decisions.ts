@@ -94,7 +94,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   confirmMarkers, // partitions have written a transaction's commit or abort marker
   describeTransactions,
   abortTransaction, // at an operator's request
-  findOutcomes, // how transactions ended whose markers a partition's log may have lost
+  findOutcomes, // a partition's log may have lost transaction markers, so its leader asks how those transactions ended
   endSession, // removes a group member whose connection broke
   shareHeartbeat,
   readShareProgress, // which records a share group has finished
@@ -110,6 +110,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
 /** Checks the requester's permission and runs the command's handler.
  * @throws ProtocolError that refuses the command */
 export function decide(context: Context, command: AnyCommand): AnyReply {
+  // `case` is undefined for a command that this version does not know. "register" never gets here, because the caller handles it.
   if (command.case === undefined || command.case === "register")
     throw new ProtocolError(
       "UNSUPPORTED_VERSION",

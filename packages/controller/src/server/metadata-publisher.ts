@@ -6,7 +6,7 @@ import { MetadataStream, type Snapshot } from "./metadata-stream.ts";
 /** A delta is sent as soon as it has this many records, but never in the middle of a log entry. */
 const RECORDS_PER_DELTA = 5000;
 
-/** The last entry that this controller has applied, its own term, and the leader. Every delta carries them. */
+/** The index of the last entry that this controller has applied, the controller's current term, and the node id of the leader. Every delta carries them. */
 export interface Position {
   readonly index: number;
   readonly term: number;
@@ -71,9 +71,11 @@ export class MetadataPublisher {
     this.#pending = [];
   }
 
-  /** Sends the applied index to brokers that got no records recently. */
+  /** Entries with only controller records produce no delta, so brokers do not learn that the index has moved. If any broker is behind, this sends the applied
+   * index to all brokers, in a delta without records. */
   publishIndex(): void {
     const position = this.#position();
+    // Index 0 means that this controller has applied nothing yet.
     if (position.index === 0 || ![...this.#streams].some((stream) => stream.isBehind(position.index))) return;
     this.#push(position, []);
   }

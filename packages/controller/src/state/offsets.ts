@@ -3,8 +3,9 @@ import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
 import { blockOf, changeBlock, changedBlock, offsetAt } from "./offset-blocks.ts";
 import type { State } from "./state.ts";
 
-/** A record in the state (a fact) with committed offsets. Usually it is a block with the offsets of several partitions. An offset has a record of its own if
- * its metadata is long or it was committed before metadata.version 5. */
+/** A fact is a metadata record that the state keeps under a key. Committed offsets are in two kinds of facts:
+ * - usually a block (`GroupOffsetsRecord`), with a group's offsets for several partitions of a topic. Only this kind has the field `partitions`;
+ * - a record of the offset's own (`OffsetRecord`), if its metadata string is long or it was committed before metadata.version 5. */
 type OffsetsFact = pb.GroupOffsetsRecord | pb.OffsetRecord;
 
 /** Committed offsets, indexed by group and by topic, so that the cost of a commit does not grow with their number. */
@@ -12,7 +13,8 @@ export class Offsets {
   readonly #byGroup = new Map<string, Map<FactKey, OffsetsFact>>();
   readonly #byTopic = new Map<Uuid, Map<FactKey, OffsetsFact>>();
   #count = 0;
-  #singleRecordCount = 0;
+  /** How many offsets have a record of their own. Usually none has, and lookups then skip the search for one. */
+  #ownRecordCount = 0;
 
   get count(): number {
     return this.#count;
@@ -25,15 +27,14 @@ export class Offsets {
   get(group: string, topicId: Uuid, partition: number): pb.OffsetRecord | undefined {
     const ofTopic = this.#byTopic.get(topicId);
     const block = ofTopic?.get(groupOffsetsKey(topicId, blockOf(partition), group));
-    // Only a block has `partitions`. An offset that is not in its block may have a record of its own.
     const at = block !== undefined && "partitions" in block ? block.partitions.indexOf(partition) : -1;
     if (block !== undefined && "partitions" in block && at >= 0) return offsetAt(block, at);
-    return this.#singleRecordCount === 0 ? undefined : (ofTopic?.get(offsetKey(topicId, partition, group)) as pb.OffsetRecord | undefined);
+    // An offset that is not in its block may have a record of its own.
+    return this.#ownRecordCount === 0 ? undefined : (ofTopic?.get(offsetKey(topicId, partition, group)) as pb.OffsetRecord | undefined);
   }
 
-  /** Whether the offset has a record of its own. */
   hasSingle({ group, topicId, partition }: Pick<pb.OffsetRecord, "group" | "topicId" | "partition">): boolean {
-    if (this.#singleRecordCount === 0) return false;
+    if (this.#ownRecordCount === 0) return false;
     const id = uuidFromBytes(topicId);
     return this.#byTopic.get(id)?.has(offsetKey(id, partition, group)) === true;
   }
@@ -53,16 +54,16 @@ export class Offsets {
     for (const [group, facts] of this.#byGroup) yield [group, offsetsIn(facts.values())];
   }
 
-  /** Updates the indexes and counts when a fact is added (`before` is null), changed, or removed (`after` is null). `value` is set in all three cases. */
+  /** Call this when a fact is added (`before` is null), changed, or removed (`after` is null). `value` is the new fact, or the removed one. */
   change({ key, value, before, after }: FactChange<OffsetsFact>): void {
     putNested(this.#byGroup, value.group, key, after);
     putNested(this.#byTopic, uuidFromBytes(value.topicId), key, after);
-    this.#count += sizeOf(after) - sizeOf(before);
-    if (!("partitions" in value)) this.#singleRecordCount += (after ? 1 : 0) - (before ? 1 : 0);
+    this.#count += offsetCountOf(after) - offsetCountOf(before);
+    if (!("partitions" in value)) this.#ownRecordCount += (after ? 1 : 0) - (before ? 1 : 0);
   }
 }
 
-function sizeOf(fact: OffsetsFact | null): number {
+function offsetCountOf(fact: OffsetsFact | null): number {
   if (!fact) return 0;
   return "partitions" in fact ? fact.partitions.length : 1;
 }

@@ -32,7 +32,7 @@ export interface CompactionRules {
   removesTombstone(offset: number): boolean;
 }
 
-/** Removes the records of a batch that are superseded, expired, aborted or without a key.
+/** Removes the records of a batch that are superseded, aborted, without a key or below the log start, and its expired tombstones.
  * @returns the batch to write in its place: the same bytes if nothing changes, or null if it is left out */
 export async function compactBatch(batch: SourceBatch, rules: CompactionRules): Promise<Uint8Array | null> {
   const { header, bytes } = batch;
@@ -43,16 +43,16 @@ export async function compactBatch(batch: SourceBatch, rules: CompactionRules): 
   const emptied = (): Uint8Array | null =>
     producers.isLast(header) ? compactedBatch(bytes, { bytes: NO_RECORDS, codec: "none", count: 0, maxTimestamp: -1 }) : null;
   const { baseOffset, lastOffset, recordCount } = header;
-  const isSuperseded = rules.latest.superseded.hasAll(baseOffset, lastOffset, recordCount);
-  if (recordCount === 0 || isSuperseded || (header.isTransactional && producers.isAborted(header))) return emptied();
-  // The result is null if the records are corrupt. The records of an uncompressed batch come without a promise.
+  const areAllSuperseded = rules.latest.superseded.hasAll(baseOffset, lastOffset, recordCount);
+  if (recordCount === 0 || areAllSuperseded || (header.isTransactional && producers.isAborted(header))) return emptied();
+  // An uncompressed batch is read synchronously, which saves an `await`. `records` or `kept` is null if the records are corrupt.
   const read = decompressRecords(batch, codecs);
   const records = read instanceof Promise ? await read : read;
   const kept = records === null ? null : await findKept(header, records, rules);
-  // Nothing is removed, or the records are corrupt. A committed batch is still rewritten without its transactional flag, so that its transaction
-  // marker can be removed later.
+  // The records stay as they are if they are corrupt, or if all of them are kept.
   if (records === null || kept === null || kept.count === header.recordCount) {
     if (!header.isTransactional) return bytes;
+    // The transaction was committed. `compactedBatch` clears the transactional flag, so that the batch no longer needs its marker, which will expire.
     const { codec, recordCount: count, maxTimestamp } = header;
     return compactedBatch(bytes, { bytes: bytes.subarray(BATCH_HEADER_BYTES), codec, count, maxTimestamp });
   }
@@ -104,7 +104,7 @@ function isKept({ offset, keyStart, keyLength, isTombstone }: RecordScanner, key
   // A negative length means that the record has no key.
   if (keyLength < 0 || offset < rules.startOffset) return false;
   const { map, superseded } = rules.latest;
-  // Where the bitmap of superseded offsets does not cover the offset, the map tells whether the key has a later record.
+  // Remove the record if its key has a later one. The bitmap `superseded` answers that for a range of offsets; outside it, look up the key's last offset.
   if (superseded.covers(offset) ? superseded.has(offset) : map.get(keys, keyStart, keyLength) > offset) return false;
   return !isTombstone || !rules.removesTombstone(offset);
 }

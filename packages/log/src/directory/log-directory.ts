@@ -16,8 +16,8 @@ const CHECKPOINT_MS = 60_000;
 /** How many logs are opened, checkpointed or closed at the same time. */
 const MAX_CONCURRENT_LOGS = 64;
 
-/** A directory with logs. It owns the resources that they share: the durable marks (how far each log is synced), the journal of log states, the cache of
- * recent batches, the open files, the free-space monitor, and the marker of a clean shutdown. */
+/** A directory with logs. It owns the resources that they share (`Shared`): a file that records how far each log is synced (`marks`), a journal with each
+ * log's saved state (`states`), the cache of recent batches, the open files, and the free-space monitor. It also writes the marker of a clean shutdown. */
 export class LogDirectory implements AsyncDisposable {
   readonly path: string;
   /** The id of the directory, created at the first open. */
@@ -26,8 +26,10 @@ export class LogDirectory implements AsyncDisposable {
   readonly cleanShutdown: { readonly brokerEpoch: number } | null;
   readonly #shared: Shared;
   readonly #incarnations: Incarnations;
-  readonly #hasFailed: () => boolean;
+  /** Whether there was an error after which the process must restart, such as a failed sync. */
+  readonly #hadFatalError: () => boolean;
   readonly #logNames: Set<string>;
+  /** The logs that are open or being opened. */
   readonly #logs = new Map<string, Promise<Log>>();
   readonly #limiter = new Limiter(MAX_CONCURRENT_LOGS);
   readonly #removals = new Set<Promise<void>>();
@@ -40,16 +42,16 @@ export class LogDirectory implements AsyncDisposable {
     shared: Shared,
     directoryId: Uuid,
     cleanShutdown: { brokerEpoch: number } | null,
-    found: Set<string>,
-    hasFailed: () => boolean,
+    logNames: Set<string>,
+    hadFatalError: () => boolean,
   ) {
     this.#shared = shared;
     this.#incarnations = new Incarnations(shared.disk, shared.path, shared.logger);
     this.path = shared.path;
     this.directoryId = directoryId;
     this.cleanShutdown = cleanShutdown;
-    this.#logNames = found;
-    this.#hasFailed = hasFailed;
+    this.#logNames = logNames;
+    this.#hadFatalError = hadFatalError;
     this.#scheduleCheckpoint();
   }
 
@@ -60,6 +62,7 @@ export class LogDirectory implements AsyncDisposable {
     const id = await readOrCreateDirectoryId(disk, directory, options.random, logger);
     const { shared, found, removed, hasFailed } = await openShared(options);
     const opened = new LogDirectory(shared, id, await consumeCleanMarker(disk, directory), found, hasFailed);
+    // `removed` lists the directories of logs that were deleted before this start, but whose files are still there.
     for (const entry of removed) opened.#removeSoon(`${directory}/${entry}`);
     return opened;
   }
@@ -79,7 +82,8 @@ export class LogDirectory implements AsyncDisposable {
   }
 
   /** Saves the id of this start of the node (its incarnation id) durably, before the node registers with the controllers. See {@link Incarnations}.
-   * @returns the ids of earlier starts. If the last one that the controllers know is missing, the directory is an old copy
+   * @returns the ids of earlier starts. The controllers look for the last start that they registered: if it is not in the list, they know that the
+   * directory was replaced by an older copy
    * @throws NewerFormatError */
   beginIncarnation(incarnation: Uuid): Promise<readonly Uuid[]> {
     return this.#incarnations.begin(incarnation, this.#shared.space);
@@ -131,10 +135,12 @@ export class LogDirectory implements AsyncDisposable {
     const { disk, marks, states } = this.#shared;
     const trashPath = `${this.path}/${removedName(name)}`;
     try {
+      // Renaming the directory to `trashPath` deletes the log in one atomic step. An earlier log of the same name may still have files at that path.
       await disk.removeDirectory(trashPath);
       await disk.rename(`${this.path}/${name}`, trashPath);
       await this.#shared.syncNames();
     } catch (error) {
+      // A log can exist without a directory, with only a saved state.
       if (!isMissing(error)) throw error;
     }
     await marks.clear(name);
@@ -163,7 +169,7 @@ export class LogDirectory implements AsyncDisposable {
     await this.#incarnations.idle();
     await files.close();
     await space.close();
-    const clean = marker !== undefined && !this.#closeFailed && !this.#hasFailed();
+    const clean = marker !== undefined && !this.#closeFailed && !this.#hadFatalError();
     try {
       await states.close();
       await marks.close();

@@ -5,7 +5,7 @@ import { type FactChange, type FactKey, type FactRows, put, sortable } from "./f
 
 export interface Topic {
   readonly id: Uuid;
-  /** The topic's id. All facts about the topic share this one copy. A fact is a metadata record that sets a value under a key. */
+  /** `id` as bytes. All facts about the topic share this one array. (A fact is a metadata record that the state keeps under a key.) */
   readonly idBytes: Uint8Array;
   readonly name: string;
   /** Indexed by partition number, without gaps. The records are immutable: a change replaces them. */
@@ -173,6 +173,7 @@ export const topicFacts: FactRows<ClusterTables, "topic" | "partition" | "remove
     for (let partition = topic.partitions.length - 1; partition >= 0; partition--) yield partitionKey(id, partition);
     yield topicKey(id);
   },
+  // A deleted topic is remembered as long as brokers may still have its logs.
   deletedTopic: {
     key: ({ topicId }) => deletedTopicKey(topicId),
     updateTables: ({ value: { topicId }, after }, { deletedTopics }) => put(deletedTopics, uuidFromBytes(topicId), after),

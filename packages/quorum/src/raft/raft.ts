@@ -70,7 +70,7 @@ export class Raft {
     }));
   }
 
-  /** The voters that this leader has suspended because they lack entries which they had acknowledged. */
+  /** The voters that have lost entries which they had acknowledged. This leader has suspended them: they get no entries and count towards no majority. */
   get suspended(): readonly Suspension[] {
     return [...(this.#core.leadership?.suspended.values() ?? [])];
   }
@@ -93,9 +93,12 @@ export class Raft {
   get quietTicks(): number | null {
     const core = this.#core;
     const { leadership, timeoutTicks, elapsedTicks, leaderSilentTicks, limits } = core;
+    // A leader sleeps until its next heartbeat, unless it has nobody to send to. Suspended voters count, because each heartbeat reminds them of their state.
     if (leadership !== null) return leadership.followers.size === 0 && leadership.suspended.size === 0 ? null : leadership.ticksToHeartbeat;
+    // A node that may campaign sleeps until its election timeout.
     if (mayCampaign(core)) return Math.max(0, timeoutTicks - elapsedTicks);
-    // A node that may not campaign only has to notice a silent leader, after which it grants pre-votes.
+    // Any other node has one deadline: it begins to grant pre-votes once its leader has been silent for `electionTicks`. It has none if it is without a
+    // leader (`leaderSilentTicks` is null), or if that time has passed.
     return leaderSilentTicks === null || leaderSilentTicks >= limits.electionTicks ? null : limits.electionTicks - leaderSilentTicks;
   }
 

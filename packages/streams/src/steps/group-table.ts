@@ -22,8 +22,8 @@ export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key:
     // `resultName` is the name of the table into which the groups are aggregated.
     repartition(resultName) {
       const topic = { name: `${resultName}-input`, key: keys, value: changeCodec(withNonFiniteNumbers(values)), isInternal: true };
-      // `changesTwice` marks a join in which one record may change both sides, so that it emits an intermediate value that the table never really had.
-      // Storing its values gives each change the right previous value.
+      // A group must subtract exactly the value that it added. A join that `changesTwice` does not guarantee this: when one record changes both of its
+      // sides, it emits an intermediate value that the table never really had. So the join's values are stored, and `before` comes from that store.
       const { step } = table.changesTwice === true ? materialized(table, `${resultName}-values`) : table;
       const sink = writeTo(changesByGroup(step, key, keys), topic);
       return new Step({ kind: "from", reads: topic, after: sink, open: ({ forward }) => ({ take: forward }) });
@@ -70,7 +70,8 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<
     meaning: `${kind} of a table's values`,
     key: keys,
     value: groupCodec(withNonFiniteNumbers(values)),
-    // This store needs every change of these upstream stores, so it cannot be added to a program that has already run with them.
+    // The groups are right only if they have seen every change of the upstream stores. `follows` makes a program refuse to add this store later, once
+    // one of those stores has state.
     follows: upstreamStores(input),
   };
   const step = new Step({
@@ -79,18 +80,17 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<
     stores: [store],
     open(context) {
       const groups = context.store(store);
-      // `next` is `applyChange`, except that it gets a copy of the previous result if that is still needed: `add` and `subtract` may modify it.
-      const next = withCopies(context, { values, next: applyChange });
+      // The user's `add` and `subtract` may modify the previous result. If that result is still needed, `withCopies` passes them a copy.
+      const nextResult = withCopies(context, { values, next: applyChange });
       return {
         take(record: StreamRecord<Change<V>, K>) {
           const { key, value } = record;
           if (key === null) return context.dropped("no key");
           const { before, after } = groups.change(key, (group) => {
-            // `others` counts the values of the group without the one that changes.
-            const others = Math.max(0, (group?.members ?? 0) - (value.before === null ? 0 : 1));
-            const members = others + (value.after === null ? 0 : 1);
-            // An empty group starts from null again, so that rounding errors do not accumulate.
-            const result = next(others === 0 || group === null ? null : group.result, value);
+            const unchangedMembers = Math.max(0, (group?.members ?? 0) - (value.before === null ? 0 : 1));
+            const members = unchangedMembers + (value.after === null ? 0 : 1);
+            // If no other value stays in the group, start from null instead of subtracting, so that rounding errors do not accumulate.
+            const result = nextResult(unchangedMembers === 0 || group === null ? null : group.result, value);
             return result === null ? null : { members, result };
           });
           if (before !== null || after !== null)

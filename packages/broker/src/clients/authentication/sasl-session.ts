@@ -86,6 +86,7 @@ export class SaslSession implements AuthSession {
       return refused(errors.ILLEGAL_SASL_STATE.code, "SaslAuthenticate must follow a SaslHandshake");
     }
     try {
+      // `identity` is null while the mechanism needs further messages from the client.
       const { bytes, identity } = await exchange.next(message);
       return { errorCode: 0, errorMessage: null, authBytes: bytes, sessionLifetimeMs: identity === null ? 0 : this.#accept(identity) };
     } catch (error) {
@@ -111,6 +112,7 @@ export class SaslSession implements AuthSession {
       throw failure;
     }
     this.#identity = identity;
+    // The session ends after `maxReauthMs`, or earlier if the client's credential, such as a token, expires first.
     const lifetimeMs = Math.min(maxReauthMs === 0 ? Infinity : maxReauthMs, identity.expiresMs - clock.wallMs());
     this.#expiresMs = clock.monotonicMs() + lifetimeMs;
     return lifetimeMs === Infinity ? 0 : Math.max(1, Math.floor(lifetimeMs));

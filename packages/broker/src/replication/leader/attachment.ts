@@ -41,7 +41,8 @@ export class Attachment implements FollowerStream {
   /** The pieces that were sent and that the follower has not written yet. */
   #unwritten: { readonly endOffset: number; readonly bytes: number }[] = [];
   #unwrittenBytes = 0;
-  /** The next data to send, if they were read from the disk or are a batch that is being sent in chunks; otherwise null. */
+  /** The batches to send next: the result of a disk read, or one large batch that is being sent in chunks. While this is null, batches come from the
+   * log's cache. `parts` are the buffers that hold them. */
   #staged: { readonly parts: readonly Uint8Array[]; readonly bytes: number; readonly nextOffset: number } | null = null;
   /** How many bytes of the staged batch were sent already, when it is larger than a frame. */
   #chunkAt = 0;
@@ -101,37 +102,41 @@ export class Attachment implements FollowerStream {
   take(room: number, isFrameEmpty: boolean): Piece | "nothing" | "later" | "read" {
     const { log } = this.leader.replica;
     if (!this.hasMore) return "nothing";
-    const limit = Math.min(room, UNWRITTEN_MAX_BYTES - this.#unwrittenBytes);
-    const piece = this.#staged ?? log.readCached({ from: this.nextOffset, until: log.writtenOffset, maxBytes: limit });
-    if (piece === null) return this.reading ? "nothing" : "read";
-    const [first] = piece.parts;
+    const maxBytes = Math.min(room, UNWRITTEN_MAX_BYTES - this.#unwrittenBytes);
+    const batches = this.#staged ?? log.readCached({ from: this.nextOffset, until: log.writtenOffset, maxBytes });
+    // The next batch is not cached: ask for a disk read, unless one is in flight.
+    if (batches === null) return this.reading ? "nothing" : "read";
+    const [first] = batches.parts;
+    // The cache has no batch that begins exactly at `nextOffset`. Leave that case to `read`, which shortens the batch or reports the error.
     if (first === undefined || this.#beginsElsewhere(first)) return "read";
-    // A piece may exceed the limit only when the follower has written everything else. Otherwise a batch larger than the limit could never be sent.
-    if (piece.bytes > UNWRITTEN_MAX_BYTES - this.#unwrittenBytes && this.#unwrittenBytes > 0) return "nothing";
-    if (piece.bytes <= room && this.#chunkAt === 0) {
+    // Wait if these batches would exceed UNWRITTEN_MAX_BYTES. But do not wait once the follower has written everything, or a batch that is larger than
+    // UNWRITTEN_MAX_BYTES could never be sent.
+    if (batches.bytes > UNWRITTEN_MAX_BYTES - this.#unwrittenBytes && this.#unwrittenBytes > 0) return "nothing";
+    if (batches.bytes <= room && this.#chunkAt === 0) {
       this.#staged = null;
-      return this.#whole(piece);
+      return this.#whole(batches);
     }
     if (!isFrameEmpty) return "later";
     // The batch takes several frames, but the log may reuse its memory after this turn of the event loop, so it is copied.
-    this.#staged ??= { ...piece, parts: [Buffer.concat(piece.parts)] };
+    this.#staged ??= { ...batches, parts: [Buffer.concat(batches.parts)] };
     return this.#chunk(this.#staged, room);
   }
 
-  /** Reads the next piece from the disk.
-   * @throws ProtocolError OFFSET_OUT_OF_RANGE when the log no longer has it; LogDamagedError */
+  /** Reads the next batches from the disk, and stages them for {@link take}.
+   * @throws ProtocolError OFFSET_OUT_OF_RANGE when the log no longer has them; LogDamagedError */
   async read(maxBytes: number): Promise<void> {
     // `reading` stays true after a failure, so that the same read is not retried before the caller has ended the attachment.
     this.reading = true;
     const { log } = this.leader.replica;
     const from = this.nextOffset;
     const read = await log.read({ from: Math.max(from, log.startOffset), until: log.writtenOffset, maxBytes });
-    const piece = beginningAt(from, read);
+    const batches = beginningAt(from, read);
+    // If `take` has sent batches from the cache during the read, `nextOffset` has moved, and the result is discarded.
     if (this.nextOffset === from) {
-      const [first] = piece.parts;
+      const [first] = batches.parts;
       if (first !== undefined && this.#beginsElsewhere(first))
         throw new ProtocolError("OFFSET_OUT_OF_RANGE", `Offset ${from} of ${this.leader.replica.name} is no longer in the leader's log`);
-      if (first !== undefined) this.#staged = piece;
+      if (first !== undefined) this.#staged = batches;
     }
     this.reading = false;
   }
@@ -164,7 +169,7 @@ export class Attachment implements FollowerStream {
 
   /** Builds a piece from whole batches. */
   #whole({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }): Piece {
-    const part = this.#part(bytes, 0, 0);
+    const part = this.#headerEntry(bytes, 0, 0);
     this.#markSent(nextOffset, bytes);
     return { part, bodies: parts };
   }
@@ -175,7 +180,7 @@ export class Attachment implements FollowerStream {
     assert(batch !== undefined && batch.length === bytes, `a staged batch of ${bytes} bytes in ${parts.length} parts`);
     const at = this.#chunkAt;
     const body = batch.subarray(at, Math.min(bytes, at + room));
-    const part = this.#part(body.length, at, bytes);
+    const part = this.#headerEntry(body.length, at, bytes);
     this.#chunkAt += body.length;
     if (this.#chunkAt === bytes) {
       this.#chunkAt = 0;
@@ -188,7 +193,7 @@ export class Attachment implements FollowerStream {
   /** Builds the entry for the frame's header. It carries the high watermark and the log start, so these are marked as sent.
    * @param chunkAt where the chunk begins within its batch
    * @param chunkOf the size of that batch; both are 0 for whole batches */
-  #part(sizeBytes: number, chunkAt: number, chunkOf: number): pb.DataPart {
+  #headerEntry(sizeBytes: number, chunkAt: number, chunkOf: number): pb.DataPart {
     const { replica, epoch } = this.leader;
     this.markWatermarksSent();
     return {
@@ -212,8 +217,9 @@ export class Attachment implements FollowerStream {
   }
 }
 
-/** Shortens an empty first batch so that it begins at `from`, the end of the follower's log. Compaction merges empty batches, so the leader's batch may
- * cover offsets for which the follower has batches already. */
+/** Compaction replaces a run of removed batches with one filler batch, which has no records and no producer. The follower may have the first batches of that
+ * run already, so that `from`, the next offset it needs, lies inside the leader's filler. If the first batch that was read is such a filler, this function
+ * shortens it to begin at `from`. Any other result is returned unchanged. */
 function beginningAt(from: number, read: ReadResult): ReadResult {
   const [first, ...others] = read.parts;
   if (first === undefined) return read;

@@ -9,9 +9,9 @@ import { describeProcess, readIfExists, isRunning } from "./process-identity.ts"
 const LOCK_FILE = ".lock";
 /** The directory that the kernel lock is taken in: a file lock, taken through LevelDB, that the kernel releases when the process ends. */
 const KERNEL_LOCK = ".lock-kernel";
-/** A file in the kernel lock's directory with a copy of the lock file's content. If the two match, the process that wrote the lock file also held the kernel
- * lock, so a free kernel lock proves that this process has exited. */
-const MARKER = "holder";
+/** A file in the kernel lock's directory that names the last holders of the kernel lock, one per line. It tells whether a leftover lock file was written by
+ * such a holder, or by an older version of Ottla, which takes no kernel lock. */
+const KERNEL_HOLDERS_FILE = "holder";
 
 /** LevelDB opens files on Windows with paths of at most 259 characters. The longest paths within a data directory, those of checkpoints, add up to 50
  * characters. */
@@ -54,19 +54,23 @@ async function lock(directory: string): Promise<() => Promise<void>> {
   const file = path.join(directory, LOCK_FILE);
   const self = await describeProcess(process.pid);
   const previousHolder = await readIfExists(file);
-  // If the lock file names this process, another of its threads holds the lock. That is certain only if the description has a start time after the pid
-  // (hence the space); a bare pid may also be that of a crashed process.
-  if (previousHolder === self && self.includes(" ")) throw busy(directory, `process ${process.pid} holds it (this very process)`);
+  // A process is described as "pid start-time boot-id", or by its pid alone where there is no /proc. A crashed process may have had the same pid.
+  const isSelfUnique = self.includes(" ");
+  // If the lock file names this very process, another of its threads holds the lock.
+  if (previousHolder === self && isSelfUnique) throw busy(directory, `process ${process.pid} holds it (this very process)`);
   const kernelLock = path.join(directory, KERNEL_LOCK);
-  // MARKER is passed as a file of that directory which must not be removed.
-  const unlock = await takeKernelLock(kernelLock, MARKER);
+  // `takeKernelLock` clears the directory if LevelDB cannot open it, but keeps the file that is named here.
+  const unlock = await takeKernelLock(kernelLock, KERNEL_HOLDERS_FILE);
   if (unlock === null) throw busy(directory, await describeHolder(file));
   try {
-    const marker = path.join(kernelLock, MARKER);
-    // This process has the kernel lock now, so the previous holder has exited if the marker names it.
-    const exitedHolders = ((await readIfExists(marker)) ?? "").split("\n").filter((holder) => holder !== "" && holder === previousHolder);
-    // The marker is written before the lock file. Otherwise a crash between the two would leave a lock file that looks like one of an older version.
-    await writeDurably(marker, [...exitedHolders, self].join("\n"));
+    const holdersFile = path.join(kernelLock, KERNEL_HOLDERS_FILE);
+    const kernelHolders = ((await readIfExists(holdersFile)) ?? "").split("\n");
+    // If the process that wrote the lock file also held the kernel lock, it has exited, because the kernel lock was free.
+    const exitedHolders = kernelHolders.filter((holder) => holder !== "" && holder === previousHolder);
+    // List both the exited holder and this process before replacing the lock file. After a crash the lock file may name either of them, and a process that
+    // is not listed would be mistaken for an older version of Ottla.
+    await writeDurably(holdersFile, [...exitedHolders, self].join("\n"));
+    // The process in the lock file still holds the directory only if it may be an older version and is running.
     const holds = async (other: string): Promise<boolean> =>
       mayBeOlderVersion && !exitedHolders.includes(other) && (await isRunning(other));
     // Writes `self` to the lock file, unless the file names a process for which `holds` is true; that process is then returned.

@@ -4,8 +4,9 @@ import { defineApi, type KafkaParts } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 
-/** The code that matches everything in a filter. */
+/** In Kafka's codes for resource types, operations and permission types, 0 is UNKNOWN and 1 is ANY, which matches everything in a filter. */
 const ANY = 1;
+/** The only other permission types. */
 const [DENY, ALLOW] = [2, 3];
 
 export const describeAcls = defineApi({
@@ -94,9 +95,9 @@ function filterOf({
   permissionType,
   ...principalAndHost
 }: kafka.KafkaAclFilter): pb.AclFilter {
-  // In Kafka's codes for resource types, operations and permissions, 0 means UNKNOWN. So every valid code is at least ANY.
   const isKnownPatternType = Object.values(patternTypes).some((type) => type === patternTypeFilter);
-  if (!isKnownPatternType || [resourceTypeFilter, operation, permissionType].some((number) => number < ANY) || permissionType > ALLOW)
+  // A code below ANY is UNKNOWN or negative, and ALLOW is the highest permission type.
+  if (!isKnownPatternType || [resourceTypeFilter, operation, permissionType].some((code) => code < ANY) || permissionType > ALLOW)
     throw new ProtocolError(
       "INVALID_REQUEST",
       `An ACL filter contains an unknown code: resource type ${resourceTypeFilter}, pattern type ${patternTypeFilter}, operation ${operation}, permission ${permissionType}`,
