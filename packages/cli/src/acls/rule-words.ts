@@ -28,13 +28,13 @@ export interface RuleWords {
 }
 
 /** Operations by their normalized name, so that describe-configs, DescribeConfigs and DESCRIBE_CONFIGS are the same. */
-const operations = new Map<string, Operation>([
+const operationsByWord = new Map<string, Operation>([
   ["all", "all"],
   ["produce", "write"],
   ["consume", "read"],
   ...(Object.keys(accessOperations) as AccessOperation[]).map((name): [string, Operation] => [normalize(name), name]),
 ]);
-const types = new Map<string, ResourceType>([
+const typesByWord = new Map<string, ResourceType>([
   ["topics", "topic"],
   ["groups", "group"],
   ["consumergroup", "group"],
@@ -47,17 +47,18 @@ const everybody = ["everybody", "everyone", "anybody", "*"];
  * @throws UsageError for an unknown word */
 export function parseRuleWords(words: readonly string[]): RuleWords {
   let principal: string | undefined;
-  const found: Operation[] = [];
+  const operations: Operation[] = [];
   const resources: Resource[] = [];
   for (const word of words) {
+    // "User:alice" is a principal, although it has the form TYPE:NAME of a resource.
     const wordResources = word.startsWith("User:") ? null : parseResources(word);
-    const wanted = word.split(",").map((part) => operations.get(normalize(part)));
+    const wordOperations = word.split(",").map((part) => operationsByWord.get(normalize(part)));
     if (wordResources !== null) resources.push(...wordResources);
-    else if (wanted.every((operation) => operation !== undefined)) found.push(...wanted);
+    else if (wordOperations.every((operation) => operation !== undefined)) operations.push(...wordOperations);
     else if (principal === undefined) principal = principalOf(word);
     else throw new UsageError(`"${word}" is neither a right nor a resource; ${advice(word)}`);
   }
-  return { principal, operations: found, resources };
+  return { principal, operations, resources };
 }
 
 /** Pairs each operation with the resources that support it: `read,write topic:orders group:billing` gives read on both and write on the topic.
@@ -98,11 +99,11 @@ function principalOf(word: string): string {
 /** Parses `topic:orders`, `topic:orders-*` (a prefix), `topic:*` (all topics) or `cluster`. Returns null for a word that names no resource. */
 function parseResources(word: string): Resource[] | null {
   const colon = word.indexOf(":");
-  const resourceType = types.get(normalize(colon < 0 ? word : word.slice(0, colon)));
+  const resourceType = typesByWord.get(normalize(colon < 0 ? word : word.slice(0, colon)));
   if (resourceType === "cluster") return [{ resourceType, resource: CLUSTER_RESOURCE, prefixed: false }];
   if (resourceType === undefined || colon < 0) return null;
   const rest = word.slice(colon + 1);
-  // Names of topics contain no comma.
+  // `topic:a,b` names two topics. Other names are not split, because they may contain a comma.
   const names = resourceType === "topic" ? rest.split(",") : [rest];
   return names.map((name) => {
     if (name === "") throw new UsageError(`"${word}" names no ${typeWordOf(resourceType)}; write ${word}NAME, or ${word}* for all`);
@@ -116,12 +117,14 @@ function parseResources(word: string): Resource[] | null {
 /** What to write instead of an unknown word. */
 function advice(word: string): string {
   const rights = ["all", ...(Object.keys(accessOperations) as AccessOperation[]).map(operationName)];
-  const meant = word.split(",").map((part) => (operations.has(normalize(part)) ? part : rights.find((right) => isMisspelt(part, right))));
+  const meant = word
+    .split(",")
+    .map((part) => (operationsByWord.has(normalize(part)) ? part : rights.find((right) => isMisspelt(part, right))));
   if (meant.every((right) => right !== undefined)) return `did you mean ${meant.join(",")}?`;
   return `write topic:${word}, group:${word}, or one of ${rights.join(", ")}`;
 }
 
-/** With more than one wrong letter in four, the word is probably not a misspelt right but the name of a topic. */
+/** Whether `word` is `right` with at most one wrong letter in four. A word that differs more is probably the name of a topic. */
 function isMisspelt(word: string, right: string): boolean {
   return editDistance(word.toLowerCase(), right) <= right.length / 4;
 }

@@ -30,7 +30,8 @@ import {
 import { RateLimit } from "../records/rate-limit.ts";
 import { RetentionWarning } from "../records/retention-warning.ts";
 
-/** With --rate, a delay of up to this long is caught up by sending faster: enough for late timers, but no burst follows a pause in the input. */
+/** When the command falls behind --rate, it sends faster to make up for at most this much time. That covers late timers, and avoids a burst after a pause
+ * in the input. */
 const RATE_CATCH_UP_MS = 100;
 
 interface Options extends ClusterFlags {
@@ -169,7 +170,7 @@ const INTERRUPTED_FLUSH_MS = 2_000;
 async function produceAll({ ottla, producer, topic, format, rateLimit, files, printOffsets, cluster, context }: ProduceJob): Promise<void> {
   const { terminal, signal } = context;
   using progress = new Progress(terminal, `Producing to ${topic}`);
-  // Tells the user why, when no record has been acknowledged for some seconds.
+  // When no record has been acknowledged for some seconds, this tells the user why. `begin` and `end` count the records that wait for an acknowledgement.
   using stall = new StallNotice(terminal, topic, () => describeUnresponsiveBrokers(ottla.admin(), signal));
   // Warns once if records are older than the topic's retention.
   const retention = new RetentionWarning(ottla, topic, terminal);
@@ -178,6 +179,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
   const inFlight = new InFlight();
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
+  // Aborts at the first failure to read or send a record, with that error as its reason.
   const failed = new AbortController();
   const onInterrupt = (): void => {
     stall[Symbol.dispose]();
@@ -185,8 +187,8 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
   };
   signal.addEventListener("abort", onInterrupt, { once: true });
   let acknowledged = 0;
-  /** The number of records whose send failed with an unknown outcome: they may be stored. */
-  let unknown = 0;
+  /** The number of records whose send failed with an unknown outcome. */
+  let maybeStored = 0;
   const onDelivered = async (record: OutgoingRecord, metadata: RecordMetadata): Promise<void> => {
     acknowledged += 1;
     stall.end("acknowledged");
@@ -211,7 +213,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
         .then((metadata) => onDelivered(record, metadata))
         .catch((error: Error | ProduceError) => {
           const outcome = "outcome" in error ? error.outcome : "not-appended";
-          if (outcome === "unknown") unknown += 1;
+          if (outcome === "unknown") maybeStored += 1;
           unsent.failed(line, outcome);
           stall.end("failed");
           failed.abort(error);
@@ -225,15 +227,17 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
   await inFlight.waitUntilEmpty();
   progress.end();
   await report(acknowledged, progress.elapsedMs, topic, cluster, context);
+  // After SIGINT no failure is thrown: closing the producer fails the records that are still waiting. If no record was acknowledged, there is no advice on
+  // how to resume.
   if (!signal.aborted && failed.signal.aborted) throw acknowledged > 0 ? withAdvice(failed.signal.reason, unsent) : failed.signal.reason;
-  if (signal.aborted && unknown > 0)
-    terminal.error(`${formatCount(unknown)} more were sent and not acknowledged by then: it is unknown whether they are stored\n`);
+  if (signal.aborted && maybeStored > 0)
+    terminal.error(`${formatCount(maybeStored)} more were sent and not acknowledged by then: it is unknown whether they are stored\n`);
 }
 
-/** Adds to the error how to send the rest of the input, if a record failed or could not be read. */
+/** Appends advice on how to send the rest of the input. Only errors about a record get it: an InputError, or a ProduceError, which has an `outcome`. */
 function withAdvice(error: unknown, { advice }: UnsentLines): unknown {
-  const expected = error instanceof InputError || (error instanceof Error && "outcome" in error);
-  return expected ? new InputError(`${error.message}\n${advice}`) : error;
+  const isAboutRecord = error instanceof InputError || (error instanceof Error && "outcome" in error);
+  return isAboutRecord ? new InputError(`${error.message}\n${advice}`) : error;
 }
 
 function sizeOf({ key, value }: OutgoingRecord): number {

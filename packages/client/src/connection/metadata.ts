@@ -36,13 +36,13 @@ export class Metadata {
   #brokers: ReadonlyMap<number, Address> = new Map();
   /** Repeats the refresh while a partition has no reachable leader. */
   readonly #leaderSearch: LeaderSearch;
-  /** The refresh that has not started yet, which later callers share. */
+  /** The next refresh, while it waits for the running one or for `#notBeforeMs`. All calls of `refresh` share it until it starts. */
   #queued: Promise<void> | null = null;
   #running: Promise<void> = Promise.resolve();
   /** The next refresh waits until this monotonic time. */
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  /** Whether the last answer proved wrong, so that the next refresh asks another broker. */
-  #outdated = false;
+  /** Whether the next refresh asks a different broker than the last one did. */
+  #shouldSwitchBroker = false;
   /** The nodes that the next refresh does not ask, if there are others. */
   readonly #avoided = new Set<number>();
   #ageTimer: Timer | null = null;
@@ -132,7 +132,7 @@ export class Metadata {
   /** Refreshes from a different broker than last time, because a broker that is cut off from the other nodes keeps answering with the same outdated
    * metadata. */
   #refreshInBackground(): void {
-    this.#outdated = true;
+    this.#shouldSwitchBroker = true;
     this.refresh().catch(() => {}); // #fetch logs the error and keeps it as `failure`
   }
 
@@ -144,17 +144,20 @@ export class Metadata {
 
   /** Returns the error of a topic that cannot be used, once it is certain that a retry does not help; else null. */
   topicError(name: string): ProtocolError | null {
+    // The last answer had an error for this topic. `Topics.error` returns null while a retry may still help.
     if (this.#topics.hasProblem(name)) return this.#topics.error(name, this.#options.clock.monotonicMs());
-    const error = this.#unusableClusterError();
+    const clusterError = this.#unusableClusterError();
+    const isCached = this.#topics.byName(name) !== undefined;
     // A topic with cached metadata stays usable when refreshes fail, unless the brokers refuse the client's credentials or TLS.
-    return this.#topics.byName(name) === undefined || (error !== null && isSecurityError(error.error)) ? error : null;
+    return !isCached || (clusterError !== null && isSecurityError(clusterError.error)) ? clusterError : null;
   }
 
-  /** Refreshes and returns the metadata of a watched topic, which another client may have changed.
+  /** Returns fresh metadata of a watched topic: always refreshes, because another client may have changed the topic, and retries until the topic is known.
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason */
   async resolve(name: string, callerSignal: AbortSignal): Promise<TopicInfo> {
     const { clock, closing } = this.#options;
-    // The child aborts when `callerSignal` does. The listeners of this call go on the child, so that many calls can share one signal.
+    // `follow` makes a signal that aborts with `callerSignal`. This call adds its listeners there, so that they do not pile up on a `callerSignal`
+    // that many calls share.
     using childSignal = follow(callerSignal);
     const { signal } = childSignal;
     this.#notBeforeMs = Number.NEGATIVE_INFINITY; // the minimum interval does not apply to a caller's first refresh
@@ -190,20 +193,22 @@ export class Metadata {
 
   async #fetch(): Promise<void> {
     const { clock, request, switchBroker, avoid } = this.#options;
-    if (this.#outdated) switchBroker();
-    this.#outdated = false;
+    if (this.#shouldSwitchBroker) switchBroker();
+    this.#shouldSwitchBroker = false;
     for (const nodeId of this.#avoided) avoid(nodeId);
     this.#avoided.clear();
     // Topics that may be auto-created need a request of their own, because `allowAutoCreation` applies to a whole request.
     const [toCreate, others] = [this.#watched.namesToRequest(true), this.#watched.namesToRequest(false)];
     try {
       if (toCreate.length > 0) this.#apply(await request(metadataRequest(toCreate, true)));
+      // If no topic is watched, a request without topics is sent, for the list of brokers.
       if (others.length > 0 || toCreate.length === 0) this.#apply(await request(metadataRequest(others, false)));
       this.#failure = null;
     } catch (error) {
       this.#failure = error;
       if (!this.#options.closing.aborted)
         this.#options.logger.warn({ error: messageOf(error) }, "cannot refresh the metadata of the cluster");
+      // No retry can fix this failure, so let the listeners find it with `topicError`.
       if (this.#unusableClusterError() !== null) this.#notify();
       throw error;
     } finally {

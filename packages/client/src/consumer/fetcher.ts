@@ -10,7 +10,7 @@ import type { ConsumerSettings } from "./settings.ts";
 
 /** The limit of concurrent fetches to one broker for partitions with a backlog. Several let one response travel while the broker reads the next. */
 const MAX_BACKLOG_FETCHES = 3;
-/** The limit of concurrent long polls to one broker for partitions without a backlog. */
+/** The limit of concurrent long polls to one broker for idle partitions: those that are fetched up to their high watermark. */
 const MAX_IDLE_FETCHES = 5;
 /** How much longer than `maxWaitMs` a fetch may take before it times out. */
 const RESPONSE_SLACK_MS = 3_000;
@@ -31,8 +31,8 @@ export class Fetcher {
   readonly #options: FetcherOptions;
   readonly #responses: FetchResponseHandler;
   #partitions: Partition[] = [];
-  /** How many fetches are in flight, by broker. Long polls are counted separately: each is followed by the next at once, so they could otherwise starve the
-   * backlog fetches. */
+  /** How many fetches are in flight, by broker. Idle fetches (long polls) have their own count. Each is followed by the next at once, so with a shared
+   * limit they could starve the backlog fetches. */
   readonly #inFlight = { backlog: new Map<number, number>(), idle: new Map<number, number>() };
   #bufferedBytes = 0;
   /** The most bytes that the fetches in flight may return. */
@@ -61,7 +61,7 @@ export class Fetcher {
     this.schedule();
   }
 
-  /** Called after each change of the metadata: fetches in flight to former leaders are ignored. */
+  /** Called after each change of the metadata. Drops the fetches in flight to former leaders, and ends the backoff of partitions with a new leader. */
   leadersMayHaveMoved(): void {
     const { metadata } = this.#options.cluster;
     const nowMs = this.#options.cluster.host.clock.monotonicMs();
@@ -69,7 +69,7 @@ export class Fetcher {
       // `node` is the broker to which a fetch of this partition is in flight; null if none is.
       const { node, readReplica, leadershipAtFailure } = partition.fetchState;
       const leader = metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
-      // A fetch from a preferred read replica is obsolete when that replica is down; a fetch from the leader, when another broker leads.
+      // A fetch from a preferred read replica (KIP-392) is obsolete when that replica is down. A fetch from the leader is obsolete when another broker leads.
       const isObsolete = node === readReplica.node ? this.#isUnavailable(node) : leader >= 0 && leader !== node;
       if (node !== null && isObsolete) {
         partition.fetchState.drop(); // the response will be ignored
@@ -104,12 +104,16 @@ export class Fetcher {
     let nextRetryMs = Number.POSITIVE_INFINITY;
     for (const partition of this.#partitions) {
       const { readReplica, retryAtMs } = partition.fetchState;
-      if (!partition.hasFetchOffset || partition.stopped || partition.fetchState.node !== null || partition.isFullyFetched) continue;
+      const isFetchInFlight = partition.fetchState.node !== null;
+      // `stopped` means paused or suspended. `isFullyFetched` means that a consumer with `until: "end"` has fetched up to its end offset.
+      if (!partition.hasFetchOffset || partition.stopped || isFetchInFlight || partition.isFullyFetched) continue;
+      // A partition is fetched at most about two responses ahead of the reader.
       if (partition.bufferedBytes >= 2 * settings.maxPartitionBytes) continue;
       if (retryAtMs > nowMs) {
         nextRetryMs = Math.min(nextRetryMs, retryAtMs);
         continue;
       }
+      // Go back to the leader if the choice of a preferred read replica has expired, or that replica is down.
       readReplica.expire(nowMs);
       if (this.#isUnavailable(readReplica.node)) readReplica.abandon(nowMs);
       const leader = cluster.metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
@@ -153,11 +157,12 @@ export class Fetcher {
       settings.prefetchBytes - this.#bufferedBytes - this.#expectedBytes,
     );
     if (connection === undefined || count >= (kind === "idle" ? MAX_IDLE_FETCHES : MAX_BACKLOG_FETCHES)) return;
+    // Wait while buffered and expected bytes use up `prefetchBytes`. With nothing buffered or expected, a fetch is always sent.
     if (maxBytes <= 0 && this.#bufferedBytes + this.#expectedBytes > 0) return;
     // These partitions come last next time, so that all get their turn.
     const fetching = new Set(partitions);
     this.#partitions = [...this.#partitions.filter((each) => !fetching.has(each)), ...partitions];
-    // `begin` marks a fetch as in flight. By its token the response handler recognizes the response to a fetch that was dropped meanwhile.
+    // `begin` marks a fetch as in flight. It returns a token, with which the response handler detects that the fetch was dropped meanwhile.
     const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
     const encode = (correlationId: number): Frame => [
       pb.FetchRequest.encode(fetchRequest(cluster, settings, correlationId, Math.max(1, maxBytes), partitions)),
@@ -170,6 +175,7 @@ export class Fetcher {
     };
     connection.fetch
       .request(encode, {
+        // `backoffMs` is how long the connection may wait before it reconnects.
         timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS + connection.backoffMs,
         // After this long without a response the broker is suspected to be down.
         suspectAfterMs: settings.maxWaitMs + SUSPECT_AFTER_MS,

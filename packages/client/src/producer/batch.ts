@@ -10,7 +10,8 @@ export interface Delivery {
   failed(error: ProduceError, index: number): void;
 }
 
-/** Records of one partition that are sent together. A batch is open while it accepts records, then sealed, then sent, then settled (acknowledged or failed). */
+/** Records of one partition that are sent together. A batch is open while it accepts records, then sealed (closed to further records), then sent, then
+ * settled (acknowledged or failed). */
 export class Batch {
   readonly #writer: BatchWriter;
   /** The producer's pool of buffers. */
@@ -41,9 +42,9 @@ export class Batch {
   sentMs = 0;
   /** Numbers the attempts, so that an answer to an earlier one is ignored. */
   attempt = 0;
-  /** After a refusal as out of order: the earlier batch that must be settled before this one is sent again. */
+  /** Set when the broker has refused this batch as out of order: the earlier batch that must be settled before this one is sent again. */
   waitsFor: Batch | null = null;
-  /** Whether an attempt without an answer may have been appended to the log. */
+  /** Whether the batch may already be in the log, because the outcome of an attempt is unknown. */
   maybeAppended = false;
   lastError: ProtocolError | null = null;
   acknowledged = false;
@@ -81,8 +82,8 @@ export class Batch {
     return this.#writer.finish(options);
   }
 
-  /** Returns the memory to the pool once the batch is acknowledged. A batch that was sent several times keeps it, because an earlier connection may still
-   * read it. */
+  /** Called when the batch is acknowledged. Returns its buffer to the pool, but only if the first attempt succeeded: after a retry, the connection of an
+   * earlier attempt may still be sending from that buffer. */
   release(): void {
     this.encoded = null;
     if (this.attempt === 1) this.#writer.release();
@@ -98,13 +99,13 @@ export class Batch {
     this.attempt++;
   }
 
-  /** Splits a batch that is too large for the topic into two halves, which keep its sequences. */
+  /** Splits a batch that is too large for the topic into two halves. Each record keeps its sequence number. */
   split(): [Batch, Batch] {
     const half = this.recordCount >> 1;
     const parts: [Batch, Batch] = [this.#part(0, half), this.#part(half, this.recordCount)];
     parts[1].bytes = this.bytes - parts[0].bytes; // the halves must add up to what the producer has counted as buffered for this batch
     for (const watcher of this.watchers) {
-      watcher.remaining++;
+      watcher.remaining++; // the watcher now waits for two batches in place of this one
       for (const part of parts) part.watchers.push(watcher);
     }
     return parts;

@@ -39,8 +39,9 @@ export class TopicQueues {
     const { partitioner, idempotent } = this.#settings;
     const { accumulator } = this.#pipeline;
     const { metadata } = this.#cluster;
+    const firstStickyPartition = this.#cluster.host.random.below(1 << 16); // taken modulo the partition count
     const topicQueue = new TopicQueue(name, {
-      partitioner: new TopicPartitioner(partitioner, this.#cluster.host.random.below(1 << 16)),
+      partitioner: new TopicPartitioner(partitioner, firstStickyPartition),
       idempotent,
       hasRoom: (bytes) => accumulator.hasRoom(bytes),
       append: (queue, outgoing, call) => accumulator.append(queue, outgoing, call),
@@ -51,8 +52,10 @@ export class TopicQueues {
         ),
     });
     this.#topicQueues.set(name, topicQueue);
-    // The callback says whether a refresh may auto-create the topic. A deleted topic must not be re-created while there is no record to send.
-    this.#unsubscribers.push(metadata.watch(name, () => topicQueue.info === null || !topicQueue.idle));
+    // A refresh may auto-create the topic if this producer has never had its metadata, or has records to send. An idle producer must not re-create a
+    // deleted topic.
+    const shouldCreate = (): boolean => topicQueue.info === null || !topicQueue.idle;
+    this.#unsubscribers.push(metadata.watch(name, shouldCreate));
     const info = metadata.topic(name);
     if (info !== undefined) topicQueue.update(info);
     return topicQueue;
@@ -90,7 +93,7 @@ export class TopicQueues {
       const error = metadata.topicError(topicQueue.name);
       const info = metadata.topic(topicQueue.name);
       if (error !== null) {
-        // Rejects all waiting calls, whenever they were made.
+        // The first argument is a time: calls made until then are rejected, so Infinity rejects all.
         topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
         for (const queue of topicQueue.queues) this.#pipeline.fail(queue, error);
       } else if (info !== undefined) {

@@ -19,6 +19,8 @@ import { RecordProcessor } from "./processing.ts";
 const FAST_CALLBACK_MS = 100;
 /** Prefetched records are released when no callback has finished for this long. */
 const STALLED_MS = 500;
+/** With fast callbacks, the queue keeps at most this many records for each callback that may run at a time. */
+const MAX_QUEUED_PER_CALLBACK = 4;
 
 /** One call of {@link ShareConsumer.run}: runs up to `concurrency` callbacks at a time, and fetches records for them. */
 export class ShareRun {
@@ -33,15 +35,16 @@ export class ShareRun {
   /** Records that the broker has locked for this member, and that wait for a callback. */
   readonly #queue: HeldRecord[] = [];
   readonly #running = new Set<Promise<void>>();
-  /** This member's registration with {@link lockThread}; null if the thread cannot renew locks for it. That thread renews locks while the
-   * event loop is blocked. `lastSent` summarizes the last update, so that it is not sent twice. */
+  /** {@link lockThread} is a worker thread that renews record locks while the event loop is blocked. This is the member's registration with it; null if the
+   * thread cannot be used. `lastSent` summarizes the last update sent to the thread, so that the same update is not sent again. */
   #thread: { readonly id: number; readonly options: OttlaOptions; lastSent: string } | null = null;
-  /** Runs while records wait for a callback. */
+  /** The timer that releases the queued records if none of them is started within `STALLED_MS`. */
   #stallCheck: Timer | null = null;
   #isEnding = false;
-  /** Whether a possible poison pill is being processed. No other record is started meanwhile, because a crash would use up its delivery attempts too. */
+  /** Whether a suspect is being processed: a possible poison pill, which may crash the process. No other record is started meanwhile, because the crash
+   * would cost that record a delivery attempt too. */
   #isProcessingSuspect = false;
-  /** The moving average of a callback's duration. */
+  /** The moving average of a callback's duration. The initial value counts as slow, so nothing is prefetched until callbacks have proved fast. */
   #averageCallbackMs = FAST_CALLBACK_MS;
 
   /** @param onDone called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement */
@@ -125,8 +128,10 @@ export class ShareRun {
     for (const held of records) this.#locks.add(held);
     this.#queue.push(...records);
     this.#startNext();
-    // Several brokers are fetched from in parallel, and each may fill all the room. The surplus is released, so that other members can start on it at once.
-    const maxQueued = this.#acceptsRecords && this.#averageCallbackMs < FAST_CALLBACK_MS ? 4 * this.#concurrency : 0;
+    // More records can arrive than `#room` allowed, because several brokers are fetched from in parallel and each may fill all the room. Release the
+    // surplus, so that other members can start on it at once. If callbacks are slow, or no record may be started, the whole queue is surplus.
+    const mayQueue = this.#acceptsRecords && this.#averageCallbackMs < FAST_CALLBACK_MS;
+    const maxQueued = mayQueue ? MAX_QUEUED_PER_CALLBACK * this.#concurrency : 0;
     for (const held of this.#queue.splice(maxQueued)) void this.#release(held);
     this.#watchQueue();
   }
@@ -194,7 +199,7 @@ export class ShareRun {
   }
 
   async #release(held: HeldRecord): Promise<void> {
-    // With `untouched` the broker does not count this delivery.
+    // `untouched` tells the broker that no callback has seen the record, so this delivery does not count as an attempt.
     await this.#locks.acknowledge(held, { kind: pb.ShareOutcome_Kind.RELEASE, untouched: true });
   }
 }

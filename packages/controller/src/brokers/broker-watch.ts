@@ -28,7 +28,7 @@ export class BrokerWatch {
   readonly #liveness: Liveness<BrokerSession>;
   /** When each session first tried to register a node id that another session holds. */
   readonly #firstTryMs = new WeakMap<BrokerSession, number>();
-  /** When each session sent its last message. */
+  /** When the last message arrived on each session. */
   readonly #lastMessageMs = new WeakMap<BrokerSession, number>();
   /** For each broker, the sequence number ({@link BrokerSession.order}) of the newest session on which it has sent a message. */
   readonly #newestSessionOrder = new Map<number, number>();
@@ -77,7 +77,8 @@ export class BrokerWatch {
     const { nodeId } = session;
     const broker = this.#state.brokers.get(nodeId);
     if (!broker || broker.brokerEpoch !== brokerEpoch) return;
-    // The broker has replaced this session and sent its unanswered commands again on the newer one, where they may already have been executed.
+    // Close a session that the broker has replaced with a newer one. The broker has resent its unanswered commands on the newer session, so a command that
+    // still arrives on this one could be executed twice.
     if (session.order < (this.#newestSessionOrder.get(nodeId) ?? 0)) return session.close();
     this.#newestSessionOrder.set(nodeId, session.order);
     const former = this.#liveness.sessionOf(nodeId);
@@ -87,8 +88,8 @@ export class BrokerWatch {
     this.onApplied(nodeId, appliedIndex);
   }
 
-  /** Called when a broker has applied the log up to `appliedIndex`. A fenced broker is unfenced once that includes its own registration,
-   * whose log index is its broker epoch. */
+  /** Called when a broker has applied the log up to `appliedIndex`. Unfences a fenced broker once it has applied its own registration
+   * (the broker epoch is the log index of that registration), provided that it is connected and not shutting down. */
   onApplied(nodeId: number, appliedIndex: number): void {
     const broker = this.#state.brokers.get(nodeId);
     if (!broker?.fenced || broker.shuttingDown || appliedIndex < broker.brokerEpoch || !this.isConnected(nodeId)) return;
@@ -108,6 +109,7 @@ export class BrokerWatch {
 
   /** Tells whether the registered incarnation of a broker still runs, when another session wants to register the same node id. After a crash the old session may
    * stay open for a while, but only a process that is alive sends further messages on it.
+   * @param session the new session; it may try to register several times
    * @returns "gone" if the old session is closed, "sending" if messages still arrive on it, and "connected" if it is open but silent so far */
   formerStatusOf(session: BrokerSession): FormerStatus {
     const other = this.#liveness.sessionOf(session.nodeId);
@@ -115,6 +117,7 @@ export class BrokerWatch {
     const nowMs = this.#host.clock.monotonicMs();
     const firstTryMs = this.#firstTryMs.get(session) ?? nowMs;
     this.#firstTryMs.set(session, firstTryMs);
+    // A message that arrived shortly after the first try may have been sent before a crash. Only a later one proves that the old process is alive.
     return (this.#lastMessageMs.get(other) ?? 0) > firstTryMs + MAX_DELIVERY_MS ? "sending" : "connected";
   }
 
@@ -143,6 +146,7 @@ export class BrokerWatch {
   /** Fences the broker at once if its process accepts no connections, instead of waiting for the session timeout. */
   #probe(nodeId: number, brokerEpoch: number): void {
     const { signal } = this.#probes;
+    // "NODE" is the listener at which the other nodes of the cluster reach the broker.
     const address = this.#state.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE");
     const fenceAsDead = (): void => {
       if (signal.aborted || this.isConnected(nodeId)) return;

@@ -87,15 +87,18 @@ function replicationFactor(context: Context, { name, replicationFactor }: pb.New
       "INVALID_REPLICATION_FACTOR",
       `Cannot create topic "${name}" with replication factor ${requested}: specify at least 1, or -1 for the default`,
     );
+  // The size of the cluster is at least the number of voters, because at startup not all nodes have registered as brokers yet.
   const factor = requested === -1 ? Math.min(3, Math.max(brokers.size, context.voterCount)) : requested;
   // A draining broker is having its replicas moved away, and gets no new ones.
   const eligible = brokers.notDraining();
   const live = eligible.filter(isActive).length;
   if (live >= factor) return factor;
   const unregistered = countUnregisteredVoters(context);
+  // Two kinds of node may soon be live brokers: a running voter that has not registered, and a fenced broker that is connected and not shutting down.
   const moreBrokersExpected =
     unregistered > 0 || eligible.some((broker) => broker.fenced && !broker.shuttingDown && context.isConnected(broker.nodeId));
-  // The command is retried when another broker becomes live. `mayWait` turns false once the command has waited long enough.
+  // Wait for those nodes, provided that the cluster would then have enough brokers. The error has the command retried when another broker becomes live.
+  // `mayWait` turns false once the command has waited long enough.
   if (context.mayWait && moreBrokersExpected && factor <= eligible.length + unregistered) throw new RetryLaterError(LIVE_BROKERS);
   // Brokers that are down may get replicas too, as long as one broker is live to lead.
   if (live > 0 && factor <= eligible.length) return factor;
@@ -107,7 +110,7 @@ function replicationFactor(context: Context, { name, replicationFactor }: pb.New
   );
 }
 
-/** Counts the running voters that have never registered as brokers. They may be about to, or may be controllers only.
+/** Counts the running voters that have never registered as brokers. Each is either about to register, or is a controller without a broker.
  * `silentMs` is the time since the leader last heard from a voter, and -1 if it never has. */
 function countUnregisteredVoters({ draft, quorum }: Context): number {
   return quorum

@@ -49,7 +49,8 @@ export class Compaction {
   readonly #core: LogCore;
   readonly #maintenance: LogMaintenance;
   readonly #options: CompactionOptions;
-  /** The offset after the last tombstone that this compaction has left out of a new segment. That segment may not have replaced the old one yet. */
+  /** The offset after the last tombstone that this compaction has removed. It rises as soon as a tombstone is left out of a new segment, before that
+   * segment replaces the old ones. */
   #tombstonesRemovedTo = 0;
   /** The offset up to which this run compacts the log, exclusive. The first pass determines it. */
   #until = 0;
@@ -78,16 +79,16 @@ export class Compaction {
     const { mapBytes, secret, producers, codecs, pace, nowMs, deleteRetentionMs } = this.#options;
     const from = compactedTo(core.compaction);
     const segments = closedSegments(core, this.#options);
-    const until = segments.at(-1)?.endOffset ?? 0;
-    if (until <= from) return null;
-    // From here on every truncation of the log lowers this value, which `#isValid` checks.
+    const segmentsEnd = segments.at(-1)?.endOffset ?? 0;
+    if (segmentsEnd <= from) return null;
+    // Start tracking truncations, for `#isValid`: the log keeps the lowest offset at which it is truncated from now on.
     core.lowestTruncation = Infinity;
     const firstDirtyOffset = Math.max(from, core.startOffset);
     // The first pass fills both: `map` with the last offset of each key, and `superseded` with the offsets whose key occurs again later.
-    const superseded = new SupersededOffsets(firstDirtyOffset, until, mapBytes * SUPERSEDED_PART);
-    using map = new OffsetMap(mapBytes - superseded.sizeBytes, until - firstDirtyOffset, secret);
+    const superseded = new SupersededOffsets(firstDirtyOffset, segmentsEnd, mapBytes * SUPERSEDED_PART);
+    using map = new OffsetMap(mapBytes - superseded.sizeBytes, segmentsEnd - firstDirtyOffset, secret);
     const latest = { map, superseded };
-    this.#until = await this.#findLatestOffsets(segments, from, until, latest);
+    this.#until = await this.#findLatestOffsets(segments, from, segmentsEnd, latest);
     const expiredBelowOffset = tombstoneExpiryOffset(core.compaction, nowMs, deleteRetentionMs);
     const rules: CompactionRules = {
       latest,
@@ -101,6 +102,7 @@ export class Compaction {
         return true;
       },
     };
+    // The second pass rewrites the segments, also those below `from`: newer records may have superseded some of theirs.
     const rewritten = segments.filter(({ base }) => base < this.#until);
     let bytes = 0;
     let spaceError: LackOfSpaceError | null = null;
@@ -128,7 +130,7 @@ export class Compaction {
   }
 
   /** The first pass: fills `latest` with the last offset of each key.
-   * @returns the offset up to which the log can be compacted */
+   * @returns the offset up to which the log can be compacted: `until`, or the offset at which the map became full */
   async #findLatestOffsets(segments: readonly Segment[], from: number, until: number, latest: LatestOffsets): Promise<number> {
     for (const segment of segments) {
       if (segment.endOffset <= from) continue;
@@ -149,7 +151,7 @@ export class Compaction {
     return until;
   }
 
-  /** Writes one new segment from as many old ones as fit into it.
+  /** Writes one new segment from as many old ones as fit into it, beginning with `segments[first]`, and replaces them with it.
    * @returns how many old segments were processed, and their size after the compaction */
   async #rewrite(segments: readonly Segment[], first: number, rules: CompactionRules): Promise<{ count: number; bytes: number }> {
     const core = this.#core;
@@ -171,14 +173,14 @@ export class Compaction {
       const segment = await output.finish();
       segment.createdMs = former[0]?.createdMs ?? 0;
       segment.modifiedMs = Math.max(...former.map(({ modifiedMs }) => modifiedMs));
-      // A single segment that has not changed stays as it is, and its copy is discarded.
+      // Swap if records were removed or segments were merged. A single unchanged segment stays, and its copy is discarded below.
       if (changed || former.length > 1) {
         await disk.syncDirectory(core.path);
         if (await this.#swap(former, segment)) return { count: former.length, bytes: segment.sizeBytes };
         throw new CompactionStoppedError();
       }
     } catch (error) {
-      // Once the log has the new segment, its file is needed, even if the swap failed halfway.
+      // Delete the new file, unless the swap failed halfway and the log already uses the new segment.
       if (!core.segments.includes(output.segment)) await output.discard();
       throw error;
     }
@@ -194,7 +196,7 @@ export class Compaction {
     const source = await this.#open(segment);
     let changed = false;
     try {
-      for (let counted = 0; ;) {
+      for (let pacedPosition = 0; ;) {
         const next = source.next();
         const batch = next instanceof Promise ? await next : next;
         if (batch === null) return changed;
@@ -202,12 +204,12 @@ export class Compaction {
         changed ||= kept !== batch.bytes;
         if (kept === null) await output.remove(batch.header);
         else await output.add(kept, kept === batch.bytes ? batch.header : readBatchHeader(kept));
-        if (source.position - counted < PACE_EVERY_BYTES) continue;
+        if (source.position - pacedPosition < PACE_EVERY_BYTES) continue;
         if (this.#core.closed || this.#core.failure !== null || !this.#isValid) throw new CompactionStoppedError();
         if (output.sizeBytes > spareBytes) throw new LackOfSpaceError(this.#core, spareBytes);
         // Counted twice, because the bytes are both read and written.
-        await pace.countBytes(2 * (source.position - counted));
-        counted = source.position;
+        await pace.countBytes(2 * (source.position - pacedPosition));
+        pacedPosition = source.position;
       }
     } finally {
       this.#readBytes += source.position;
@@ -223,7 +225,7 @@ export class Compaction {
       () => ({
         ...core.compaction,
         tombstonesRemovedTo: Math.max(core.compaction.tombstonesRemovedTo, this.#tombstonesRemovedTo),
-        // Below `sparseTo` batches may lack records, as those of the new segment do.
+        // `sparseTo` is the offset below which a batch may have fewer records than offsets. That now includes the batches of the new segment.
         sparseTo: Math.max(core.compaction.sparseTo, segment.endOffset),
       }),
       () => this.#isValid && former.every((each) => core.segments.includes(each)),
@@ -253,7 +255,8 @@ class LackOfSpaceError extends Error {
 function fits(next: Segment, former: readonly Segment[], output: CompactedSegment, { settings }: LogCore, spareBytes: number): boolean {
   const [first] = former;
   if (first === undefined) return true;
-  // Retention deletes a segment when its newest record expires, so a merged one must not span more time than any other.
+  // Retention deletes whole segments, so a segment that spans a long time keeps its oldest records too long. With retention, only segments that were
+  // created within `segmentMs` of each other are merged.
   const hasRetention = settings.retentionMs >= 0 || settings.retentionBytes >= 0;
   return (
     next.base === former.at(-1)?.endOffset &&

@@ -10,8 +10,9 @@ interface CachedBatch {
   readonly bytes: Uint8Array;
   /** The bytes that this entry counts against the limit of the cache. */
   readonly charge: number;
-  /** The ring buffer that holds the bytes, up to `ringEnd`; null if the batch has memory of its own. */
+  /** The ring buffer that holds the bytes; null if the batch has memory of its own. */
   readonly ring: Ring | null;
+  /** Where the bytes end in `ring`. Evicting the batch releases the ring buffer up to this point. */
   readonly ringEnd: number;
   /** Whether the batch was removed from the cache. Its entry stays in the eviction order until it is the oldest, because a ring is released in order. */
   dropped: boolean;
@@ -63,6 +64,7 @@ export class CachedLog {
  * them to the old generation, and every 64 MiB of them caused a full garbage collection that also discarded compiled code (docs/adr/0006). */
 export class BatchCache {
   readonly #limitBytes: number;
+  /** The batches of all logs in eviction order, oldest first. */
   readonly #order = new Queue<CachedBatch>();
   #bytes = 0;
   #ring: Ring | null = null;
@@ -72,7 +74,7 @@ export class BatchCache {
   }
 
   /** Adds a batch.
-   * @returns the cached copy, which does not change before the log has written it */
+   * @returns the cached bytes. They stay valid at least until the log has written them to disk; after that their memory may be reused. */
   add(log: CachedLog, baseOffset: number, nextOffset: number, batch: Uint8Array): Uint8Array {
     const copied = this.#copy(batch);
     const bytes = copied?.bytes ?? detachFromMessage(batch);
@@ -81,6 +83,7 @@ export class BatchCache {
       baseOffset,
       nextOffset,
       bytes,
+      // A batch outside the ring buffer keeps its whole ArrayBuffer in memory, so all of that counts.
       charge: (copied === null ? bytes.buffer.byteLength : bytes.length) + ENTRY_BYTES,
       ring: copied === null ? null : this.#ring,
       ringEnd: copied?.end ?? 0,
@@ -129,10 +132,11 @@ export class BatchCache {
     ) {
       log.batches.pop();
       this.#drop(last);
-      // A write of this batch may be running, so the memory of the ring buffer is not reused.
+      // A running disk write may still be reading this unwritten batch, so its bytes must not be overwritten. Abandon the ring buffer: the next batch
+      // gets a new one.
       if (last.ring === this.#ring && last.nextOffset > log.writtenOffset) this.#ring = null;
     }
-    // Batches in the abandoned ring buffer are evicted, because each would keep all of it in memory.
+    // If the ring buffer was abandoned, evict as many batches as possible: a single batch that stays in it keeps the whole ring buffer in memory.
     if (ringBefore !== null && this.#ring === null) while (this.#evictOldest());
   }
 
@@ -145,7 +149,8 @@ export class BatchCache {
     this.trim();
   }
 
-  /** Evicts the oldest batches until the cache is within its limit, as far as they are written to disk. */
+  /** Evicts the oldest batches until the cache is within its limit, but stops at a batch that is not written yet. Also discards dropped entries that have
+   * become the oldest, which releases their part of the ring buffer. */
   trim(): void {
     while (this.#bytes > this.#limitBytes || this.#order.at(0)?.dropped === true) if (!this.#evictOldest()) return;
   }

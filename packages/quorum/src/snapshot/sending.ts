@@ -25,9 +25,8 @@ export class SnapshotSender {
   /** The next fact (encoded record of the state) to send; null at the end. It is read ahead, so that the last chunk can be marked as such. */
   #next: Uint8Array | null;
   #acknowledgedBytes = 0;
-  /** How many bytes were sent. */
-  #sent = 0;
-  #done = false;
+  #sentBytes = 0;
+  #ended = false;
   #timer: Timer | null = null;
 
   constructor(options: SnapshotSenderOptions) {
@@ -44,23 +43,26 @@ export class SnapshotSender {
     return this.#options.source.last.index;
   }
   get sentBytes(): number {
-    return this.#sent;
+    return this.#sentBytes;
   }
 
   /** Handles the receiver's reply to a chunk: sends the next chunk, or ends the transfer. */
   acknowledged({ lastIndex, received, done, refused }: pb.SnapshotReply): void {
-    if (this.#done || lastIndex !== this.lastIndex) return;
+    // A reply with another `lastIndex` is about another snapshot.
+    if (this.#ended || lastIndex !== this.lastIndex) return;
     // `refused` is the receiver's error message, and empty if it has stored the chunk.
     if (refused !== "") return this.end(refused);
-    if (received !== this.#sent) return;
+    // `received` counts the bytes that the receiver has. Ignore a reply that does not acknowledge exactly the chunks sent so far.
+    if (received !== this.#sentBytes) return;
+    // With `done` the receiver has the whole snapshot and has verified it.
     if (done) return this.end(null);
     this.#acknowledgedBytes = received;
     this.#sendChunk();
   }
 
   end(failure: string | null): void {
-    if (this.#done) return;
-    this.#done = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.#timer?.cancel();
     this.#options.onEnd(failure);
   }
@@ -75,7 +77,7 @@ export class SnapshotSender {
       bytes += this.#next.length;
     }
     const data = packFacts(this.#acknowledgedBytes === 0 ? source.digest : null, facts);
-    this.#sent = this.#acknowledgedBytes + data.length;
+    this.#sentBytes = this.#acknowledgedBytes + data.length;
     const { index: lastIndex, term: lastTerm } = source.last;
     const chunk: pb.SnapshotChunk = pb.SnapshotChunk.create({
       lastIndex,

@@ -7,8 +7,9 @@ import { ClientWarnings } from "../../client-warnings.ts";
  * that the client can try another broker. */
 const WAIT_MAX_MS = 3000;
 
-/** The first four bytes of an HTTP/1 request, for each method. HTTP/2 begins with "PRI ". */
-const HTTP = /^(?:GET |POST|PUT |HEAD|DELE|OPTI|PATC|CONN|TRAC)/;
+/** The first four bytes of an HTTP/1 request, for each method. */
+const HTTP1_START = /^(?:GET |POST|PUT |HEAD|DELE|OPTI|PATC|CONN|TRAC)/;
+const HTTP2_START = "PRI ";
 
 /** The response to clients that speak HTTP. A gRPC client would retry forever if the connection were just closed, but an HTTP/1.1 response makes it fail. A
  * browser shows the text. */
@@ -36,6 +37,7 @@ export class KafkaAcceptor implements FramedListenOptions {
   readonly #maxPerAddress: number;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  /** Null until the broker is ready and has called {@link serve}. */
   #onConnection: ServeConnection | null = null;
   #openCount = 0;
   /** How many connections are open from each address. */
@@ -58,12 +60,13 @@ export class KafkaAcceptor implements FramedListenOptions {
     return this.arrivingBytes;
   }
 
-  /** Called by the listener with the first bytes of data that is not a Kafka request. Returns the reason for closing the connection. */
+  /** Called by the listener with the first bytes of data that is not a Kafka request. Returns the reason for closing the connection, worded
+   * to follow "The client", such as "speaks SSH". */
   describeMalformed(head: Uint8Array): string {
     return describeOtherProtocol(head, this.maxFrameBytes);
   }
 
-  /** What the listener sends before it closes such a connection; null for nothing. */
+  /** What the listener sends before it closes a connection whose data is not a Kafka request; null to send nothing. */
   malformedReply(head: Uint8Array): Uint8Array | null {
     return responseIfHttp(head);
   }
@@ -102,6 +105,8 @@ export class KafkaAcceptor implements FramedListenOptions {
       if (this.#stopWaiting(connection)) connection.close();
       if (code === "MALFORMED") {
         const { peer } = connection;
+        // `message` says what the client sent, as `describeMalformed` words it. Its beginning is the kind of the warning, so that each wrong
+        // protocol is rate-limited separately.
         this.clientWarnings.warn(
           `malformed ${message.slice(0, 20)}`,
           { peer, listener },
@@ -122,7 +127,7 @@ export class KafkaAcceptor implements FramedListenOptions {
     }
   }
 
-  /** An unexpected error closes only the connection that caused it. Uncaught, it would be an unhandled rejection, which ends the process. */
+  /** Passes a connection to the broker, and closes it if serving it throws. Uncaught, the error would be an unhandled rejection, which ends the process. */
   async #handOver(onConnection: ServeConnection, listener: string, connection: FramedConnection): Promise<void> {
     try {
       await onConnection(listener, connection);
@@ -149,14 +154,14 @@ export class KafkaAcceptor implements FramedListenOptions {
 /** The response to a client whose first bytes are HTTP; null for any other. */
 function responseIfHttp(head: Uint8Array): Uint8Array | null {
   const text = String.fromCharCode(...head.subarray(0, 24));
-  return text.startsWith("PRI ") || HTTP.test(text) ? WRONG_LISTENER_RESPONSE : null;
+  return text.startsWith(HTTP2_START) || HTTP1_START.test(text) ? WRONG_LISTENER_RESPONSE : null;
 }
 
 /** Describes, for the log, a client whose first bytes are not Kafka's protocol. */
 function describeOtherProtocol(head: Uint8Array, maxBytes: number): string {
   const text = String.fromCharCode(...head.subarray(0, 24));
-  if (text.startsWith("PRI ")) return "speaks HTTP/2, as gRPC clients do: connect it to the address in grpc.listeners";
-  if (HTTP.test(text)) return "speaks HTTP: health and metrics are served at http.listeners";
+  if (text.startsWith(HTTP2_START)) return "speaks HTTP/2, as gRPC clients do: connect it to the address in grpc.listeners";
+  if (HTTP1_START.test(text)) return "speaks HTTP: health and metrics are served at http.listeners";
   // A TLS handshake record begins with its type, 0x16, and the major version, 3.
   if (head[0] === 0x16 && head[1] === 3)
     return "speaks TLS, and this listener does not: set security.protocol=PLAINTEXT on the client, or add an SSL listener to this node (listeners)";

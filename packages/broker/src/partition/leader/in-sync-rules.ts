@@ -6,7 +6,8 @@ import type { Replica } from "../replica.ts";
 /** A replica that must leave the in-sync set. */
 export interface LeavingReplica {
   readonly nodeId: number;
-  /** Whether the replica has lost records or cannot write any, so that it must not become an eligible leader replica (ELR) either. */
+  /** Whether the replica must not become an eligible leader replica (ELR) either. True if its log is damaged or has lost records, and for a leader that
+   * leaves because it refuses writes. */
   readonly damaged: boolean;
   /** The reason, for the log message and the cluster event. */
   readonly why: string;
@@ -33,9 +34,9 @@ export class InSyncRules {
     return this.#replica.settings.flushPolicy.kind === "commit" || !relaxed ? durableOffset : endOffset;
   }
 
-  /** Whether at least min.insync.replicas members of the ISR accept writes. If so, the members that refuse writes can be removed at once. Otherwise they
-   * stay until they lag: removing them would not let anything be committed, and waiting batches are still acknowledged if they accept writes again in
-   * time.
+  /** Whether at least min.insync.replicas members of the ISR accept writes. If so, a member that refuses writes (its disk is full or has failed) can be
+   * removed at once. If not, that member stays until it lags, because the ISR would be too small to commit anything without it. Should its disk recover
+   * in time, the waiting batches are still acknowledged.
    * @param record the partition's metadata, as the controllers have committed it
    * @param remotes what the leader knows of each follower, by node id */
   enoughAcceptWrites(record: pb.PartitionRecord, remotes: ReadonlyMap<number, RemoteReplica>): boolean {
@@ -77,16 +78,19 @@ export class InSyncRules {
     return null;
   }
 
-  /** Invariant P8 (docs/invariants.md): whether a follower has caught up, so that it may join the ISR. A follower that refuses writes may join only while
-   * the ISR is smaller than min.insync.replicas. Without this exception the high watermark could not rise, and no records could be deleted to free the
-   * follower's disk. */
+  /** Invariant P8 (docs/invariants.md): whether a follower has caught up, so that it may join the ISR. */
   mayJoin(record: pb.PartitionRecord, remote: RemoteReplica | undefined, nowMs: number): boolean {
     const { environment, log, highWatermark, settings } = this.#replica;
+    // A follower is `attached` while the leader is replicating the partition to it.
     if (remote === undefined || !remote.attached || remote.reported.damaged) return false;
+    // A follower that refuses writes may join only an ISR that is smaller than min.insync.replicas. Such an ISR needs it: the high watermark cannot rise
+    // without it, so no records could be deleted to free its full disk.
     if (remote.reported.refusesWrites && record.isr.length >= minInSync(settings.minInsyncReplicas, record)) return false;
     if (remote.lagMs(nowMs) > environment.lagMaxMs) return false;
-    // A follower that still has deleted records would return them if it became the leader.
+    // The follower still has records that the leader has deleted. They would reappear if it became the leader.
     if (remote.reported.startOffset < log.startOffset) return false;
+    // The follower must hold all committed records, and all from before this epoch, which a former leader may have committed. `peers.mayJoin` checks that
+    // its broker is registered with this broker epoch, and is neither fenced nor shutting down.
     return (
       this.heldBy(remote) >= Math.max(highWatermark, this.#startOffset) && environment.peers.mayJoin(remote.nodeId, remote.brokerEpoch)
     );

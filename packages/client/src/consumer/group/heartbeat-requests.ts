@@ -16,14 +16,14 @@ interface HeartbeatRequest {
 export class HeartbeatRequests {
   readonly #settings: GroupSettings;
   #held: readonly pb.TopicPartitions[] = [];
-  /** Set by @ottla/streams: the stream tasks whose state this process has. The assignor "tasks" prefers this member for them. */
+  /** Set by @ottla/streams: the stream tasks whose state this process has. The assignor named "tasks" prefers to assign these tasks to this member. */
   #tasks: pb.Tasks | undefined = undefined;
   /** Whether `held` has changed since the last heartbeat. */
   #heldChanged = false;
   #tasksChanged = false;
   /** Whether the cluster runs a version without the assignor "tasks". */
   #isTaskAssignorUnsupported = false;
-  /** Whether the member may join in place of a former process with the same instance id that still counts as a member. */
+  /** Whether joining may replace a former process with the same instance id, even if the session of that process has not expired. */
   takesOver = false;
   /** The transactional id with which this process writes. When the process dies, the cluster aborts its open transaction. */
   transactionalId = "";
@@ -92,7 +92,7 @@ export class HeartbeatRequests {
       subscription: undefined,
       held: undefined,
       waitMs: 0,
-      // A `same…` flag that is true tells the controller to keep that part of the former subscription.
+      // This client never sets the `same…` flags, which would tell the controller to keep that part of the former subscription.
       sameTopics: false,
       samePattern: false,
       sameAssignor: false,

@@ -27,7 +27,7 @@ export class World {
   readonly checks: Checks;
   /** The node ids of the first voters. */
   readonly initialVoterIds: readonly number[];
-  /** Recently proposed sets of voters. Messages that are not delivered yet may still add them to a log. */
+  /** The last four proposed sets of voters. A set that no log has now may still reach one, in a message that is not delivered yet. */
   #proposedSets: Voters[] = [];
   sentSnapshots: SentSnapshot[] = [];
   /** Old copies of disks, by directory id. */
@@ -35,8 +35,8 @@ export class World {
   /** How often each kind of event happened. */
   readonly counts = { crashes: 0, wipes: 0, oldDisks: 0, suspensions: 0, reads: 0, changes: 0, transfers: 0, installs: 0, elections: 0 };
   #trace = 0;
-  #proposed = 0;
-  #reads = 0;
+  #lastProposalId = 0;
+  #lastReadId = 0;
 
   /** Creates one node more than `voters`: the extra node is not a voter at first.
    * @param sabotage a deliberate bug of the nodes, such as sending before persisting, which the checks must notice */
@@ -108,19 +108,19 @@ export class World {
 
   propose(voter: SimulatedVoter): void {
     if (voter.raft.role !== "leader" || voter.raft.transferring) return;
-    const data = (): Uint8Array => new TextEncoder().encode(`p${++this.#proposed}`);
+    const data = (): Uint8Array => new TextEncoder().encode(`p${++this.#lastProposalId}`);
     const proposals = Array.from({ length: 1 + this.random.below(3) }, () => ({ data: data(), voters: null }));
     this.step(voter, { kind: "propose", proposals });
   }
 
   /** Starts a linearizable read (ReadIndex) at the node. */
   read(voter: SimulatedVoter): void {
-    const id = ++this.#reads;
+    const id = ++this.#lastReadId;
     this.checks.readBegins(id);
     this.step(voter, { kind: "read", id });
   }
 
-  /** Sends the node's checkpoint to the next follower that needs a snapshot. */
+  /** Sends the node's checkpoint (its stored snapshot) to the next follower that needs one. If the checkpoint is still empty, the transfer ends at once. */
   sendSnapshot(voter: SimulatedVoter): void {
     const to = voter.wantedSnapshots.shift();
     if (to === undefined) return;
@@ -131,7 +131,7 @@ export class World {
     } else this.step(voter, { kind: "snapshotEnded", peer: to.nodeId });
   }
 
-  /** Delivers a snapshot. The receiver restarts from it if it needs it. */
+  /** Delivers a snapshot. A receiver that still needs the snapshot installs it and restarts. */
   receiveSnapshot({ from, to, snapshot }: SentSnapshot): void {
     const receiver = this.node(to.nodeId);
     if (this.directoryExists(to) && receiver.raft.needsSnapshot(snapshot.last)) {
@@ -190,10 +190,10 @@ export class World {
     return [...this.#proposedSets, ...this.all.flatMap(({ raft }) => (raft.voters === null ? [] : [raft.voters.voters]))];
   }
 
-  /** Whether the cluster can lose this node's data, because no set of voters in use would lose its majority. While a set is not committed no node may
-   * be lost. */
+  /** Whether the cluster can lose this node's data, because no set of voters in use would lose its majority. Always false while a node uses
+   * a set that is not committed. */
   canLose(lost: SimulatedVoter): boolean {
-    // The founding set, in entry 1, is exempt: it need not be committed.
+    // `raft.voters.index` is the log index of the node's set of voters. The initial set, at index 1, counts as committed.
     if (this.all.some(({ raft }) => (raft.voters?.index ?? 0) > Math.max(1, this.checks.committedIndex))) return false;
     return this.voterSetsInUse.every((voters) => this.keepsMajority(voters, lost));
   }
@@ -209,11 +209,12 @@ export class World {
     this.checks.after(voter, before, input, result);
     const { raft, self } = voter;
     const { effects, messages } = result;
+    // Both the leader and the suspended voter report a suspension; count only the leader's report.
     if (effects.suspended !== null && effects.suspended.voter !== self) this.counts.suspensions++;
     if (raft.role === "leader" && before.role !== "leader") this.counts.elections++;
     for (const { index } of effects.reads) if (index !== null) this.counts.reads++;
     for (const { to, message } of messages) this.network.post({ from: self, to, message });
-    // The factors are arbitrary, and the length of a name stands for the name: the hash only has to tell different runs apart.
+    // The factors are arbitrary, and of the strings `kind` and `role` only the length is hashed: the hash only has to tell different runs apart.
     this.#trace = mixHash(this.#trace, self.nodeId * 31 + input.kind.length);
     this.#trace = mixHash(this.#trace, raft.term * 1009 + raft.commitIndex);
     this.#trace = mixHash(this.#trace, raft.lastIndex * 31 + raft.role.length + messages.length * 7);
