@@ -23,11 +23,12 @@ export interface AssemblerOptions {
   onResumed(): void;
 }
 
-/** Splits the byte stream of a connection into length-prefixed messages. Large messages are read into their final memory: the socket reads into
- * {@link readBuffer}, and then calls {@link bytesRead}. It passes the buffer that it has used, because that may be an earlier value of `readBuffer`. */
+/** Splits the byte stream of a connection into length-prefixed messages, also called frames. The socket reads into {@link readBuffer}, and then calls
+ * {@link bytesRead}. Between messages, `readBuffer` is a scratch buffer. While a message is incomplete, it is the unfilled part of that message's own
+ * memory, which saves a copy. */
 export class FrameAssembler {
   readonly #options: AssemblerOptions;
-  /** The buffer for reads between two large messages. All connections share it, because its content is copied before the next read. */
+  /** The buffer for reads while no message is incomplete. All connections share it, because its content is copied before the next read. */
   readonly #scratch: Uint8Array;
   /** One to three bytes of an incomplete length prefix. */
   #partialPrefix: Uint8Array | null = null;
@@ -58,6 +59,7 @@ export class FrameAssembler {
     return this.#frame === null ? this.#scratch : this.#frame.subarray(this.#received);
   }
 
+  /** @param into the buffer that the socket has read into. It may be the scratch buffer although `readBuffer` has changed since the socket asked for it */
   bytesRead(bytes: number, into: Uint8Array): void {
     if (this.#ended) return;
     let from = 0;
@@ -99,6 +101,7 @@ export class FrameAssembler {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const ends: number[] = [];
     let at = 0;
+    // After the loop, `size` is the length prefix of the first message that is incomplete or invalid.
     let size = -1;
     while (bytes.byteLength - at >= SIZE_BYTES) {
       size = view.getInt32(at);
@@ -112,7 +115,7 @@ export class FrameAssembler {
     if (rest.byteLength < SIZE_BYTES) {
       if (rest.byteLength > 0) this.#partialPrefix = rest.slice();
     } else if (size >= 0 && size <= this.#options.maxFrameBytes) {
-      this.#begin(size, rest.subarray(SIZE_BYTES));
+      this.#beginFrame(size, rest.subarray(SIZE_BYTES));
     } else {
       this.#ended = true;
       this.#options.onMalformed(rest.slice(0, HEAD_BYTES));
@@ -126,14 +129,16 @@ export class FrameAssembler {
     this.#options.onGroup(new FrameGroup(bytes.slice(0, last), ends, SIZE_BYTES));
   }
 
-  #begin(size: number, start: Uint8Array): void {
+  /** Allocates an incomplete message, after reserving memory budget if it is large.
+   * @param start the bytes of the message that have arrived */
+  #beginFrame(size: number, start: Uint8Array): void {
     if (size <= LARGE_FRAME_BYTES) return this.#allocateFrame(size, start);
     const reservedBytes = this.#options.budget.tryTake(size);
     if (reservedBytes !== null) {
       this.#reservedBytes = reservedBytes;
       return this.#allocateFrame(size, start);
     }
-    // While the message waits for the budget, only the bytes of this read are kept in memory.
+    // Wait for the budget. `start` is copied, because other connections overwrite the scratch buffer meanwhile.
     void this.#allocateWhenBudgetAllows(size, start.slice());
   }
 
@@ -149,7 +154,7 @@ export class FrameAssembler {
     } finally {
       this.#budgetWait = null;
     }
-    // The connection ended just after the budget was granted. The second `end` gives the budget back.
+    // If `end` ran just after the budget was granted, it did not see this reservation. Call it again to release the bytes.
     if (this.#ended) return this.end();
     this.#allocateFrame(size, start);
     this.#options.onResumed();

@@ -3,8 +3,8 @@ import assert from "node:assert";
 /** Consumed entries are removed from the front of a {@link FrameQueue} once there are this many. */
 const COMPACT_AFTER_ENTRIES = 64;
 
-/** Small frames that arrived with one read and share its memory. They are split only when they are taken: thousands of views made at once would be promoted
- * to the old generation of V8's heap. */
+/** Small frames that arrived with one read and share its memory. The view of each frame is created only when the frame is taken. Thousands of views
+ * created at once would wait long enough to be promoted to the old generation of V8's heap, where collecting them costs more. */
 export class FrameGroup {
   readonly #chunk: Uint8Array;
   /** The offset in the chunk at which each frame ends. */
@@ -20,6 +20,7 @@ export class FrameGroup {
     this.#prefixBytes = prefixBytes;
   }
 
+  /** The size of all frames without their prefixes, including frames that were taken. */
   get bytes(): number {
     return this.#chunk.byteLength - this.#prefixBytes * this.#ends.length;
   }
@@ -47,9 +48,9 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
   #iterated = false;
   #waitingReader: ((result: IteratorResult<Uint8Array>) => void) | null = null;
 
-  /** @param taken called with the size of each frame that the reader takes */
-  constructor(taken: (bytes: number) => void) {
-    this.#onTaken = taken;
+  /** @param onTaken called with the size of each frame that the reader takes */
+  constructor(onTaken: (bytes: number) => void) {
+    this.#onTaken = onTaken;
   }
 
   get bytes(): number {
@@ -92,7 +93,7 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
   }
 
   /** Drops the queued frames and ends the iteration.
-   * @returns the dropped frames that arrived singly, so that the caller can release the memory budget of large ones */
+   * @returns the dropped frames, so that the caller can release the memory reserved for large ones. Frames in groups are left out: they are small */
   discard(): Uint8Array[] {
     const unread = this.#frames.slice(this.#head).filter((each) => each instanceof Uint8Array);
     this.#frames = [];

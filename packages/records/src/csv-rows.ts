@@ -31,10 +31,10 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
   const parsedRows: CsvRow[] = [];
   let lineAfterLastRow = layout.firstLine;
   /** How many empty lines the parser had skipped up to the last row. */
-  let emptyBefore = 0;
-  let quoted = false;
+  let emptyLinesAtLastRow = 0;
+  let rowHasQuotes = false;
   /** The line where the next row begins, given the total number of empty lines that the parser has skipped. */
-  const nextRowLine = (emptyLines: number): number => lineAfterLastRow + emptyLines - emptyBefore;
+  const nextRowLine = (emptyLines: number): number => lineAfterLastRow + emptyLines - emptyLinesAtLastRow;
   const parser = parse({
     delimiter: layout.delimiter,
     ...(layout.hasQuotes ? {} : { quote: false }),
@@ -46,20 +46,21 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
     relax_column_count: true,
     skip_empty_lines: true,
     max_record_size: MAX_LINE_BYTES,
+    // Converts nothing: only this callback is told whether a cell was quoted.
     cast: (cell, { quoting: isQuoted }) => {
-      quoted ||= isQuoted;
+      rowHasQuotes ||= isQuoted;
       return cell;
     },
-    // Collect the rows in this callback instead of reading the stream, which would discard buffered rows on an error.
+    // Collect the rows here, and return null to keep them out of the parser's output stream, which would discard buffered rows on an error.
     on_record: (record: readonly unknown[], { empty_lines }) => {
       // With `encoding: null` every cell is a buffer, which the parser's types do not say.
       const cells = record.filter((cell) => Buffer.isBuffer(cell));
       const line = nextRowLine(empty_lines);
-      emptyBefore = empty_lines;
-      // The parser's own line numbers count a CRLF within a cell twice.
+      emptyLinesAtLastRow = empty_lines;
+      // Count the lines here, because the parser's own line numbers count a CRLF within a cell twice.
       lineAfterLastRow = line + 1 + cells.reduce((lines, cell) => lines + lineFeedsIn(cell), 0);
-      parsedRows.push({ line, cells, quoted });
-      quoted = false;
+      parsedRows.push({ line, cells, quoted: rowHasQuotes });
+      rowHasQuotes = false;
       return null;
     },
   });
@@ -67,26 +68,24 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
   /** Starts an operation that takes a callback, and resolves with its error, or null. */
   const errorOf = (start: (done: (error?: Error | null) => void) => void): Promise<Error | null> =>
     new Promise((resolve) => start((error) => resolve(error ?? null)));
-  /** How many bytes were given to the parser. */
-  let position = 0;
-  /** The beginning of the cell that the parser has not finished, for error messages. */
-  let cell: Buffer = Buffer.alloc(0);
+  let bytesBeforeChunk = 0;
+  /** The first bytes of the cell that the parser is in, for error messages. They may begin with the delimiter before the cell. */
+  let openCell: Buffer = Buffer.alloc(0);
   const throwIfFailed = (error: Error | null): void => {
     if (error === null) return;
     if (!(error instanceof CsvError)) throw error;
     const place = lineLocation({ source, number: nextRowLine(parser.info.empty_lines) });
-    const cellStart = cell.toString().trimStart();
+    const cellStart = openCell.toString().trimStart();
     const shown = shorten(cellStart.startsWith(layout.delimiter) ? cellStart.slice(layout.delimiter.length) : cellStart);
     throw new InputError(`${place} is not valid CSV at ${shown}: ${parserErrorTexts[error.code] ?? error.code}`);
   };
   for await (const chunk of text) {
     const error = await errorOf((done) => parser.write(chunk, done));
-    // `info.bytes` is where the unfinished cell begins.
-    const at = parser.info.bytes - position;
-    // A negative `at` means that the cell began in an earlier chunk.
-    cell = at < 0 ? Buffer.concat([cell, chunk.subarray(0, CELL_BEGINNING_BYTES)]) : chunk.subarray(at);
-    cell = cell.subarray(0, CELL_BEGINNING_BYTES);
-    position += chunk.length;
+    // `info.bytes` is the position in the whole input where the open cell begins. `cellAt` is negative if that is in an earlier chunk.
+    const cellAt = parser.info.bytes - bytesBeforeChunk;
+    openCell = cellAt < 0 ? Buffer.concat([openCell, chunk.subarray(0, CELL_BEGINNING_BYTES)]) : chunk.subarray(cellAt);
+    openCell = openCell.subarray(0, CELL_BEGINNING_BYTES);
+    bytesBeforeChunk += chunk.length;
     yield* parsedRows.splice(0);
     throwIfFailed(error);
   }

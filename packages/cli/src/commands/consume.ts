@@ -129,15 +129,16 @@ async function formatOf(format: string, options: Options): Promise<RecordFormat>
 
 async function consume(ottla: Ottla, request: Request, context: CommandContext): Promise<void> {
   const { terminal } = context;
-  const { partitions, range } = await findPartitions(ottla, request, context);
+  const { partitions, readLimit } = await findPartitions(ottla, request, context);
   const { consumer: opened, isMember } = await openConsumer(ottla, request, partitions, context);
   await using consumer = opened;
-  // `ends` tracks which partitions have reached their end offset. A group member that reads to "end" needs none: its consumer stops by itself.
-  const ends = range === null || (isMember && request.to?.kind === "end") ? null : range.ends;
+  // `ends` tracks which partitions have reached their end offset. It is null with --follow, which has no end. It is also null for a group member that
+  // reads to "end", because that consumer stops by itself once the whole group has reached the end.
+  const ends = readLimit === null || (isMember && request.to?.kind === "end") ? null : readLimit.ends;
   const recordsAhead = ends === null ? null : await finishEmptyPartitions(consumer, partitions, ends, isMember);
   using progress = new Progress(terminal, `Reading ${request.topics.join(", ")}`, expectedTotal(request.count, recordsAhead));
-  let records = 0;
-  const isDone = (): boolean => ends?.finished === true || records === request.count;
+  let printed = 0;
+  const isDone = (): boolean => ends?.finished === true || printed === request.count;
   if (!isDone()) {
     // `monitorBatches` passes the batches on. While none arrive it checks for lost leaders and deleted records, for which the consumer would wait silently.
     for await (const batch of monitorBatches(consumer.batches(), {
@@ -152,10 +153,10 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       const wanted = recordsToPrint(
         batch.records,
         ends?.endOffsetOf(batch),
-        request.count === undefined ? undefined : request.count - records,
+        request.count === undefined ? undefined : request.count - printed,
       );
       if (wanted.length > 0) await terminal.write(Buffer.concat(wanted.flatMap(request.format)));
-      records += wanted.length;
+      printed += wanted.length;
       progress.add(
         wanted.length,
         wanted.reduce((bytes, { value }) => bytes + (value?.length ?? 0), 0),
@@ -164,13 +165,14 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       if (last) ends?.finishIfReached(batch, last.offset + 1);
       if (isDone()) {
         const lastPrinted = wanted.at(-1);
-        // Records that were fetched but not printed are left to the next run.
+        // Commit only up to the last printed record, so that the group's next run gets the rest of the batch.
         if (request.group !== undefined && lastPrinted)
           await consumer.commit([{ topic: batch.topic, partition: batch.partition, offset: lastPrinted.offset + 1 }]);
         break;
       }
       const notPrinted = batch.records[wanted.length];
-      // This partition has reached its end, others have not: without the seek the group would commit records that were not printed.
+      // The batch goes past the end offset of its partition, and other partitions are not finished yet. Stop reading this partition, and seek back to
+      // the first record that was not printed. Otherwise the automatic commit would cover the whole batch.
       if (notPrinted) {
         consumer.pause([batch]);
         await consumer.seek(batch, { offset: notPrinted.offset });
@@ -178,38 +180,39 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
     }
   }
   progress.end();
-  if (range !== null && range.undecided > 0 && records !== request.count)
+  // Report offsets that an open transaction has held back, unless --count was reached and the user wanted no more records anyway.
+  if (readLimit !== null && readLimit.undecided > 0 && printed !== request.count)
     terminal.error(
-      `Records that wait for the end of an open transaction were not read (offsets: ${range.undecided}). ottla transaction list --open shows it\n`,
+      `Records that wait for the end of an open transaction were not read (offsets: ${readLimit.undecided}). ottla transaction list --open shows it\n`,
     );
-  if (terminal.interactive) terminal.error(`${formatCount(records)} records in ${formatDuration(progress.elapsedMs)}\n`);
+  if (terminal.interactive) terminal.error(`${formatCount(printed)} records in ${formatDuration(progress.elapsedMs)}\n`);
 }
 
 /** Finds the partitions to read, where reading begins in each, and where it ends.
- * @returns `range`: the end offsets, and in `undecided` how many offsets an open transaction holds back; null with `--follow` */
+ * @returns `readLimit` is null with `--follow`. Its `ends` are the end offsets, and its `undecided` counts the offsets that open transactions hold back */
 async function findPartitions(
   ottla: Ottla,
   request: Request,
   context: CommandContext,
-): Promise<{ partitions: readonly PartitionToRead[]; range: Awaited<ReturnType<typeof endsOf>> | null }> {
+): Promise<{ partitions: readonly PartitionToRead[]; readLimit: Awaited<ReturnType<typeof endsOf>> | null }> {
   const { to, isolation } = request;
   const { terminal, signal } = context;
   const hasWaited = to === null && (await waitForTopics(ottla, request.topics, context));
   const partitions = await partitionsOf(ottla, request, signal);
   // The ends are fixed before reading begins, so that records that arrive meanwhile do not move them.
-  const range = to === null ? null : await endsOf(ottla, partitions, to, { signal, isolation });
-  // With --from end, a topic that was created while the command waited is read from its beginning: all its records are new.
+  const readLimit = to === null ? null : await endsOf(ottla, partitions, to, { signal, isolation });
+  // Ignore --from end if the command had to wait for a topic to be created. All records of that topic are new, and none should be skipped.
   const from = hasWaited && request.from?.kind === "end" ? undefined : request.from;
-  if (from === undefined) return { partitions, range };
+  if (from === undefined) return { partitions, readLimit };
   const starts = await startsOf(ottla, partitions, from, { signal, isolation }, (text) => terminal.error(`${text}\n`));
   const withStarts = partitions.map((partition, at) => {
     const offset = starts[at];
     return offset === undefined ? partition : { ...partition, offset };
   });
-  return { partitions: withStarts, range };
+  return { partitions: withStarts, readLimit };
 }
 
-/** Opens a consumer of the partitions, which joins the group if one is named.
+/** Opens a consumer of the partitions, which joins the group if one is named and neither --partition nor --from is given.
  * @returns `isMember`: whether it shares the partitions with the other members of the group */
 async function openConsumer(
   ottla: Ottla,
@@ -218,7 +221,7 @@ async function openConsumer(
   { terminal, signal }: CommandContext,
 ): Promise<{ consumer: Consumer<ReceivedRecord>; isMember: boolean }> {
   const options = { isolation, rack, signal, ...(to?.kind === "end" ? { until: "end" as const } : {}) };
-  // A user who names partitions or offsets wants these records, whatever other members read.
+  // With --partition or --from the user wants exactly those records, so the consumer does not join the group, which would choose its partitions.
   if (group !== undefined && partitions.length === 0 && from === undefined) {
     const consumer = await joinGroup(ottla, { ...options, group, topics, autoCommitIntervalMs: commitIntervalMs });
     if (consumer !== null) {
@@ -241,9 +244,9 @@ async function openConsumer(
   };
 }
 
-function recordsToPrint(records: readonly ConsumerRecord[], end: number | undefined, most: number | undefined): readonly ConsumerRecord[] {
+function recordsToPrint(records: readonly ConsumerRecord[], end: number | undefined, max: number | undefined): readonly ConsumerRecord[] {
   const below = end === undefined ? records : records.filter(({ offset }) => offset < end);
-  return most === undefined ? below : below.slice(0, most);
+  return max === undefined ? below : below.slice(0, max);
 }
 
 async function partitionsOf(ottla: Ottla, { topics, partitions }: Request, signal: AbortSignal): Promise<TopicPartition[]> {
@@ -267,7 +270,7 @@ async function finishEmptyPartitions(
   isMember: boolean,
 ): Promise<number | null> {
   if (isMember) {
-    // Reaching offset 0 finishes exactly those partitions whose end offset is 0.
+    // A member has no position in the partitions of other members. So finish only the partitions whose end offset is 0.
     for (const partition of partitions) ends.finishIfReached(partition, 0);
     return null;
   }

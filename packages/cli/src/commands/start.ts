@@ -44,11 +44,11 @@ export function startCommand(context: CommandContext): Command {
     .action(async (settings: string[], options: { config?: string; json: boolean; secure: boolean }) => {
       // An interrupt is the normal end of this command, so it exits with code 0.
       context.runsUntilStopped();
-      const startedMs = performance.now() - process.uptime() * 1000;
+      const processStartMs = performance.now() - process.uptime() * 1000;
       const flags = settingFlags(settings);
-      // In a container that replaces a Kafka image, this translates the KAFKA_… variables. Otherwise the environment stays as it is.
+      // In a container that replaces a Kafka image, `kafka.env` is the environment with the KAFKA_… variables translated. Elsewhere it is unchanged.
       const kafka = await translateKafkaEnvironment(context);
-      // Loads the settings. `secured` has the defaults that `--secure` stands for.
+      // Loads the settings. With `--secure`, `secureNode` calls this function and passes its TLS and login settings as defaults, in `secured`.
       const load = async (secured?: Readonly<Record<string, string>>): Promise<LoadedConfig> => {
         const own = await nodeConfig(flags, options.config, kafka.env, secured && { flag: "secure", settings: secured });
         const loaded = { ...own, warnings: [...kafka.notes, ...own.warnings] };
@@ -70,7 +70,7 @@ export function startCommand(context: CommandContext): Command {
       await using node = await Node.start({ loaded, logger, signal });
       // A broken disk can block the shutdown forever. The process exits anyway, because other nodes take over only once it is gone.
       void node.failed.then(() => setTimeout(() => process.exit(exitCodes.failed), EXIT_AFTER_FAILURE_MS).unref());
-      await announce(node, loaded, performance.now() - startedMs, options.json, environment, context);
+      await announce(node, loaded, performance.now() - processStartMs, options.json, environment, context);
       // The topics that the container's KAFKA_… variables ask for.
       if (kafka.topics.length > 0) void createTopics(kafka.topics, node.bootstrap, loaded.config, logger, signal);
       const stopped = await Promise.race([node.closed, untilAborted(context.signal)]);
@@ -105,6 +105,7 @@ async function announce(
     );
   }
   const bootstrap = node.bootstrap.join(",");
+  // `httpApiScope` says who may use the HTTP API and the console: "false" means nobody.
   await terminal.write(
     [
       `Ottla ${version}: node ${node.nodeId} is ready after ${(elapsedMs / 1000).toFixed(2)} s`,
@@ -139,6 +140,7 @@ const FIXED_RELEASES = ["20.20.2", "22.22.2", "24.14.1"];
 /** @param version of Node, such as 20.19.0
  * @returns a warning when the version has known HTTP/2 vulnerabilities, else null */
 export function runtimeAdvice(version: string): string | null {
+  // A major version without an entry, such as 21, never got the fix, so it is compared with the next higher entry.
   const fixed = FIXED_RELEASES.find((one) => majorOf(one) >= majorOf(version));
   if (fixed === undefined || version.localeCompare(fixed, "en", { numeric: true }) >= 0) return null;
   return `Node ${version} has known vulnerabilities in its HTTP/2, which Ottla uses for clients and other nodes: use ${fixed} or later`;
@@ -152,6 +154,7 @@ function majorOf(version: string): number {
  * @param bootstrap an address for clients
  * @param environment the variables with which commands reach the node, if they are known */
 export function nextSteps(bootstrap: string, config: NodeConfig, environment: Readonly<Record<string, string>>): string[] {
+  // If the variables are known, the commands need no flags. Null means that flags are not enough to reach the node.
   const flags = Object.keys(environment).length > 0 ? "" : flagsFor(config);
   if (flags === null)
     return [

@@ -30,6 +30,7 @@ function listCommand(context: CommandContext): Command {
         const all = await admin.listTransactions({ signal: context.signal, unfinished: options.open });
         // Throws an error that names the missing right, if the list is empty because this user may not see any transactional id.
         if (all.length === 0) await throwIfListIsHidden(admin, "transactionalId", context.signal);
+        // `unfinished` also lists decided transactions whose markers are still being written. Only open ones have a `startedMs`.
         const open = all
           .filter(({ startedMs }) => startedMs !== null)
           .toSorted((one, other) => (one.startedMs ?? 0) - (other.startedMs ?? 0));
@@ -108,10 +109,11 @@ function describe(one: TransactionDescription): string {
     `producer ${one.producerId} in epoch ${one.producerEpoch}`,
     ...(one.clientId === "" ? [] : [`client ${one.clientId} (${one.clientHost})`]),
   ];
-  const written = one.startedMs === null ? "Marker still missing in" : "Has written to";
+  // For an open transaction, `partitions` are those it has written to. For a decided one, they are those that have no marker yet.
+  const partitionsLabel = one.startedMs === null ? "Marker still missing in" : "Has written to";
   return [
     `${one.transactionalId}  ${facts.join(", ")}\n`,
-    ...(one.partitions.length === 0 ? [] : [`  ${written} ${partitionList(one.partitions)}\n`]),
+    ...(one.partitions.length === 0 ? [] : [`  ${partitionsLabel} ${partitionList(one.partitions)}\n`]),
     ...(one.groups.length === 0 ? [] : [`  Commits offsets of ${one.groups.join(", ")}\n`]),
   ].join("");
 }

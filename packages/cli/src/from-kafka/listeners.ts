@@ -8,6 +8,7 @@ interface Listener {
   readonly port: string;
 }
 
+/** Kafka's security protocols. By default a listener with one of these names uses the protocol of that name. */
 const standardNames = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 /** Added to Ottla's gRPC or HTTP port if a Kafka listener uses that port. */
 const PORT_SHIFT = 100;
@@ -25,15 +26,15 @@ export function configureListeners(kafka: KafkaVariables, nodePort: number | nul
     });
   const advertised = [...clientListeners("advertised.listeners"), ...legacyAdvertised(kafka)];
   const given = clientListeners("listeners");
-  const listeners = given.length > 0 ? given : listenersFor(kafka, advertised);
+  const listeners = given.length > 0 ? given : defaultListeners(kafka, advertised);
   // An advertised listener without a host, such as "INSIDE://:9092", is dropped: clients are then told the address that they connected to.
-  const named = advertised.filter(({ host }) => host !== "");
+  const withHost = advertised.filter(({ host }) => host !== "");
   if (listeners.length > 0) kafka.set("listeners", listeners.map(format).join(","));
   else kafka.take("listeners");
-  if (named.length > 0) kafka.set("advertised.listeners", named.map(format).join(","));
+  if (withHost.length > 0) kafka.set("advertised.listeners", withHost.map(format).join(","));
   else kafka.take("advertised.listeners");
   if (kafka.get("listener.security.protocol.map") === undefined && listeners.length > 0)
-    // The image of Apache Kafka also knows PLAINTEXT_HOST without an entry in the map.
+    // Kafka's default map, plus PLAINTEXT_HOST, which the image of Apache Kafka also accepts without an entry in the map.
     kafka.set("listener.security.protocol.map", [...standardNames.map((name) => `${name}:${name}`), "PLAINTEXT_HOST:PLAINTEXT"].join(","));
   secureGrpc(kafka, listeners);
   return moveCollidingPorts(kafka, [...listeners.map(({ port }) => Number(port)), ...(nodePort === null ? [] : [nodePort])]);
@@ -60,28 +61,33 @@ function legacyAdvertised(kafka: KafkaVariables): Listener[] {
     : [{ name: "PLAINTEXT", host: host ?? "", port: port ?? kafka.get("port") ?? "9092" }];
 }
 
-/** The default if `listeners` is not set: the images of Apache Kafka and Confluent open the advertised ports on every interface, others 9092. */
-function listenersFor(kafka: KafkaVariables, advertised: readonly Listener[]): Listener[] {
+/** The listeners to open if `listeners` is not set. As in the images of Apache Kafka and Confluent, these are the advertised ports on every interface. */
+function defaultListeners(kafka: KafkaVariables, advertised: readonly Listener[]): Listener[] {
   const port = kafka.take("port");
   const [first, ...others] = advertised;
   if (first === undefined) return port === undefined ? [] : [{ name: "PLAINTEXT", host: "0.0.0.0", port }];
-  // A single advertised listener is opened on `port` or 9092 if the variables are for Bitnami's image, or if it comes from the legacy settings.
-  const opensOne = others.length === 0 && (kafka.isForBitnami || kafka.get("advertised.listeners") === undefined);
-  return opensOne ? [{ ...first, host: "0.0.0.0", port: port ?? "9092" }] : advertised.map((each) => ({ ...each, host: "0.0.0.0" }));
+  // The exception: a single listener opens `port` or 9092, whatever port it advertises. That applies to Bitnami's image, and to a listener from the
+  // legacy settings (advertised.listeners is then not set).
+  const ignoresAdvertisedPort = others.length === 0 && (kafka.isForBitnami || kafka.get("advertised.listeners") === undefined);
+  return ignoresAdvertisedPort
+    ? [{ ...first, host: "0.0.0.0", port: port ?? "9092" }]
+    : advertised.map((each) => ({ ...each, host: "0.0.0.0" }));
 }
 
 function format({ name, host, port }: Listener): string {
   return `${name}://${host}:${port}`;
 }
 
-/** Secures the gRPC listener like the least strict of Kafka's listeners, so that gRPC is no way around their authentication. */
+/** Secures the gRPC listener if all of Kafka's listeners are secured, so that clients cannot use gRPC to get around their authentication. */
 function secureGrpc(kafka: KafkaVariables, listeners: readonly Listener[]): void {
   const protocols = protocolsOf(kafka);
+  // Listeners on loopback addresses are ignored, unless there are no others.
   const reachable = listeners.filter(({ host }) => !/^(localhost|127\..*|\[?::1\]?)$/.test(host));
   const names = (reachable.length > 0 ? reachable : listeners).map(({ name }) => name);
   const usedProtocols = names.map((name) => protocols.get(name) ?? "PLAINTEXT");
   if (usedProtocols.length === 0 || usedProtocols.includes("PLAINTEXT")) return;
-  // TLS is left out only if every listener requires SASL and one of them is unencrypted. SSL beside SASL_PLAINTEXT therefore gives SASL_SSL.
+  // gRPC requires SASL if any listener does. It uses TLS if all listeners do, or if one of them has only TLS and no SASL.
+  // For example, SASL_SSL and SASL_PLAINTEXT give SASL_PLAINTEXT, but SSL and SASL_PLAINTEXT give SASL_SSL.
   const encrypts =
     usedProtocols.every((protocol) => protocol.endsWith("SSL")) || !usedProtocols.every((protocol) => protocol.startsWith("SASL"));
   const requiresSasl = usedProtocols.some((protocol) => protocol.startsWith("SASL"));
@@ -99,12 +105,13 @@ function secureGrpc(kafka: KafkaVariables, listeners: readonly Listener[]): void
 
 /** The TLS settings that one listener overrides, keyed by what follows `listener.name.NAME.ssl.` in their names. */
 function tlsSettingsOf(kafka: KafkaVariables, listener: string): ReadonlyMap<string, string> {
-  const plain = (name: string): string => name.toLowerCase().replaceAll(/[._-]+/g, ".");
+  const normalized = (name: string): string => name.toLowerCase().replaceAll(/[._-]+/g, ".");
   return new Map(
     kafka.names.flatMap((name) => {
-      const [, owner, setting] = /^listener\.name\.(.+)\.ssl\.(client\.auth|(?:key|keystore|truststore)\..+)$/.exec(plain(name)) ?? [];
+      const [, owner, setting] =
+        /^listener\.name\.(.+)\.ssl\.(client\.auth|(?:key|keystore|truststore)\..+)$/.exec(normalized(name)) ?? [];
       const value = kafka.get(name);
-      return owner === plain(listener) && setting !== undefined && value !== undefined ? [[setting, value] as const] : [];
+      return owner === normalized(listener) && setting !== undefined && value !== undefined ? [[setting, value] as const] : [];
     }),
   );
 }

@@ -24,11 +24,12 @@ export interface Cursor {
   index: number;
   /** The offset after the batch, which may be more than one after the last record (compaction, transaction markers). */
   readonly nextOffset: number;
+  /** The partition's `recordsEndOffset` when the records were decoded. */
   readonly highWatermark: number;
 }
 
 /** A consumer's state of one assigned partition. It has three offsets: `fetchOffset` (next to fetch) >= `position` (next to deliver) >= `processed` (next to
- * commit). `processed` exceeds `position` only while committed records are delivered again. "The reader" is the application's loop or `run` callback. */
+ * commit). `processed` exceeds `position` only after a {@link rewind}. "The reader" is the application's loop or `run` callback. */
 export class Partition {
   readonly topic: TopicInfo;
   readonly partition: number;
@@ -38,8 +39,8 @@ export class Partition {
   /** Whether the offset to fetch next is known. */
   hasFetchOffset = false;
   fetchOffset = -1;
-  /** Whether `fetchOffset` was beyond `endOffset` from the start. One fetch is sent anyway, because only the leader can tell whether the log has lost
-   * records. */
+  /** Set if reading starts beyond `endOffset`. There is nothing to read then, but the log may have been truncated below the start, which only the leader
+   * can tell. So one fetch is sent anyway, and its response clears this flag. */
   startsBeyondEnd = false;
   /** Set while an open transaction has a pending offset commit for this partition (KIP-447): the monotonic time at which this consumer learned of it. The
    * start offset is unknown until the transaction ends. */
@@ -60,7 +61,7 @@ export class Partition {
   highWatermark = -1;
   /** The offset at which a consumer with `until: "end"` stops; null without that option. */
   endOffset: number | null = null;
-  /** The error that stopped the partition. A seek clears it. */
+  /** The error with which reading the partition has failed. A seek clears it. */
   failure: ConsumeError | null = null;
   readonly batches: FetchedBatch[] = [];
   bufferedBytes = 0;
@@ -127,6 +128,7 @@ export class Partition {
    * to `until`: otherwise the lag of a partition that ends with a transaction would never be 0. */
   skipGap(until: number, leaderEpoch: number): void {
     if (until === this.fetchOffset) return;
+    // If the previous gap ends where this one begins, the two are merged.
     this.#gap = { from: this.#gap.until === this.fetchOffset ? this.#gap.from : this.fetchOffset, until };
     this.advanceFetchOffset(until, leaderEpoch);
     // Not a no-op: the setters move an offset that lies in the gap to the end of the gap.
@@ -134,7 +136,7 @@ export class Partition {
     this.processed = this.#processed;
   }
 
-  /** The offset after the last record for the reader, according to the last response: transaction markers may follow it. */
+  /** The high watermark, or the start of the gap if the log ends with one. That is the offset after the last record that the reader can get. */
   get recordsEndOffset(): number {
     return this.#gap.until === this.highWatermark ? this.#gap.from : this.highWatermark;
   }
@@ -176,13 +178,14 @@ export class Partition {
     const freed = this.clearPosition();
     this.hasFetchOffset = true;
     this.fetchOffset = offset;
+    // The epoch of the record before `offset` is known only at the committed offset, with which the group has stored it.
     this.#epochs.reset(offset, offset === this.committed ? this.#committed.leaderEpoch : -1);
     this.position = offset;
     this.processed = offset;
     return freed;
   }
 
-  /** Delivers the records from `offset` on again. Commits do not go back.
+  /** Delivers the records from `offset` on again. Unlike a seek, this never lowers `processed`, so the committed offset does not go back.
    * @returns how many bytes that freed in the buffer */
   rewind(offset: number): number {
     const { processed } = this;
@@ -210,8 +213,8 @@ export class Partition {
     return freed;
   }
 
-  /** Continues at `offset` because the log no longer has `fetchOffset`. Fetched records are kept if the log was cut at its start, and discarded if it was
-   * truncated at its end.
+  /** Continues at `offset` because the log no longer has `fetchOffset`. A lower `offset` means that the log was truncated at its end, so the fetched
+   * records are discarded. A higher one means that old records were deleted, so those already fetched are still valid and are kept.
    * @returns how many bytes that freed in the buffer */
   reset(offset: number): number {
     if (offset < this.fetchOffset) return this.seek(offset);
@@ -227,7 +230,7 @@ export class Partition {
     this.#epochs.reset(this.fetchOffset, -1);
   }
 
-  /** Moves the position over offsets without records. */
+  /** Moves the position over offsets without records. `processed` moves along if the reader has processed everything that was delivered. */
   skipTo(offset: number): void {
     if (this.processed === this.position) this.processed = offset;
     this.position = offset;

@@ -14,7 +14,8 @@ export class Locks {
   readonly #held = new Set<HeldRecord>();
   /** Records whose renewal the broker has not granted yet, each with the round in which it was requested. */
   readonly #renewing = new WeakMap<HeldRecord, number>();
-  /** Rounds are counted instead of time, because another thread renews the locks while the event loop is blocked. */
+  /** Counts the rounds of renewals. Expiry is judged by rounds, not by the clock: while the event loop is blocked, a worker thread renews the locks, so
+   * they do not expire although time passes. */
   #round = 0;
   #lockMs = 30_000;
   #lockMsChanged = new AbortController();
@@ -48,17 +49,18 @@ export class Locks {
       const pauseMs = this.#lockMs / ROUNDS_PER_LOCK;
       const changed = (this.#lockMsChanged = new AbortController()).signal;
       await delay(clock, pauseMs, AbortSignal.any([signal, changed])).catch(() => {});
-      // The lock duration has changed, and locks might expire before the old pause is over: start a new pause.
+      // A new lock duration cuts the pause short, because the old pause may be too long for it. Start over with a pause that fits.
       if (changed.aborted) continue;
       this.#round++;
       for (const held of this.#held) {
         const requestedRound = this.#renewing.get(held);
         if (requestedRound === undefined) {
-          // A record that was received (`sinceMs`) less than half a pause ago waits for the next round.
-          // Not awaited: an unresponsive broker must not delay the renewals at other brokers.
+          // Renew the lock, unless it is still fresh: the record was received (`sinceMs`) less than half a pause ago.
+          // The renewal is not awaited, so that an unresponsive broker does not delay the renewals at other brokers.
           if (clock.monotonicMs() - held.sinceMs >= pauseMs / 2) void this.#renew(held);
         } else if (this.#round - requestedRound >= ROUNDS_PER_LOCK - 1) {
-          // The last successful renewal is one round older than the request, so the lock expires about now.
+          // The renewal has still not been granted. The lock was last renewed one round before that request, which is now ROUNDS_PER_LOCK rounds
+          // ago. That is a whole lock duration, so the lock expires about now.
           const why = `Broker ${held.node} has not renewed the lock of this record within the lock duration of ${this.#lockMs} ms`;
           this.#markLost(held, new ProtocolError("REQUEST_TIMED_OUT", why));
         }
@@ -84,7 +86,7 @@ export class Locks {
     this.#renewing.set(held, this.#round);
     // The renewal is retried until the broker responds or is no longer the leader; `renewUntilAborted` notices when that takes too long.
     const error = await this.#acknowledger.acknowledge(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
-    // The group allows no renewals. The lock holds until it expires, which `renewUntilAborted` notices.
+    // INVALID_REQUEST means that the group allows no renewals. Leave the record in `#renewing`, so that `renewUntilAborted` marks it as lost on expiry.
     if (error?.error === "INVALID_REQUEST") return;
     this.#renewing.delete(held);
     if (error !== null) this.#markLost(held, error);

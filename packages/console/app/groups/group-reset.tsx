@@ -45,7 +45,7 @@ export function ResetOffsetsDialog({
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const [topic = "", partition] = selection.split("/");
   const chosen = selection === "" ? topics : partition === undefined ? [topic] : [{ topic, partition: Number(partition) }];
-  // `to` is the position for the admin call, null while the input is invalid. `flag` says the same in the CLI command that the dialog shows.
+  // `to` is the position to reset to, null while the input is invalid. `flag` is that position as a flag of the CLI command that the dialog shows.
   const { to, flag } = {
     beginning: { to: "beginning" as const, flag: "--to-earliest" },
     end: { to: "end" as const, flag: "--to-latest" },
@@ -61,6 +61,7 @@ export function ResetOffsetsDialog({
   };
   const run = async (): Promise<void> => {
     if (to === null) throw new Error("Choose the position to reset to");
+    // The reset of a share group takes only explicit offsets, so they are computed first.
     if (isShared) await callAdmin("resetShareGroup", group, await callAdmin("planGroupReset", group, chosen, to));
     else await callAdmin("resetGroupOffsets", group, chosen, to);
     done();

@@ -6,7 +6,7 @@ import { newestFirst, type Progress, readRecords, type DisplayRecord, SHOWN_MAX 
 import { NEWEST_COUNT, searchBack } from "./search-back.ts";
 import { searchParameters } from "./search-terms.ts";
 
-/** The value of `from` for a search that starts at the newest records and goes backwards. */
+/** The value of `from` for the newest records of each partition. A search with terms starts there and goes backwards, unless it is live. */
 export const FROM_NEWEST = `-${NEWEST_COUNT}`;
 
 export interface Search {
@@ -57,22 +57,25 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
   useEffect(() => {
     setResult(initialResult);
     const ended = new AbortController();
-    let shown = initialResult;
+    // Changes collect in `latest`, and new records in `arrived`. `show` merges and renders them every SHOW_EVERY_MS.
+    let latest = initialResult;
     let arrived: DisplayRecord[] = [];
+    // Switches a live search to sampling. For other searches it does nothing.
     let startSampling = (): void => {};
-    const change = (fields: Partial<SearchResult>): void => void (shown = { ...shown, ...fields });
+    const change = (fields: Partial<SearchResult>): void => void (latest = { ...latest, ...fields });
     // `foundCount` is how many records count as found. For a sample it includes the skipped ones.
     const receive = (chunk: readonly DisplayRecord[], foundCount = chunk.length): void => {
-      change({ found: shown.found + foundCount });
+      change({ found: latest.found + foundCount });
       arrived.push(...chunk.slice(-SHOWN_MAX));
+      // Bound the memory. Trimming needs a sort, so it waits until several times too many records have collected.
       if (arrived.length > 4 * SHOWN_MAX) arrived = newestFirst(arrived).slice(0, SHOWN_MAX);
     };
     const show = (): void => {
-      // Only an unfiltered view is sampled: a search must not skip any match.
+      // Switch to sampling if more records have arrived since the last render than fit the page. A search with a text must not skip any match.
       if (arrived.length > SHOWN_MAX && search.text === "") startSampling();
-      if (arrived.length > 0) change({ records: newestFirst([...arrived, ...shown.records]).slice(0, SHOWN_MAX) });
+      if (arrived.length > 0) change({ records: newestFirst([...arrived, ...latest.records]).slice(0, SHOWN_MAX) });
       arrived = [];
-      setResult(shown);
+      setResult(latest);
     };
     const timer = window.setInterval(show, SHOW_EVERY_MS);
     const end = (): void => {
@@ -101,13 +104,13 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     };
     const read = async (): Promise<void> => {
       const onProgress = (progress: Progress): void => change({ progress });
+      // To find the newest matches, search backwards through the whole topic. Without search terms, FROM_NEWEST just reads the newest records.
       const found =
         search.from === FROM_NEWEST && terms.size > 0
           ? searchBack(path, terms, ended.signal, onProgress)
           : readRecords(`${path}?${query}&progress`, ended.signal, onProgress);
       for await (const records of found) receive(records);
     };
-    // `followTopic` starts the live search, and returns a function that switches it to sampling.
     if (isLive) startSampling = followTopic(path, query, liveView, ended.signal);
     else
       void read().then(

@@ -86,7 +86,7 @@ export const networkFaults = {
     set(slowMs);
     await delay(clock, forMs);
     set(0);
-    // Frames that were sent before may still be delayed.
+    // The fault is over only when the frames that were sent over the slow links have arrived.
     await delay(clock, slowMs);
   },
 } satisfies Record<string, (fault: Fault, context: FaultContext) => Promise<void>>;

@@ -2,8 +2,8 @@ import type { ConsumerRecord, TopicPartition, UnreadBatch } from "@ottla/client"
 
 /** Fetching a partition pauses when this many of its records or bytes are buffered, and resumes at half of that. While a program catches up, each partition
  * takes this much memory. */
-const MAX_WAITING_RECORDS = 20_000;
-const MAX_WAITING_BYTES = 4 << 20;
+const MAX_BUFFERED_RECORDS = 20_000;
+const MAX_BUFFERED_BYTES = 4 << 20;
 
 /** The name of a partition, such as `orders-3`. These names also appear in the progress notes that processes exchange (see `TaskNote`). */
 export function partitionName({ topic, partition }: TopicPartition): string {
@@ -11,27 +11,27 @@ export function partitionName({ topic, partition }: TopicPartition): string {
 }
 
 /** A fetched batch whose `next` returns its records one by one, and null at the end. */
-type WaitingBatch = Pick<UnreadBatch, "recordCount" | "sizeBytes"> & { next(): ConsumerRecord | null };
+type BufferedBatch = Pick<UnreadBatch, "recordCount" | "sizeBytes"> & { next(): ConsumerRecord | null };
 
 /** Buffers the fetched records of one partition until their task processes them. */
 export class Input implements TopicPartition {
   /** The full name of the topic. */
   readonly topic: string;
   readonly partition: number;
-  readonly #batches: WaitingBatch[] = [];
+  readonly #batches: BufferedBatch[] = [];
   /** The next record, from the first batch. */
   #record: ConsumerRecord | null = null;
   /** How many records of the first batch were processed. */
   #processedInBatch = 0;
   /** How many records are buffered. This includes any records at the start of a batch that precede the consumer's position, which `next` skips. */
-  #waitingRecords = 0;
-  #waitingBytes = 0;
+  #bufferedRecords = 0;
+  #bufferedBytes = 0;
   /** The end offset of the partition when it was assigned, or when its latest records arrived. */
   end: number;
   /** The offset of the next record to process. */
   position: number;
-  /** The offset that this process has committed; -1 before its first commit. The first commit includes all inputs, so that the cluster retains the offsets of
-   * idle inputs as long as those of active ones. */
+  /** The offset that this process has committed; -1 before its first commit. The first commit includes idle inputs too. That makes the cluster retain
+   * their offsets as long as those of active inputs. */
   committed = -1;
   /** How many times {@link add} has added batches. A caller compares it before and after a wait, to learn whether records arrived meanwhile. */
   arrivals = 0;
@@ -49,26 +49,27 @@ export class Input implements TopicPartition {
     return this.#record === null;
   }
 
-  /** Whether the buffer is empty although the partition has unfetched records, or records are expected. Those may have earlier timestamps than the records of
-   * other inputs, which therefore wait. */
+  /** Whether the buffer is empty but more records are expected: the input is awaited, or its partition has unfetched records. The other inputs then wait,
+   * because the expected records may have earlier timestamps than theirs. */
   get isBehind(): boolean {
     return this.isEmpty && (this.isAwaited || this.position < this.end);
   }
 
   get isFull(): boolean {
-    return this.#waitingRecords >= MAX_WAITING_RECORDS || this.#waitingBytes >= MAX_WAITING_BYTES;
+    return this.#bufferedRecords >= MAX_BUFFERED_RECORDS || this.#bufferedBytes >= MAX_BUFFERED_BYTES;
   }
 
+  /** Whether the buffer is at most half full, so that paused fetching may resume. */
   get hasRoom(): boolean {
-    return this.#waitingRecords <= MAX_WAITING_RECORDS / 2 && this.#waitingBytes <= MAX_WAITING_BYTES / 2;
+    return this.#bufferedRecords <= MAX_BUFFERED_RECORDS / 2 && this.#bufferedBytes <= MAX_BUFFERED_BYTES / 2;
   }
 
-  add({ records: batches, highWatermark }: { readonly records: readonly WaitingBatch[]; readonly highWatermark: number }): void {
+  add({ records: batches, highWatermark }: { readonly records: readonly BufferedBatch[]; readonly highWatermark: number }): void {
     if (batches.length === 0) return;
     for (const batch of batches) {
       this.#batches.push(batch);
-      this.#waitingRecords += batch.recordCount;
-      this.#waitingBytes += batch.sizeBytes;
+      this.#bufferedRecords += batch.recordCount;
+      this.#bufferedBytes += batch.sizeBytes;
     }
     this.end = Math.max(this.end, highWatermark);
     this.arrivals++;
@@ -84,7 +85,7 @@ export class Input implements TopicPartition {
     if (this.#record === null) return;
     this.position = this.#record.offset + 1;
     this.#processedInBatch++;
-    this.#waitingRecords--;
+    this.#bufferedRecords--;
     this.#findNext();
   }
 
@@ -94,9 +95,10 @@ export class Input implements TopicPartition {
       this.#record = batch.next();
       if (this.#record !== null) return;
       this.#batches.shift();
-      this.#waitingRecords -= batch.recordCount - this.#processedInBatch;
+      // Processed records were subtracted one by one. Subtract those that `next` has skipped.
+      this.#bufferedRecords -= batch.recordCount - this.#processedInBatch;
       this.#processedInBatch = 0;
-      this.#waitingBytes -= batch.sizeBytes;
+      this.#bufferedBytes -= batch.sizeBytes;
     }
     this.#record = null;
   }

@@ -13,15 +13,15 @@ const PROCESS_PREFIX = "@process/";
  * of the group. */
 const MAX_WAIT_MS = 60_000;
 const CHECK_MS = 500;
-/** The wait is logged after this long. The group detects a killed process sooner, so that case logs nothing. */
+/** The wait is logged only after this long. A killed process drops out of the group sooner, so a restart after a kill logs nothing. */
 const LOG_WAIT_AFTER_MS = 3_000;
 /** A process joins its group within this time after it has written its note. */
 const JOINS_WITHIN_MS = 5_000;
 /** The notes of processes that have ended are removed after this time. */
 const NOTE_RETENTION_MS = 86_400_000;
 
-/** The programs started in this Node.js process: maps the name that each has in its consumer group to whether it is still running. Waiting for such a
- * program to end is pointless, because it cannot be a previous version. */
+/** The programs started in this Node.js process: maps the name that each has in its consumer group to whether it is still running. A program that runs
+ * here is not a previous version that is shutting down, so a conflict with it fails at once, without waiting. */
 const startedHere = new Map<string, boolean>();
 
 export interface SameIdOptions {
@@ -54,9 +54,10 @@ export async function checkSameId(options: SameIdOptions): Promise<void> {
   const { id, name, logger, plan, clock } = options;
   const own = programNamesOf(plan);
   const notes = await exchangeNotes(options, own);
-  // `areVersions` tells whether two programs are versions of one program: "yes" if they write to a common topic, "perhaps" if they share only a store name.
-  const others = notes.filter(({ program }) => areVersions(own, program) === "no");
-  if (others.length > 0) await waitForEnd(options, own, others);
+  // "no" means a different program: it reads a topic that this one reads, but shares no output topic and no store. It must end before this one starts.
+  const conflicting = notes.filter(({ program }) => areVersions(own, program) === "no");
+  if (conflicting.length > 0) await waitForEnd(options, own, conflicting);
+  // "perhaps" means that it shares a store name but no output topic. It may be a version with a renamed output topic, so it only causes a warning.
   const possibleVersions = notes.filter(({ program }) => areVersions(own, program) === "perhaps");
   const [other] = possibleVersions.length > 0 ? await findRunning(options, possibleVersions, new Set()) : [];
   if (other !== undefined)
@@ -111,14 +112,15 @@ function actionOf({ writes, remembers }: ProgramNames): string {
 }
 
 /** Finds the notes whose processes are members of the group, or are about to join it.
- * @param seen collects the names of processes that were seen as members. Such a process has ended once it is no longer a member */
+ * @param seen collects, over repeated calls, the names that were seen in the group. Such a process has ended once it is no longer a member */
 async function findRunning(options: SameIdOptions, notes: readonly Note[], seen: Set<string>): Promise<readonly Note[]> {
   const members = (await namesInGroup(options)) ?? new Set();
   const nowMs = options.clock.wallMs();
   return notes.filter(({ name, writtenMs }) => {
     if (members.has(name)) seen.add(name);
-    const hasEnded = seen.has(name) || startedHere.get(name) === false;
-    return members.has(name) || (!hasEnded && Math.abs(nowMs - writtenMs) < JOINS_WITHIN_MS);
+    const wasMemberOrEnded = seen.has(name) || startedHere.get(name) === false;
+    // A process outside the group may be about to join if its note is recent. The note's time comes from another clock, so it may lie in the future.
+    return members.has(name) || (!wasMemberOrEnded && Math.abs(nowMs - writtenMs) < JOINS_WITHIN_MS);
   });
 }
 
@@ -160,7 +162,7 @@ async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: 
   }
 }
 
-/** Deletes the notes of processes that have ended. If that fails, the next process to start tries again. */
+/** Deletes those of the notes whose processes are not in the group. If that fails, the next process to start tries again. */
 async function removeOldNotes(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
   if (notes.length === 0) return;
   const { ottla, id } = options;

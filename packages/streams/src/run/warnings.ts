@@ -58,18 +58,19 @@ export async function warnOfRemovedRecords({ ottla, layout, logger, id }: Remove
 /** Warns that new steps begin without state, and that removed steps have left topics behind. A renamed step is both new and removed.
  * @param recorded what earlier runs have recorded (see `checkCompatibility`): the stores by name, and other entries whose keys begin with @ */
 export function warnOfChangedSteps(recorded: ReadonlyMap<string, string>, plan: Plan, id: string, logger: Logger): void {
-  const former = [...recorded.keys()].filter((name) => !name.startsWith("@"));
-  const present = new Set(plan.stages.flatMap(({ stores }) => stores.map(({ name }) => name)));
-  const stores = new Set([...former, ...present]);
+  const formerStores = [...recorded.keys()].filter((name) => !name.startsWith("@"));
+  const currentStores = new Set(plan.stages.flatMap(({ stores }) => stores.map(({ name }) => name)));
+  const allStores = new Set([...formerStores, ...currentStores]);
   // `remembers` lists the stores with computed state, such as aggregates.
   const added = stepsOf(
     programNamesOf(plan).remembers.filter((name) => !recorded.has(name)),
-    stores,
+    allStores,
   );
-  if (former.length === 0 || added.length === 0) return;
+  // Do not warn if earlier runs had no stores, as on the first run. Removed steps are only mentioned along with new ones.
+  if (formerStores.length === 0 || added.length === 0) return;
   const removed = stepsOf(
-    former.filter((name) => !present.has(name)),
-    stores,
+    formerStores.filter((name) => !currentStores.has(name)),
+    allStores,
   );
   const addedText = `${quoted(added)} ${added.length === 1 ? "is new and begins" : "are new and begin"} with the records that the program has not read yet. To compute everything from the first record on, give the program a new id`;
   const topics = quoted(removed.map((name) => `${id}-${name}`));
@@ -77,13 +78,13 @@ export function warnOfChangedSteps(recorded: ReadonlyMap<string, string>, plan: 
   warnUser(logger, id, { added, removed }, removed.length === 0 ? addedText : addedText + removedText);
 }
 
-/** Returns the names of the steps that these stores belong to. A user may name a step "monthly-values", so a suffix in {@link STORE_SUFFIXES} is stripped only
- * if another store has the same base name.
+/** Returns the names of the steps that these stores belong to. The stores "pairs-left" and "pairs-right" belong to the step "pairs". But a user may
+ * also name a step "monthly-values", so a suffix in {@link STORE_SUFFIXES} is stripped only if another store has the same base name.
  * @param all the stores of the program, removed ones included */
 function stepsOf(stores: readonly string[], all: ReadonlySet<string>): string[] {
-  const stepOf = (store: string): string => store.replace(STORE_SUFFIXES, "");
-  const hasSuffix = (store: string): boolean => [...all].some((other) => other !== store && stepOf(other) === stepOf(store));
-  return [...new Set(stores.map((store) => (hasSuffix(store) ? stepOf(store) : store)))];
+  const baseName = (store: string): string => store.replace(STORE_SUFFIXES, "");
+  const hasSibling = (store: string): boolean => [...all].some((other) => other !== store && baseName(other) === baseName(store));
+  return [...new Set(stores.map((store) => (hasSibling(store) ? baseName(store) : store)))];
 }
 
 function quoted(names: readonly string[]): string {

@@ -1,7 +1,7 @@
 import type { SeekTarget, TopicPartition, TopicPartitionOffset } from "../../consumer/api.ts";
 import type { ConfigEntry } from "../configs/api.ts";
 
-/** `classic`: one of the members assigns the partitions. `consumer`: the cluster does (KIP-848). */
+/** `classic`: one of the members assigns the partitions. `consumer`: the cluster does (KIP-848). `share`: members share the records (KIP-932). */
 export type GroupType = "classic" | "consumer" | "share";
 
 /** The state of a group, by the names of Kafka's tools. `Unknown`: the cluster runs a version that does not report the state. */
@@ -78,8 +78,9 @@ export interface GroupEvent {
   readonly number: number;
   readonly timeMs: number;
   /** `timed-out`: the member was silent for longer than its session timeout. `too-slow`: it did not join again, or did not give up its partitions, in time.
-   * `replaced`: another process has its instance id. `subscribed`: it subscribes to other topics, or asks for a rebalance. `rebalanced`: every member has
-   * its partitions. `administered`: an administrator changed the group. */
+   * `replaced`: another process has its instance id. `subscribed`: it subscribes to other topics, or asks for a rebalance. `topics-changed`: topics that
+   * the group reads were created, deleted or got more partitions. `rebalanced`: a rebalance has ended, and every member has its partitions.
+   * `administered`: an administrator changed the group. */
   readonly kind:
     | "joined"
     | "left"
@@ -104,7 +105,7 @@ export interface GroupEvent {
   readonly members: number;
   /** With `rebalanced`: the number of partitions that have another owner than before. */
   readonly moved: number;
-  /** With `rebalanced`: the longest time that one of these partitions was not read. */
+  /** With `rebalanced`: the longest time for which one of the moved partitions was not read. */
   readonly idleMs: number;
 }
 
@@ -148,12 +149,12 @@ export interface ShareProgress extends TopicPartition {
   readonly left: number | null;
   /** How many records are locked by members now; null if the leader does not know, because no member has fetched from it yet. */
   readonly taken: number | null;
-  /** How many records wait for their `deliverAt` time, or for the backoff after a failed attempt. */
+  /** How many records wait for their `deliverAt` time, or for the backoff after a failed attempt. Null whenever `taken` is null. */
   readonly waiting: number | null;
   /** The age of the first unfinished record; 0 if there is none, null if it is unknown. */
   readonly oldestMs: number | null;
-  /** The number of redeliveries since the current leader took over the partition. */
+  /** The number of redeliveries since the current leader took over the partition. Null whenever `taken` is null. */
   readonly repeated: number | null;
-  /** The number of records that were given up as unprocessable since the current leader took over the partition. */
+  /** The number of records that were given up as unprocessable since the current leader took over the partition. Null whenever `taken` is null. */
   readonly givenUp: number | null;
 }

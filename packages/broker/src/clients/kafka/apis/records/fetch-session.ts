@@ -37,10 +37,12 @@ export class SessionPartition implements FetchPartition {
   /** Remembers the high watermark and log start of a fetch result as sent to the client.
    * @returns false when the result has nothing new for the client, so that the response can leave the partition out */
   rememberSent({ error, diverging, preferredReplica, bytes, highWatermark, logStartOffset }: FetchedPartition): boolean {
+    // `preferredReplica` is -1 unless the client is told to fetch from another broker.
     const hasNews =
       bytes > 0 || preferredReplica >= 0 || highWatermark !== this.#sentHighWatermark || logStartOffset !== this.#sentLogStart;
+    // `diverging` is set if the client has records that this log does not have, which counts as an error.
     const hasError = error !== null || diverging !== null;
-    // The first response after an error must include the partition, even if nothing else has changed.
+    // The first response after an error must include the partition. Remembering -1 makes its high watermark look changed then.
     this.#sentHighWatermark = hasError ? -1 : highWatermark;
     this.#sentLogStart = logStartOffset;
     return hasNews || hasError;
