@@ -49,14 +49,14 @@ export function VisitorStatus({ visitor: { mustLogIn, user, hasRights } }: { vis
 
 /** The login form, for a user name and password or for a token. */
 export function LogIn(): JSX.Element {
-  const [hasToken, setHasToken] = useState(false);
+  const [usesToken, setUsesToken] = useState(false);
   const [user, setUser] = useState("");
   const [secret, setSecret] = useState("");
   const [error, setError] = useState<string | null>(null);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     try {
-      await post("/api/login", JSON.stringify(hasToken ? { token: secret } : { user, password: secret }));
+      await post("/api/login", JSON.stringify(usesToken ? { token: secret } : { user, password: secret }));
       if (location.hash === "#/login") location.hash = "";
       location.reload();
     } catch (cause) {
@@ -64,27 +64,27 @@ export function LogIn(): JSX.Element {
     }
   };
   const toggleMethod = (): void => {
-    setHasToken(!hasToken);
+    setUsesToken(!usesToken);
     setSecret("");
     setError(null);
   };
-  const credentials = hasToken ? "-H 'Authorization: Bearer TOKEN'" : `-u ${shellQuote(user || "ann")}`;
+  const credentials = usesToken ? "-H 'Authorization: Bearer TOKEN'" : `-u ${shellQuote(user || "ann")}`;
   return (
     <form class="log-in" onSubmit={(event) => void submit(event)}>
       <h1>Log in</h1>
       <p class="quiet">What you can see depends on your permissions.</p>
-      {hasToken ? null : (
+      {usesToken ? null : (
         <label>
           User
           <input required autocomplete="username" value={user} onInput={(event) => setUser(event.currentTarget.value)} />
         </label>
       )}
       <label>
-        {hasToken ? "Token" : "Password"}
+        {usesToken ? "Token" : "Password"}
         <input
           required
           type="password"
-          autocomplete={hasToken ? "off" : "current-password"}
+          autocomplete={usesToken ? "off" : "current-password"}
           value={secret}
           onInput={(event) => setSecret(event.currentTarget.value)}
         />
@@ -92,7 +92,7 @@ export function LogIn(): JSX.Element {
       <ErrorMessage text={error} />
       <div class="buttons">
         <button type="button" onClick={toggleMethod}>
-          {hasToken ? "Use a password" : "Use a token"}
+          {usesToken ? "Use a password" : "Use a token"}
         </button>
         <button type="submit" class="main">
           Log in

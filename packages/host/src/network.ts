@@ -108,8 +108,8 @@ export interface Session {
   readonly peer: string;
   /** Null for a peer without a certificate. */
   readonly certificate: PeerCertificate | null;
-  /** Sends one message. Resolves once it fits into the flow-control window. Do not change the parts before that; on the accepting side they may change as
-   * soon as `send` returns, because it copies them. Rejects with {@link NetworkError} when the session has ended. */
+  /** Sends one message. Resolves once it fits into the flow-control window. The dialling side must not change the parts until then. The accepting side
+   * may reuse them right after the call, because its `send` copies them. Rejects with {@link NetworkError} when the session has ended. */
   send(frame: Frame): Promise<void>;
   /** The messages of the peer; can be iterated once. Unread messages slow the peer down. The iteration ends with the session, and `closed` tells why.
    * On the accepting side it also ends when a third-party gRPC client half-closes the stream: that client still expects answers, until `close` is
@@ -154,8 +154,8 @@ export interface ListenOptions {
 export interface FramedConnection {
   /** The address of the client, for logs and error messages. */
   readonly peer: string;
-  /** The address that the client dialled, as far as this machine can tell. This is the local address of the connection, or `localhost` for a client on the
-   * container host, which reaches the container only through published ports. */
+  /** The address that the client dialled, as far as this machine can tell. Usually that is the local address of the connection. If this process runs in a
+   * container and the client on the container's host, it is `localhost`, because that client can reach only the published ports. */
   readonly local: Address;
   readonly remote: Address;
   /** Null for a client without a certificate. */

@@ -4,31 +4,30 @@ import type { RequestContext } from "../operations/context.ts";
 import type { Budget } from "./budget.ts";
 import type { ClientConnection } from "./client-connection.ts";
 
-/** Responses above this size must reserve memory even if they contain no records. A `Budget` is a pool from which memory or slots are reserved. */
+/** Answers above this size must reserve memory even if they contain no records. */
 const LARGE_ANSWER_BYTES = 65_536;
 /** The smallest size of a partition in a request without records, to estimate how many partitions a request names. */
 const ITEM_BYTES_MIN = 20;
 
-/** One client request, from its arrival until the client has read the response (`answer`). It tracks the memory that the request holds, and its slot in
- * the broker's limit on concurrent requests. */
+/** One client request, from its arrival until the client has read the answer. It tracks what the request has reserved from budgets (shared pools):
+ * memory for its message (the bytes of the request itself), memory for its answer, and a slot in the broker's limit on concurrent requests. */
 export class PendingRequest {
   /** Kafka's name of the API, used in metrics; empty until the request is decoded. */
   name = "";
-  /** About how many partitions the request names. The default is estimated from the request's size, so the handler of a request with records must
-   * overwrite it. */
+  /** About how many partitions the request names. The scheduler recognizes large requests by this count. The default is estimated from
+   * the size of the message, which is far too high for a request with records, so the handler of such a request must overwrite it. */
   itemCount: number;
   readonly connection: ClientConnection;
+  /** The size of the message. */
   readonly bytes: number;
   readonly arrivedMs: number;
   /** Undefined until the answer is ready; null for a request that gets none, such as Produce with acks=0. */
   answer: Frame | null | undefined = undefined;
   /** Called when all earlier requests of the connection are answered. */
   onTurn: (() => void) | null = null;
-  /** The memory that is reserved for the request's own bytes. */
-  #heldBytes = 0;
+  #reservedMessageBytes = 0;
   #holdsSlot = false;
-  /** Bytes of the answer for which the handler has reserved memory. */
-  #reservedBytes = 0;
+  #reservedAnswerBytes = 0;
   #whenSent: (() => void)[] | null = null;
 
   constructor(connection: ClientConnection, bytes: number, arrivedMs: number) {
@@ -47,13 +46,13 @@ export class PendingRequest {
     return [this.context.quota.answerBytes, this.connection.shared.answerBytes];
   }
 
-  /** Reserves memory for the request's bytes (its message) and a slot, if both are available.
+  /** Reserves memory for the message and a slot, if both are available.
    * @returns false if they are not; then call {@link admit} */
   tryAdmit(): boolean {
     const { requestBytes, requestSlots } = this.connection.shared;
     const bytes = requestBytes.tryTake(this.bytes);
     // If only the slot is missing, the request keeps the memory, and `admit` waits only for the slot.
-    this.#heldBytes = bytes ?? 0;
+    this.#reservedMessageBytes = bytes ?? 0;
     this.#holdsSlot = bytes !== null && requestSlots.tryTake(1) !== null;
     return this.#holdsSlot;
   }
@@ -63,7 +62,7 @@ export class PendingRequest {
   async admit(): Promise<void> {
     const { requestBytes, requestSlots } = this.connection.shared;
     const { signal } = this.context;
-    if (this.#heldBytes === 0) this.#heldBytes = await requestBytes.take(this.bytes, signal);
+    if (this.#reservedMessageBytes === 0) this.#reservedMessageBytes = await requestBytes.take(this.bytes, signal);
     await requestSlots.take(1, signal);
     this.#holdsSlot = true;
   }
@@ -71,8 +70,8 @@ export class PendingRequest {
   /** Releases the memory of the message, for requests that may wait long. Afterwards the handler must not use any part of the message, not even decoded
    * fields that are views of it. */
   releaseMessage(): void {
-    const bytes = this.#heldBytes;
-    this.#heldBytes = 0;
+    const bytes = this.#reservedMessageBytes;
+    this.#reservedMessageBytes = 0;
     this.connection.shared.requestBytes.give(bytes);
   }
 
@@ -107,14 +106,14 @@ export class PendingRequest {
   /** Registers a function that runs once the answer is sent or dropped, to release memory that was reserved for it.
    * @param bytes the amount of that memory */
   whenSent(run: () => void, bytes: number): void {
-    this.#reservedBytes += bytes;
+    this.#reservedAnswerBytes += bytes;
     (this.#whenSent ??= []).push(run);
   }
 
   /** Charges the budgets for the part of a large answer that the handler has not reserved. The answer is built already, so this overdraws them instead of
    * waiting. */
   chargeForAnswer(answer: Frame): void {
-    let bytes = -this.#reservedBytes;
+    let bytes = -this.#reservedAnswerBytes;
     for (const { length } of answer) bytes += length;
     if (bytes <= LARGE_ANSWER_BYTES) return;
     const memory = MemoryReservation.overdraw(this.#answerBudgets, bytes);

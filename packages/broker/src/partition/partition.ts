@@ -129,7 +129,7 @@ export class Partition {
 
   /** Whether the log has failed. It accepts no writes until {@link reopen} has succeeded. */
   get failed(): boolean {
-    // The producers' state does not match the log after a failure, but also while a follower is `busy` truncating or resetting the log.
+    // A failure shows as a producers' state that does not match the log. But a mismatch is normal while a follower is `busy` truncating or resetting the log.
     return !this.#replica.producers.matchesLog && this.#roles.busy === null;
   }
 
@@ -169,7 +169,7 @@ export class Partition {
     await this.#reopening?.catch(() => {});
   }
 
-  /** Appends one batch. When this throws, the batch was not appended; the outcome of an append comes with `acknowledged`.
+  /** Appends one batch. If this method throws, the batch was not appended. Otherwise `acknowledged` in the result tells the outcome.
    * @throws ProtocolError as {@link requireLeader} and {@link Leader.produce} */
   produce(batch: Uint8Array, options: ProduceOptions): Appended {
     return this.requireLeader(-1).produce(batch, options);
@@ -193,6 +193,7 @@ export class Partition {
   requireReadable(clientEpoch: number, from = Infinity): ReadableRange {
     const { epoch, startOffset } = this.requireLeader(clientEpoch);
     // `startOffset` is the log end at the start of this leader epoch. Until the high watermark reaches it, the former leader may have committed more.
+    // A read that starts below the high watermark is served anyway, because those records are certainly committed.
     if (this.highWatermark < startOffset && from >= this.highWatermark) {
       throw new ProtocolError(
         "OFFSET_NOT_AVAILABLE",
@@ -226,6 +227,8 @@ export class Partition {
         environment.nodeId,
         `offset ${from} is outside its log, which starts at ${startOffset} and ends at ${endOffset}`,
       );
+    // Check for divergence (KIP-320): this log must have the epoch of the consumer's last record, and that epoch must reach up to `from`.
+    // If the log lacks the epoch, `epochEnd` returns a lower one.
     const epochEnd = this.log.epochEnd(epochBefore);
     if (epochBefore >= 0 && (epochEnd.epoch < epochBefore || epochEnd.endOffset < from))
       throw followerCannotServe(name, environment.nodeId, `its records before offset ${from} are not those that the consumer has read`);
@@ -301,8 +304,8 @@ export class Partition {
     environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
     this.#onLogChanged();
     this.#replica.wakeReaders();
-    // A follower that must reset its log needs the producers' state, so its request to start replication may be waiting for this recovery.
-    // `changed` retries such requests. The empty list says that no broker has changed.
+    // A follower cannot reset its log without the producers' state, so it may have put off replication until this recovery. `peers.changed` makes
+    // followers try again. Its argument lists the brokers that have changed: none.
     environment.peers.changed([]);
   }
 

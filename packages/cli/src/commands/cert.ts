@@ -18,8 +18,9 @@ interface Options {
 
 /** A certificate, and what the command has done with it. */
 type Outcome = Issued & {
+  /** `cert list` changes nothing: it gives "revoked" for a revoked certificate, and null for the others. */
   readonly done: "created" | "renewed" | "kept" | "revoked" | null;
-  /** The path of the certificate, if it may differ from the subject's file in the folder. */
+  /** The path of the certificate. Only `cert revoke` sets it, because it also accepts files outside the folder. */
   readonly file?: string;
 };
 

@@ -14,7 +14,7 @@ import { METADATA_VERSION } from "../cluster/metadata-version.ts";
 const PARTITIONS_PER_DECISION = 100;
 
 /** The status of a broker's registered incarnation (process) when a new one tries to register with the same node id. "gone": it has no open session.
- * "connected": its session is open. "sending": it still sends messages on that session. */
+ * "connected": its session is open but silent, so it may have crashed. "sending": it still sends messages on that session, so it is certainly alive. */
 export type FormerStatus = "gone" | "connected" | "sending";
 
 /** Registers a new incarnation of a broker; its broker epoch is the index of this entry. An incarnation that registers again keeps its epoch. The former
@@ -69,9 +69,10 @@ export function register(context: Context, command: pb.RegisterCommand, formerSt
   return { brokerEpoch: draft.index };
 }
 
-/** Splits a registration that affects very many replicas into smaller decisions that run before it, each in its own log entry: one long decision would delay
- * the heartbeats of other brokers. This is safe only for a fenced broker, which is no leader and in no ISR, so it does not matter when its replicas stop
- * being eligible as leaders. Returns no decisions if the registration would be refused.
+/** A registration makes the broker's unclean replicas (those that may lack acknowledged records) ineligible as leaders. With very many of them, one long
+ * decision would delay the heartbeats of other brokers. So this function returns small decisions that do most of that work first, each in its own log entry.
+ * It returns none unless the broker is fenced: a fenced broker is no leader and in no ISR, so it is safe to change its partitions a few at a time.
+ * It also returns none if this incarnation is registered already, or if the registration would be refused.
  * @param formerStatus returns the present status, which may change between the decisions */
 export function beforeRegistration(
   state: State,
@@ -90,7 +91,9 @@ export function beforeRegistration(
   for (let at = PARTITIONS_PER_DECISION; at < affected.length; at += PARTITIONS_PER_DECISION) {
     const chunk = affected.slice(at - PARTITIONS_PER_DECISION, at);
     decisions.push((draft) => {
+      // Skip the chunk if the broker's record has changed meanwhile, or its former incarnation has reconnected.
       if (draft.state.brokers.get(nodeId) !== former || formerStatus() !== "gone") return;
+      // Look the partitions up again: they may have been changed, deleted or moved to other brokers meanwhile.
       const present = chunk.flatMap(
         ({ topicId, partition }) => draft.state.topics.get(uuidFromBytes(topicId))?.partitions[partition] ?? [],
       );
@@ -106,9 +109,9 @@ export function beforeRegistration(
   return decisions;
 }
 
-/** Returns a function that gives the last epoch and end offset of a replica that may lack acknowledged records, or null for a complete replica. It relies on
- * the broker's report and not on the topic's current flush policy, which may have changed since the records were written. The broker reports a log as
- * unsynced only if it had recorded, before acknowledging anything, that the policy was not `commit` (sync before acknowledging). */
+/** Returns a function that gives the last epoch and end offset of a replica that may lack acknowledged records, or null for a complete replica.
+ * Only the broker's report decides whether a log may have lost unsynced records. The topic's flush policy cannot tell, because it may have changed since
+ * the records were written. The broker does know: before it acknowledges records without syncing them, it stores that it does so for that log. */
 function uncleanReplicas(command: pb.RegisterCommand, former: pb.BrokerRecord): (partition: pb.PartitionRecord) => pb.ReplicaReport | null {
   const { nodeId } = former;
   const { damaged, directoryId } = command;

@@ -6,7 +6,7 @@ import { register, type FormerStatus } from "../brokers/registration.ts";
 /** Information about the broker that sent a command, from the request that carried the command and from the broker's session. */
 export interface Origin {
   readonly brokerEpoch: number;
-  /** The broker has the answers to all its commands with lower sequence numbers. */
+  /** The broker has received (and hereby acknowledges) the replies to all its commands with lower sequence numbers. */
   readonly lowestUnanswered: number;
   /** Used for registrations: whether the broker's previously registered process still runs. */
   readonly formerStatus: FormerStatus;
@@ -37,7 +37,8 @@ export function decideCommand(context: Context, origin: Origin, command: pb.Comm
     checkSequence(context, origin, command);
     const decided = reply(context, command, decide(context, command.command));
     if (draft.records.length > savepoint.records) cacheReply(context, origin, decided);
-    // A shutdown is exempt: it cannot be split, and fencing the broker instead would write just as many records.
+    // The size limit does not apply to a controlled shutdown, which cannot be split. If it were refused, the broker would be fenced later, which writes
+    // just as many records.
     if (command.command.case !== "shutdown" && draft.bytes - savepoint.bytes > MAX_COMMAND_BYTES)
       throw new ProtocolError(
         "POLICY_VIOLATION",
@@ -91,7 +92,7 @@ function checkSequence({ draft, nodeId }: Context, { lowestUnanswered }: Origin,
     );
 }
 
-/** Builds the reply to a successful command. Its `index` is the last log entry with cluster metadata that the answer may depend on. `waiting` is true
+/** Builds the reply to a successful command. Its `index` is the last log entry with cluster metadata that the reply may depend on. `waiting` is true
  * only in the reply to a command that cannot be decided yet. */
 function reply({ draft }: Context, { sequence }: pb.Command, answer: pb.CommandReply["reply"]): pb.CommandReply {
   return { sequence, errorCode: 0, errorMessage: "", index: draft.clusterIndex, waiting: false, reply: answer };

@@ -21,7 +21,7 @@ const LATE_TICK_MS = 1000;
 export class TimeLimits {
   readonly #clock: Clock;
   readonly #state: State;
-  /** Its `decide` queues a decision: a function that writes records to a `Draft`, the log entry that the leader is building. */
+  /** `proposer.decide` queues a decision: a function that writes records to a `Draft`, the log entry that the leader is building. */
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #limits: (state: State) => Iterable<TimeLimit>;
   readonly #changes: (state: State) => number;
@@ -32,8 +32,9 @@ export class TimeLimits {
   /** The total time for which this process was paused. It does not count against any limit. */
   #pausedMs = 0;
   #lastTickMs: number;
-  /** No limit expires before this time, unless the state has changed since `#seenChanges`. */
+  /** No limit expires before this time, unless the state has changed since the last scan. */
   #nextExpiryMs = 0;
+  /** What `#changes` returned at the last scan. */
   #seenChanges = -1;
 
   /** @param o.changes a number that rises with each change of the state that may begin, shorten or end a limit */
@@ -78,18 +79,19 @@ export class TimeLimits {
     const changes = this.#changes(this.#state);
     if (changes === this.#seenChanges && nowMs < this.#nextExpiryMs) return;
     const running = new Map<string, number>();
-    let firstEndMs = Infinity;
+    let nextExpiryMs = Infinity;
     for (const limit of this.#limits(this.#state)) {
       // A limit that was restarted between a pause and this tick has a start time in the future, because `#pausedMs` did not include the pause yet.
       const sinceMs = Math.min(nowMs, this.#sinceMs.get(limit.key) ?? nowMs);
-      const endMs = sinceMs + limit.ms;
-      if (nowMs < endMs) running.set(limit.key, sinceMs);
+      const expiryMs = sinceMs + limit.ms;
+      if (nowMs < expiryMs) running.set(limit.key, sinceMs);
       else this.#expire(limit);
-      // The decision for an expired limit may fail, as with a full disk. So the limits are scanned again at the next tick.
-      firstEndMs = Math.min(firstEndMs, Math.max(endMs, nowMs));
+      // An expired limit counts as expiring now, so the next tick scans again. If the limit is still in the state then, for example because a full disk
+      // made its decision fail, that scan starts a new timer for it.
+      nextExpiryMs = Math.min(nextExpiryMs, Math.max(expiryMs, nowMs));
     }
     this.#sinceMs = running;
-    this.#nextExpiryMs = firstEndMs;
+    this.#nextExpiryMs = nextExpiryMs;
     this.#seenChanges = changes;
   }
 
@@ -104,11 +106,12 @@ export class TimeLimits {
   #expire(limit: TimeLimit): void {
     this.#expiring.add(limit.key);
     this.#proposer.decide((draft) => {
-      // The key is gone if the limit was restarted meanwhile. `decide` returns true if work is left for another decision.
+      // Do nothing if the limit was restarted meanwhile, which removed its key. If `limit.decide` has work left (true), queue another decision.
       if (this.#expiring.delete(limit.key) && limit.decide(draft)) this.#expire(limit);
     });
   }
 
+  /** The monotonic time without the pauses. All timers use it. */
   #nowMs(): number {
     return this.#clock.monotonicMs() - this.#pausedMs;
   }

@@ -53,7 +53,8 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
     return this.#stop.signal;
   }
 
-  /** Does the program's work until the program is stopped. Group members also return after `leavesAtMs`. */
+  /** Does the program's work until the program is stopped.
+   * @param leavesAtMs a random time on the monotonic clock. A program that is a group member returns then, and so leaves its group */
   protected abstract work(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void>;
 
   protected async connect(clientId: string, use: (ottla: Ottla) => Promise<void>): Promise<void> {

@@ -3,9 +3,9 @@ import type { Consumer, Ottla, OutgoingRecord, Producer, RecordMetadata, TopicPa
 export type Send = (topic: string, records: readonly OutgoingRecord[]) => Promise<readonly RecordMetadata[]>;
 
 /** The body of a transaction: processes records and sends the resulting output and state changes.
- * @param send sends output. Its promise may resolve without the offsets of the records
+ * @param send sends output. It may resolve to placeholders instead of the records' real metadata
  * @param sendChanges sends changes of the state to the changelogs
- * @returns the offsets to commit */
+ * @returns the input offsets to commit */
 type Work = (send: Send, sendChanges: Send) => Promise<readonly TopicPartitionOffset[]>;
 
 /** Commits the output of a program, the changes of its state and its offsets, with one of the two guarantees: {@link exactlyOnce} or {@link atLeastOnce}. */
@@ -59,6 +59,7 @@ export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: Deli
 export function atLeastOnce({ ottla, consumer, transactionalId, commitMs }: DeliveryOptions): Delivery {
   const producer = ottla.producer({ lingerMs: 0 });
   const changesProducer = transactionalId === "" ? null : transactionalProducer(ottla, transactionalId, commitMs);
+  /** Runs `work` and waits until its output is acknowledged. A stateless program has no changes to send, and omits `sendChanges`. */
   const deliver = async (work: Work, sendChanges?: Send): Promise<readonly TopicPartitionOffset[]> => {
     const sent: Promise<unknown>[] = [];
     const send: Send = (topic, records) => {

@@ -4,11 +4,12 @@ import { AuthenticationFailed } from "./failure.ts";
 
 /** Limit on the attempts from one address that are checked at the same time. */
 const CONCURRENT_PER_ADDRESS_MAX = 20;
-/** Limit on the attempts from one address as the same user that are checked at the same time. A failed one counts until it is answered. */
+/** Limit on the attempts from one address as the same user that are checked at the same time. A failed attempt keeps its place during the
+ * delay of its answer, which limits how fast a password can be guessed. */
 const CONCURRENT_PER_USER_MAX = 20;
 /** An attempt fails once it has been queued behind other attempts for this long. Kafka's clients have disconnected by then. */
 const WAIT_MAX_MS = 10_000;
-/** This many failures of an address are answered after the base delay. Each further failure doubles the delay. */
+/** Up to this many failures of an address are answered after the base delay. Each further failure doubles the delay. */
 const FAILURES_BEFORE_BACKOFF = 5;
 const DELAY_MAX_MS = 2000;
 /** The failures of an address are forgotten after this time without another one. A success does not reset them, because otherwise a client with a
@@ -41,7 +42,7 @@ export class Attempts {
   readonly #signal: AbortSignal;
   readonly #addresses = new Map<string, AddressAttempts>();
 
-  /** @param delayMs a failure is answered after this time, whatever its reason
+  /** @param delayMs the base delay: a failure is answered no sooner than this after its attempt began, whatever its reason
    * @param signal cancels the delays */
   constructor(clock: Clock, random: Random, delayMs: number, signal: AbortSignal) {
     this.#clock = clock;

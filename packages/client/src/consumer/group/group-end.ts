@@ -80,15 +80,16 @@ export class GroupEndDetector {
     const pendingEnds = this.#pendingEnds ?? new Map<Partition, number>();
     // Commit this consumer's own progress first.
     if (settings.autoCommit) await commits.storeProcessed(partitions.all, { signal });
+    // Stop waiting for topics that were deleted. `deletedTopicError` also returns other errors of a topic, which do not count.
     for (const partition of pendingEnds.keys())
       if (deletedTopicErrors.has(deletedTopicError(cluster, partition.topic.name, partition.topic.id)?.error))
         pendingEnds.delete(partition);
     if (pendingEnds.size === 0) return "";
     const committedOffsets = await commits.load([...pendingEnds.keys()], { signal });
     for (const [partition, offset] of committedOffsets) if (offset >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
-    // No member commits the end offset if no record is left before it: the partition may be empty, or end with aborted records and transaction markers.
-    // So ask for the first readable record at or after `atOffset`; a negative answer means that there is none.
-    // Brokers of older versions ignore `atOffset` and answer where the partition starts.
+    // The committed offset may never reach the end offset: a partition may be empty, or end with aborted records and transaction markers.
+    // So look up the first readable record from the committed offset on. The partition is done if there is none (-1), or none before the end offset.
+    // `timestamp` is only for brokers of older versions, which ignore `atOffset` and answer with the start of the partition.
     const requests = [...pendingEnds.keys()].map((partition) => ({
       partition,
       timestamp: EARLIEST,
@@ -96,7 +97,8 @@ export class GroupEndDetector {
     }));
     for (const [partition, next] of await offsetsAt(cluster, requests, settings.isolation, signal))
       if (next < 0 || next >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
-    // With autoCommit: false the program may commit its own partitions only after the last record, so they do not count as remaining.
+    // With autoCommit: false the program might not commit until its loop over the records has ended. So do not wait for the commits of partitions
+    // that this consumer has `finished`, that is, delivered up to their end offsets.
     const ownFinished = settings.autoCommit ? [] : partitions.all.filter(({ finished }) => finished).map(({ label }) => label);
     const remaining = [...pendingEnds].filter(([{ label }]) => !ownFinished.includes(label));
     return remaining
@@ -104,7 +106,7 @@ export class GroupEndDetector {
       .join(", ");
   }
 
-  /** Advances `endOffset` of the partitions that this consumer has finished to their current end offsets. */
+  /** Resumes the partitions that this consumer has finished and that have grown since: moves their `endOffset` to the current end. */
   async #extendEndOffsets(signal: AbortSignal): Promise<void> {
     const { cluster, settings, partitions } = this.#options;
     const requests = partitions.all.filter(({ finished }) => finished).map((partition) => ({ partition, timestamp: LATEST }));
@@ -127,9 +129,8 @@ export class GroupEndDetector {
     throw new ConsumeError("UNKNOWN_TOPIC_OR_PARTITION", String(expression), null, why);
   }
 
-  /** Logs the remaining offsets. If all members commit only after their last record, they wait for each other forever; this deadlock is reported as an
-   * error.
-   * @throws GroupError */
+  /** Logs the remaining offsets now and then, and detects a deadlock: members that all commit only after their loop has ended wait for each other forever.
+   * @throws GroupError with `autoCommit: false`, when the remaining offsets have not changed for `rebalanceTimeoutMs` */
   #noteRemaining(remaining: string): void {
     const { cluster, group, settings } = this.#options;
     const nowMs = cluster.host.clock.monotonicMs();

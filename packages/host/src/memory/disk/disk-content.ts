@@ -125,15 +125,17 @@ export class DiskContent {
 
   /** Makes the entries of one directory durable, with the earlier changes of other directories that they depend on. */
   commitNames(directory: DirectoryNode): void {
+    // The `files` mode has one ordered journal, so everything up to the directory's last change becomes durable.
     if (this.durableNames === "files")
       return this.commitUpTo(this.#journal.findLast((change) => change.some((one) => one.directory === directory)));
-    // The journal is read backwards. A rename between two directories makes the earlier changes of both of them durable too.
-    const reached = new Set([directory]);
+    // A rename between two directories depends on the earlier changes of both. So read the journal backwards, and from such a rename on, also commit
+    // the changes of the other directory.
+    const involved = new Set([directory]);
     const stillPending: NameChange[] = [];
     const toCommit: NameChange[] = [];
     for (const change of this.#journal.toReversed()) {
-      if (change.some(({ directory }) => reached.has(directory))) {
-        for (const { directory } of change) reached.add(directory);
+      if (change.some(({ directory }) => involved.has(directory))) {
+        for (const { directory } of change) involved.add(directory);
         toCommit.push(change);
       } else stillPending.push(change);
     }
@@ -152,7 +154,7 @@ export class DiskContent {
     return this.#journal.findLast((change) => change.some(({ node }) => node === file)) ?? null;
   }
 
-  /** Makes the journal durable up to and including `last`. */
+  /** Makes the journal durable up to and including `last`. Does nothing if `last` is not in the journal. */
   commitUpTo(last: NameChange | null | undefined): void {
     const until = this.#journal.findIndex((change) => change === last) + 1;
     for (const change of this.#journal.splice(0, until)) applyDurably(change);
@@ -167,17 +169,18 @@ export class DiskContent {
   crash(keep: KeepUnsynced): void {
     const journal = this.#journal;
     this.#journal = [];
-    // With one ordered journal for the whole disk, a random prefix of it survives.
+    // The `files` mode has one ordered journal for the whole disk, and a random prefix of it survives.
     if (this.durableNames === "files" && keep === "random") journal.length = this.random.below(journal.length + 1);
-    // File systems keep the order of changes within a directory: when one is lost, all later ones are lost too.
-    const lost = new Set<DirectoryNode>();
+    // In the `directories` mode, each change is lost with a chance of 1 in 3. File systems keep the order of changes within a directory, so once a
+    // directory has lost a change, it loses all later ones too.
+    const directoriesWithLoss = new Set<DirectoryNode>();
     for (const change of keep === "none" ? [] : journal) {
       if (
         keep === "random" &&
         this.durableNames === "directories" &&
-        (change.some(({ directory }) => lost.has(directory)) || this.random.below(3) === 0)
+        (change.some(({ directory }) => directoriesWithLoss.has(directory)) || this.random.below(3) === 0)
       ) {
-        for (const { directory } of change) lost.add(directory);
+        for (const { directory } of change) directoriesWithLoss.add(directory);
       } else applyDurably(change);
     }
     this.locked.clear();
@@ -235,7 +238,7 @@ export class DiskContent {
     this.#journal = [];
     this.locked.clear();
     this.#makeDurable(this.root);
-    this.crash("none");
+    this.crash("none"); // loses nothing, because all is durable; it closes the open files and recounts `usedBytes`
   }
 
   /** Makes the whole content durable. */

@@ -97,6 +97,7 @@ export class Reader {
 
   sint64(field: string): number {
     this.#varint(field);
+    // Zigzag encoding: bit 0 is the sign, and `half` is the varint shifted right by that bit.
     const half = (this.#low >>> 1) + this.#middle * 2 ** 27;
     const value = this.#low % 2 === 0 ? half : -half - 1;
     if (this.#high !== 0 || !Number.isSafeInteger(value))
@@ -173,7 +174,7 @@ export class Reader {
       else if (shift < 56) this.#middle |= bits << (shift - 28);
       else this.#high |= bits << (shift - 56);
       if (byte < 128) {
-        if (this.#high > 255) break;
+        if (this.#high > 255) break; // a bit above bit 63 is set
         return;
       }
     }

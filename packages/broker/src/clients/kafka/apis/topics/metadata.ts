@@ -41,7 +41,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.MetadataRe
       rack: rack === "" ? null : rack,
     })),
     clusterId: answer.clusterId,
-    // Kafka's tools send admin requests to this node, so it is one of the listed brokers, which relays them to the controllers.
+    // Kafka's tools send admin requests to the node `controllerId`. So name one of the listed brokers, which relays them to the real controllers.
     controllerId: controllerAmong(brokers, parts),
     topics: answer.topics.map((topic) => {
       if (topic.errorCode !== 0) metrics.failed("Metadata", topic.errorCode);
@@ -129,7 +129,7 @@ class LeaderAvailability {
     this.#listed = new Set(brokers.map(({ nodeId }) => nodeId));
   }
 
-  /** Why a leader is left out; NONE if it is not. */
+  /** Why a leader is left out: LISTENER_NOT_FOUND if it is live but has no address for this client, else LEADER_NOT_AVAILABLE. NONE if it is listed. */
   error(leader: number): ErrorName {
     if (this.#listed.has(leader)) return "NONE";
     const live = this.#parts.image.brokers.get(leader)?.fenced === false;
@@ -137,8 +137,8 @@ class LeaderAvailability {
   }
 }
 
-/** Brokers that were fenced a moment ago, which stay in the list for a while. When a broker is no longer listed, librdkafka drops the records that
- * are queued for it. So librdkafka must learn the new leaders first. */
+/** Other brokers that were fenced a moment ago. librdkafka drops the records queued for a broker as soon as a response no longer lists that broker.
+ * So responses list a fenced broker for a while longer, which gives librdkafka time to learn the new leaders. */
 function recentlyFencedBrokers(parts: BrokerParts, context: RequestContext): pb.BrokerEndpoint[] {
   return [...parts.image.brokers.values()].flatMap((broker) => {
     const { nodeId, fenced, rack } = broker;
