@@ -44,7 +44,7 @@ export class Inbound {
     return this.#sessions.get(nodeId)?.from ?? null;
   }
 
-  /** Accepts a stream from another controller.
+  /** Accepts a stream from another controller, and returns this controller's handshake as the answer.
    * @throws NetworkError that says which setting to correct */
   accept(session: Session): Attributes {
     const own = this.#options.own();
@@ -72,14 +72,15 @@ export class Inbound {
     await Promise.all(open.map(({ done }) => done));
   }
 
-  /** Refuses a second process with the same node id. A node whose directory was replaced has closed its old streams before it connects again, so two
-   * directories at the same time mean two nodes.
+  /** Refuses a peer if a stream to or from its node id is open with another directory id. That means two processes with the same node id: a single node
+   * that restarts with a new data directory closes its old streams first.
+   * @param previous the open incoming stream from the same node id
    * @throws NetworkError */
   #rejectDuplicateNodeId({ nodeId, directoryId }: Handshake, previous: Incoming | undefined): void {
-    const reached = this.#options.outboundHandshake(nodeId);
-    // Of two processes with the same node id, the one at the address that this node connects to is kept.
-    if (reached?.directoryId === directoryId) return;
-    const other = [previous?.from, reached].find((each) => each != null && each.directoryId !== directoryId);
+    const outbound = this.#options.outboundHandshake(nodeId);
+    // Of two processes with the same node id, the one that this node's own outgoing stream reaches is always accepted.
+    if (outbound?.directoryId === directoryId) return;
+    const other = [previous?.from, outbound].find((each) => each != null && each.directoryId !== directoryId);
     if (other == null) return;
     const where = previous === undefined ? `${other.address.host}:${other.address.port}` : previous.session.peer;
     throw rejection(

@@ -45,7 +45,7 @@ export interface ControllerLinkOptions {
   onRegistered(brokerEpoch: number): void;
   /** Called with the commit index that the controller reports. */
   onCommitted(index: number): void;
-  /** Called with the producers whose last transaction has its end marker in all partitions, if a client of this broker waits for that. */
+  /** Called with the producers whose last transaction now has its end marker in all partitions. Lists only those that a client of this broker waits for. */
   onTransactionsEnded(producerIds: readonly number[]): void;
   /** Called when every controller rejects this node with a permanent error. */
   onRefused(error: NetworkError): void;
@@ -190,6 +190,7 @@ export class ControllerLink {
         if (message.leader !== undefined) {
           logger.debug({ controller: nodeId, leader: message.leader }, "The contacted controller is not the leader");
           if (message.leader !== -1) this.#connector.redirect(message.leader);
+          // If this controller has never served the session, the attempt has failed, and the connector keeps the error for `failures`.
           if (!served) throw this.#notLeaderError(message.leader);
           return served;
         }
@@ -206,15 +207,16 @@ export class ControllerLink {
     }
   }
 
-  /** The error that describes a controller which is not the leader. Also stops the broker with a fatal error if another process
-   * with this node's id is the leader for too long. */
+  /** Returns the error for a controller that is not the leader. Calls `onFatal` if another process with this node's id stays the leader for too long.
+   * @param leader the node that this controller names as the leader; -1 if it knows none */
   #notLeaderError(leader: number): Error {
     const { nodeId, candidates, addressOf, onFatal } = this.#options;
-    // A node does not dial itself. So a leader with this node's own id is never reached, and cannot reject the duplicate registration itself.
-    const hasOwnId = leader === nodeId && this.brokerEpoch === null && !candidates().some((candidate) => candidate.nodeId === nodeId);
-    if (!hasOwnId) this.#duplicateNodeId.update(null);
+    // Normally the leader rejects a duplicate node id at registration. But a broker never dials another process with its own id, so it must detect
+    // this case itself: the leader has this node's id, this broker is not registered, and this process runs no controller that could be that leader.
+    const isDuplicateId = leader === nodeId && this.brokerEpoch === null && !candidates().some((candidate) => candidate.nodeId === nodeId);
+    if (!isDuplicateId) this.#duplicateNodeId.update(null);
     if (leader === -1) return new Error("it does not know which controller is the leader");
-    if (!hasOwnId) return new Error(`it says that node ${leader} leads the controllers`);
+    if (!isDuplicateId) return new Error(`it says that node ${leader} leads the controllers`);
     const why = `another process with node.id=${leader}, at ${addressOf(leader)}, leads the controllers; give this node another node.id, or stop the other`;
     // `update` returns null until it has been given the same text for two session timeouts.
     if (this.#duplicateNodeId.update(why) !== null) onFatal(new Error(`Cannot register broker ${nodeId}: ${why}`));

@@ -118,6 +118,7 @@ async function logDirs(admin: Admin, signal: AbortSignal): Promise<LogDirDescrip
         return await admin.describeLogDirs({ nodes: [nodeId], signal, timeoutMs: LOG_DIRS_TIMEOUT_MS });
       } catch (error) {
         signal.throwIfAborted();
+        // The error of a failed request has the property `retriable`. Whatever its value, that broker is left out. Other errors are unexpected.
         if (!(error instanceof Error && "retriable" in error)) throw error;
         return [];
       }

@@ -108,7 +108,7 @@ export class StatusPoller {
     }
   }
 
-  /** Reads the metrics, falling back to plain HTTP: the HTTP listener may be unencrypted although the one for clients is not. */
+  /** Reads the metrics. If that fails over TLS, tries plain HTTP: a node may use TLS for its client listener but not for its HTTP listener. */
   async #metrics(http: string): Promise<Page> {
     const tls = tlsOptions(this.#security, http);
     const options = { authorization: await authorizationOf(this.#security), signal: AbortSignal.timeout(timeoutMs) };

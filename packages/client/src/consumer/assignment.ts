@@ -23,12 +23,12 @@ export interface AssignmentOptions {
 
 interface PartitionStart {
   readonly partition: Partition;
-  /** null: the committed offset of the group, else what `offsetReset` says. */
+  /** The start given in `assign`. If null, the partition starts at the group's committed offset, or without one where `offsetReset` says. */
   readonly start: SeekTarget | null;
 }
 
 /** Finds the partitions in a consumer's option `assign`, and the start offset of each. The caller must watch their topics (`Metadata.watch`).
- * @param isNew whether a topic was created after the consumer started: it is then read from its beginning
+ * @param isNew whether a topic was created after the consumer started: `offsetReset` then counts as "earliest" for that topic
  * @throws ConsumeError when a topic or partition does not exist, or no broker answers in time */
 export async function findAssigned(
   options: AssignmentOptions,
@@ -48,13 +48,14 @@ export async function findAssigned(
     const created = partitionsToStart.filter(({ partition }) => isNew(partition.topic.name));
     const others = partitionsToStart.filter((each) => !created.includes(each));
     await setStarts(optionsWithDeadline, others, settings.offsetReset === "earliest" ? "beginning" : "end");
-    await startAtBeginning(optionsWithDeadline, created);
+    await setStartsOfNew(optionsWithDeadline, created);
     if (settings.untilEnd) {
       const requests = partitions.map((partition) => ({ partition, timestamp: LATEST }));
       for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, limit.signal)) partition.endOffset = end;
     }
     return { topics, partitions };
   } catch (error) {
+    // Only the deadline counts as a timeout, not the closing of the consumer. UNSTABLE_OFFSET_COMMIT is passed on, so that the caller can recognize it.
     const isTimeout = limit.signal.aborted && !signal.aborted && !isUnstableOffsetError(error);
     throw isTimeout ? timeoutError(cluster, settings, error) : error;
   } finally {
@@ -67,13 +68,14 @@ export function isUnstableOffsetError(error: unknown): boolean {
   return error instanceof ProtocolError && error.error === "UNSTABLE_OFFSET_COMMIT";
 }
 
-/** Sets the start of partitions that were added to a topic later: at their beginning, so that no record is missed. */
+/** Sets the start of partitions that were added to a topic later: the group's committed offset, else their beginning. */
 export async function setStartOfAddedPartitions(options: AssignmentOptions, partitions: readonly Partition[]): Promise<void> {
   const partitionsToStart = partitions.map((partition) => ({ partition, start: null }));
-  await startAtBeginning(options, partitionsToStart);
+  await setStartsOfNew(options, partitionsToStart);
 }
 
-async function startAtBeginning(options: AssignmentOptions, partitionsToStart: readonly PartitionStart[]): Promise<void> {
+/** Like {@link setStarts}, for partitions that are newer than the consumer. `offsetReset` counts as "earliest", so that their first records are not missed. */
+async function setStartsOfNew(options: AssignmentOptions, partitionsToStart: readonly PartitionStart[]): Promise<void> {
   if (partitionsToStart.length > 0)
     await setStarts({ ...options, settings: { ...options.settings, offsetReset: "earliest" } }, partitionsToStart, "beginning");
 }
@@ -100,7 +102,7 @@ export async function resolveTopic(cluster: Cluster, name: string, signal: Abort
 }
 
 /** Returns the partitions that one entry of `assign` selects.
- * @param ofTopic all assignments of the topic: an assignment without a partition covers the partitions that no other assignment names */
+ * @param ofTopic all entries for the same topic. An entry without a partition selects the partitions that no other entry names */
 function select(info: TopicInfo, { name, codecs, partition, start }: Assignment, ofTopic: readonly Assignment[]): PartitionStart[] {
   const isChosen = (each: number): boolean =>
     partition === null ? !ofTopic.some((other) => other.partition === each) : partition === each;

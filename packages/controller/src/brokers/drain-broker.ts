@@ -18,6 +18,7 @@ import {
 const MAX_MOVING = 100;
 
 /** Starts, cancels or reports on moving every replica off a broker. The drain is recorded in the state, so that the next leader continues it.
+ * `rate` limits the bytes per second that are copied to each new replica; 0 means no limit.
  * `context.draft` is the log entry that is being built: each record written to it is applied to `draft.state` at once.
  * @throws ProtocolError BROKER_ID_NOT_REGISTERED, INVALID_REPLICATION_FACTOR when no other broker can take any of its replicas */
 export function drainBroker(context: Context, { nodeId, rate, cancel }: pb.DrainBrokerCall): pb.DrainBrokerAnswer {
@@ -29,18 +30,19 @@ export function drainBroker(context: Context, { nodeId, rate, cancel }: pb.Drain
     if (broker.draining) cancelDrain(context, broker);
     return { replicasLeft: partitions.on(nodeId).size, stuck: [] };
   }
-  if (!broker.draining || broker.drainingRate !== rate)
+  const startsDrain = !broker.draining;
+  if (startsDrain || broker.drainingRate !== rate)
     draft.write({ case: "broker", value: { ...broker, draining: true, drainingRate: rate } });
   const stuck = moveOff(draft, context, nodeId, rate);
   const replicasLeft = partitions.on(nodeId).size;
   const [first] = stuck;
-  // `broker` is the record from before the write above, so `!broker.draining` means that this call starts the drain.
-  if (!broker.draining && first && stuck.length === replicasLeft)
+  // Refuse a new drain if the broker has replicas and all of them are stuck.
+  if (startsDrain && first && stuck.length === replicasLeft)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
       `Cannot drain broker ${nodeId}: none of its ${replicasLeft} replicas can move to another broker. ${first.errorMessage}`,
     );
-  if (!broker.draining)
+  if (startsDrain)
     writeEvent(
       draft,
       "draining",
@@ -73,10 +75,12 @@ function moveOff(draft: Draft, environment: Environment, nodeId: number, rate: n
   for (const before of hosted) {
     const { topicId, partition } = before;
     try {
+      // This replica is already moving off the broker. The move is stuck if a destination is down.
       if (before.removing.includes(nodeId)) {
         requireLiveDestinations(draft, before);
         continue;
       }
+      // Find the target before checking `MAX_MOVING`, so that a partition without one is reported as stuck even if it is not its turn yet.
       const target = targetWithout(draft, before, nodeId);
       if (movingCount >= MAX_MOVING) continue;
       const change = startReassignment(draft, environment, before, target, rate);
@@ -102,7 +106,8 @@ function requireLiveDestinations(draft: Draft, partition: pb.PartitionRecord): v
   }
 }
 
-/** The replicas that the partition should have, with the one on `nodeId` replaced by one on another broker. */
+/** The replicas that the partition should have, with the one on `nodeId` replaced by one on another broker.
+ * @throws ProtocolError when the partition has no leader to copy from, or no other broker can take the replica */
 function targetWithout(draft: Draft, before: pb.PartitionRecord, nodeId: number): number[] {
   const why = reassignmentObstacle(draft, before);
   if (why) throw why;
@@ -131,7 +136,8 @@ function cancelDrain(context: Context, broker: pb.BrokerRecord): void {
       const change = cancelReassignment(draft, context, before);
       if (change) changes.push(change);
     } catch (error) {
-      // Too few replicas would stay in sync without the one that was added, so this move continues. `failure` rethrows unexpected errors.
+      // Cancelling is refused if too few replicas would stay in sync without the added one. That move then continues.
+      // `failure` is called only to rethrow any error that is not a ProtocolError.
       failure(error);
     }
   }

@@ -18,7 +18,7 @@ import { MemoryLink } from "./memory-link.ts";
 import { addressText, cannotListen, ListenerRegistry, MemoryListener, rejection } from "./memory-listener.ts";
 import { MemoryWire, type NetworkFault } from "./memory-wire.ts";
 
-/** The time after which peers notice that a machine has lost its power, as keepalives do. */
+/** How long peers take to notice that a machine has gone silent. It stands for the timeout of real keepalives. */
 const CRASH_DETECTION_MS = 3000;
 const LOOPBACK = new Set(["localhost", "127.0.0.1", "::1", "0.0.0.0", "::"]);
 
@@ -28,7 +28,7 @@ export class MemoryNetwork implements Network {
   /** The listeners of all machines that share this network. */
   readonly registry: ListenerRegistry;
   readonly #clock: ManualClock;
-  /** The injected faults, by the host to which the traffic goes; "*" stands for all other hosts. */
+  /** The injected faults, by the host to which the traffic goes; "*" applies to the hosts without an entry of their own. */
   readonly #faults = new Map<string, NetworkFault>();
   /** A wire carries messages in one direction. These are the wires that lead away from this machine. */
   readonly #wires = new Set<MemoryWire>();
@@ -81,20 +81,22 @@ export class MemoryNetwork implements Network {
       { machine: this, wire: this.#wireTo(machine.hostName), maxFrameBytes },
       { machine, wire: machine.#wireTo(this.hostName), maxFrameBytes: options.maxFrameBytes },
     );
-    const accepting = link.accepting.session;
-    accepting.attributes = { ...attributes, ":authority": name };
-    const accepted = acceptSession(offered, accepting);
+    // `link.dialling` is the client's end, on this machine; `link.accepting` is the server's.
+    const serverSession = link.accepting.session;
+    serverSession.attributes = { ...attributes, ":authority": name };
+    const accepted = acceptSession(offered, serverSession);
     const answer = accepted instanceof Promise ? await accepted : accepted;
     if ("refused" in answer) {
-      accepting.end({ kind: "closed-here", message: answer.refused.message });
+      serverSession.end({ kind: "closed-here", message: answer.refused.message });
       throw rejection(answer.refused.code, answer.refused.message);
     }
     link.dialling.session.attributes = answer.attributes;
     listener.links.add(link);
-    void accepting.closed.then(() => listener.links.delete(link));
+    void serverSession.closed.then(() => listener.links.delete(link));
     this.#track(link);
     machine.#track(link);
     try {
+      // Wait for the server's answer to travel back.
       await machine.#awaitDelivery(this.hostName, name, signal);
     } catch (error) {
       link.breakOff("the dialling side gave up");
@@ -126,6 +128,7 @@ export class MemoryNetwork implements Network {
     return listener;
   }
 
+  /** Listens for byte streams, as a TCP server does. Each connection is simulated by a session with the service `BYTE_STREAM_SERVICE`. */
   async listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
     let connections = 0;
     const service: Service = {
@@ -145,7 +148,7 @@ export class MemoryNetwork implements Network {
     return listener;
   }
 
-  /** Opens a byte stream to a listener of {@link listenFramed}. The frames of the session are pieces of the stream of any size. */
+  /** Opens a byte stream to a listener of {@link listenFramed}. The session's frames are arbitrary chunks of the stream, as with TCP. */
   dialBytes(peer: Address, signal: AbortSignal): Promise<Session> {
     return this.dial(peer, BYTE_STREAM_SERVICE, { attributes: {}, maxFrameBytes: Infinity, signal });
   }
@@ -167,6 +170,8 @@ export class MemoryNetwork implements Network {
     this.#disconnectAll("this process was killed", (link) => (cutOff(link) ? CRASH_DETECTION_MS : 0));
   }
 
+  /** Removes this machine's listeners and ends its sessions.
+   * @param noticedAfterMs when the peer's end of a link breaks: 0 for an immediate reset, otherwise the delay until it times out */
   #disconnectAll(why: string, noticedAfterMs: (link: MemoryLink) => number): void {
     this.#closedReason = why;
     for (const [key, listener] of this.registry.listeners) if (listener.machine === this) this.registry.listeners.delete(key);
@@ -213,14 +218,15 @@ export class MemoryNetwork implements Network {
     return listener;
   }
 
-  /** Waits for as long as a message from this machine to `host` takes, with any injected fault. */
-  async #awaitDelivery(host: string, peer: string, signal: AbortSignal): Promise<void> {
+  /** Waits for as long as a message from this machine to `host` takes, with any injected fault.
+   * @param dialledAddress only for the error if the signal aborts */
+  async #awaitDelivery(host: string, dialledAddress: string, signal: AbortSignal): Promise<void> {
     if (this.#closedReason !== null) throw this.#closedError();
     const wire = this.#wireTo(host);
     let onAbort: () => void = () => {};
     try {
       await new Promise<void>((resolve, reject) => {
-        onAbort = () => reject(dialAbortedError(peer, signal));
+        onAbort = () => reject(dialAbortedError(dialledAddress, signal));
         signal.addEventListener("abort", onAbort, { once: true });
         if (signal.aborted) onAbort();
         else wire.carry(resolve);
@@ -230,7 +236,7 @@ export class MemoryNetwork implements Network {
       wire.cut();
       this.#wires.delete(wire);
     }
-    if (signal.aborted) throw dialAbortedError(peer, signal);
+    if (signal.aborted) throw dialAbortedError(dialledAddress, signal);
     if (this.#closedReason !== null) throw this.#closedError();
   }
 

@@ -43,14 +43,15 @@ export class Appender {
     if (header.sizeBytes !== batch.length) throw mismatch(core, header, `its actual size is ${batch.length} bytes`);
     if (!batchCrcMatches(batch)) throw mismatch(core, header, "its CRC does not match its bytes");
     if (leaderEpoch !== core.epochs.last) {
-      const newest = core.epochs.at(core.endOffset - 1) ?? -1;
-      if (leaderEpoch < newest) throw mismatch(core, header, `the batch before it has epoch ${newest}`);
-      // An epoch that this replica started as a leader without writing a batch is unknown to the current leader, so it is removed.
+      const lastBatchEpoch = core.epochs.at(core.endOffset - 1) ?? -1;
+      if (leaderEpoch < lastBatchEpoch) throw mismatch(core, header, `the batch before it has epoch ${lastBatchEpoch}`);
+      // This replica may have begun an epoch as leader without writing a batch. The current leader does not know that epoch, so remove it.
+      // The epoch that is then the last may be that of the new batch, so compare again.
       core.epochs.cut(core.endOffset);
       if (leaderEpoch !== core.epochs.last) core.epochs.begin(leaderEpoch, core.endOffset);
       void core.saveState().catch(() => undefined);
     }
-    // The cached batches of a log must be its newest ones, without a gap, so all batches that were cached while this replica led are dropped.
+    // The cache must hold a log's newest batches without a gap. This batch is not cached, so drop all that were cached while this replica led.
     core.shared.cache.cut(core.cached, 0);
     // A batch with fewer records than offsets has been compacted. `sparseTo` is the offset below which the log may have such batches.
     if (header.recordCount <= header.lastOffsetDelta) core.compaction = { ...core.compaction, sparseTo: header.lastOffset + 1 };
@@ -83,6 +84,7 @@ export class Appender {
   roll(): Segment {
     const { active } = this.#core;
     const next = this.#core.beginSegment();
+    // If batches of the old segment still wait to be written, the writer makes this call after the last of them.
     if (active.sizeBytes === active.writtenBytes) this.#onSegmentFinished(active);
     return next;
   }
@@ -97,7 +99,7 @@ export class Appender {
     return mustRoll ? this.roll() : active;
   }
 
-  /** Called when a full segment is completely written. It is synced under every flush policy, so that recovery need not scan it. */
+  /** Called when a segment is no longer active and is completely written. Syncs it under every flush policy, so that recovery need not scan it. */
   #onSegmentFinished(segment: Segment): void {
     storeIndexInBackground(this.#core, segment);
     this.writer.syncer.requestSync(segment.endOffset);

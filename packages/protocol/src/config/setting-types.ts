@@ -14,7 +14,7 @@ interface NumberOptions {
   readonly minMeans?: string;
   /** A value within the range that is not allowed. */
   readonly except?: number;
-  /** The same setting in larger units, such as log.retention.hours for log.retention.ms. They apply if the setting itself is not set. */
+  /** Alternatives in larger units, such as log.retention.hours for log.retention.ms. They apply only if this setting is not set. */
   readonly coarser?: readonly CoarserSetting[];
 }
 

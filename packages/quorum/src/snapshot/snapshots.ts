@@ -18,7 +18,7 @@ export interface SnapshotsOptions {
   /** The current term. */
   term(): number;
   send(to: Voter, bytes: Uint8Array): void;
-  /** Called when the transfer to this node has succeeded or failed. */
+  /** Tells Raft that the transfer to `nodeId` has ended: at once after a success, `RETRY_MS` after a failure. */
   onEnded(nodeId: number): void;
   /** Called when a snapshot from the leader is stored and verified. */
   onComplete(last: LogPosition): void;
@@ -55,7 +55,7 @@ export class Snapshots {
     return this.#received;
   }
 
-  /** The lowest last index among the snapshots that are being sent. Their receivers will need the log entries after that index. */
+  /** The index at which the oldest snapshot in transfer ends; `MAX_SAFE_INTEGER` without a transfer. Its receiver will need the log entries after it. */
   get lowestIndexBeingSent(): number {
     let lowest = Number.MAX_SAFE_INTEGER;
     for (const sending of this.#sending.values()) lowest = Math.min(lowest, sending.lastIndex);

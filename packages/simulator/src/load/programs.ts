@@ -14,7 +14,8 @@ import { type Place, Sharer } from "./sharer.ts";
 import { Table, TABLE } from "./table.ts";
 import { Worker } from "./worker.ts";
 
-/** What the simulated client programs of one run need. */
+/** What the simulated clients of one run need. The machines in `cluster.clients` are given out in this order: programs (which send and read records),
+ * workers (a consumer group), processors (exactly-once processing), sharers (a share group). `scenario` says how many there are of each. */
 export interface ProgramsContext {
   readonly cluster: Cluster;
   readonly random: SeededRandom;
@@ -23,7 +24,7 @@ export interface ProgramsContext {
   readonly trace: Trace;
   readonly topic: string;
   readonly scenario: Scenario;
-  /** The safety checks. They identify the log of a partition by topic id and partition; `logOf` finds that key for a name such as `orders-2`. */
+  /** The safety checks. They know a partition by a key made of topic id and partition number; `logOf` returns that key for a name such as `orders-2`. */
   readonly invariants: Invariants;
   /** Measures how soon the cluster works again after a fault. */
   readonly liveness: Liveness;
@@ -72,7 +73,7 @@ function rackFor({ racks, nodes }: Scenario, at: number): string {
   return racks ? rackOf(1 + (at % nodes)) : "";
 }
 
-/** Creates the program that keeps a key-value table in a compacted topic, on the machine of the last program. */
+/** Creates the client that keeps a key-value table in a compacted topic, on the machine of the last program. */
 export function tableOf({ cluster, random, trace, scenario, invariants }: ProgramsContext): Table {
   const host = cluster.clients[scenario.programs - 1];
   if (host === undefined) throw new Error("Cannot keep a table without a client machine");
@@ -101,6 +102,7 @@ export function workersOf({ cluster, random, trace, topic, scenario, invariants 
       // Called when the worker gets records of a partition.
       onGiven(clientId, partition, fromOffset, untilOffset) {
         invariants.delivered(invariants.logOf(`${topic}-${partition}`), untilOffset - 1);
+        // Workers may skip offsets only if records can be lost: unsynced in a power failure, damaged on all replicas, or dropped by an election.
         const mayHaveGaps = scenario.acknowledgesUnsynced || scenario.damage !== null || invariants.losses.length > 0;
         invariants.deliveredToWorker(clientId, invariants.logOf(`${topic}-${partition}`), fromOffset, untilOffset, mayHaveGaps);
       },
@@ -141,7 +143,7 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
   });
 }
 
-/** Creates the program that sends jobs for the share group, on the machine of the first program. */
+/** Creates the client that sends jobs for the share group, on the machine of the first program. */
 export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSender {
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot send jobs without a client machine");
@@ -149,7 +151,7 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
   return new JobSender({ ...identity, trace, topic: JOBS, bootstrap: cluster.bootstrap, cutOff: () => {} });
 }
 
-/** Starts the programs that process each record exactly once. They use the client machines after those of the workers. */
+/** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */
 export function processorsOf({ cluster, random, trace, topic, scenario }: ProgramsContext): Processor[] {
   const firstMachine = scenario.programs + scenario.workers;
   return cluster.clients.slice(firstMachine, firstMachine + scenario.processors).map((host, at) => {

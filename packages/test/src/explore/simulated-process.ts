@@ -4,8 +4,8 @@ import type { Cluster, ProgramMachine } from "@ottla/simulator";
 import { Gate, heldSession, ProcessClock, Traffic } from "@ottla/testbed";
 import { currentProcess } from "./running-process.ts";
 
-/** The code of a simulated process, which gets a client of the cluster. The process ends when the result resolves, and is restarted when it rejects.
- * @param connection the options with which `run` of `@ottla/streams`, or a further client, works on the simulated machine */
+/** The code of a simulated process, which gets a client of the cluster. The process ends when the code returns, and is restarted when it throws or rejects.
+ * @param connection pass these options to `run` of `@ottla/streams`, or to another client, so that it uses the simulated machine */
 export type Program = (ottla: Ottla, connection: Pick<OttlaOptions, "bootstrap" | "host" | "logger">) => unknown;
 
 export interface SimulatedProcessOptions {
@@ -64,6 +64,7 @@ export class SimulatedProcess {
       })
       .then(
         () => {
+          // The gate differs if the process has crashed since this start. The outcome of the program is then ignored.
           if (this.#gate !== gate) return;
           this.#isDone = true;
           note(`${name} has finished`);
@@ -90,7 +91,8 @@ export class SimulatedProcess {
   #hostOf(gate: Gate): Host {
     const machine = this.machine.begin();
     const clock = new ProcessClock(machine.clock, gate);
-    // `traffic.pass()` and the messages of a `heldSession` wait until two gates are open: that of the process, and that of the network, which stays open here.
+    // `traffic` holds back the messages of a `heldSession`, and `traffic.pass()` the outcome of a dial or probe: after a crash it never resolves.
+    // Its second gate is for interrupting the network, and stays open here.
     const traffic = new Traffic(machine.clock, gate, new Gate());
     this.#clock = clock;
     const { network } = machine;

@@ -9,8 +9,8 @@ const READ_BYTES = 1 << 20;
  * again. In all methods `key` identifies the partition. */
 export class LogRepair {
   readonly #sendRequest: (request: pb.ReplicationRepairRequest) => void;
-  /** For each partition, the damaged ranges that were requested from the follower, by first offset. "missing" means that the follower does not have these
-   * records either. */
+  /** For each partition, the damaged ranges that were requested from the follower, by first offset. "asked": the answer is outstanding. "missing": the
+   * answer did not repair that offset, so the range is not requested again. */
   readonly #asked = new Map<string, Map<number, "asked" | "missing">>();
 
   constructor(sendRequest: (request: pb.ReplicationRepairRequest) => void) {
@@ -22,7 +22,7 @@ export class LogRepair {
     this.#asked.delete(key);
   }
 
-  /** Asks the follower for the next range that the leader has lost.
+  /** Asks the follower for the first damaged range of the leader that it may have, unless that request is already outstanding.
    * @param endOffset the end of the follower's log
    * @returns whether the follower may still have something that the leader has lost */
   askForNext(key: string, { replica, epoch: leaderEpoch }: Leader, endOffset: number): boolean {
@@ -34,6 +34,7 @@ export class LogRepair {
     asked.set(wanted.from, "asked");
     const { from: fromOffset, until } = wanted;
     const untilOffset = Math.min(until, endOffset);
+    // From `compactedTo` the follower can tell whether its records would bring deleted keys back.
     const { compactedTo } = replica.log;
     this.#sendRequest({
       topicId: uuidToBytes(replica.topicId),
@@ -72,19 +73,20 @@ async function repairLog(
   bytes: Uint8Array,
 ): Promise<boolean> {
   try {
-    // The follower's own log is damaged for `lackingBytes` bytes from `lackingFromOffset`, just before these records. That range may begin earlier than the
-    // requested one, so its bytes before `fromOffset` are subtracted to get the position of the records within the requested range.
-    const before = await bytesBetween(log, lackingFromOffset, fromOffset);
-    // After a compaction the bytes of the two logs differ. The position is then unknown (-1), and the batches are placed by their offsets alone.
-    return await log.repair(bytes, fromOffset, before === null ? -1 : lackingBytes - before);
+    // `repair` needs the byte position of the batches within the leader's damaged range. It is 0 unless the follower lacks the start of that range too.
+    // The follower then skips its own gap, which begins at `lackingFromOffset` and has `lackingBytes` bytes. That gap may begin before the leader's range,
+    // so subtract the part of the gap that lies before the range.
+    const gapBytesBeforeRange = await bytesBetween(log, lackingFromOffset, fromOffset);
+    // Null means that the two logs have different batches here, after a compaction. The position is then unknown (-1), and offsets alone place the batches.
+    return await log.repair(bytes, fromOffset, gapBytesBeforeRange === null ? -1 : lackingBytes - gapBytesBeforeRange);
   } catch (error) {
-    // The follower has sent bytes that are not valid batches.
+    // A ProtocolError means that the follower's bytes cannot be used. The exception is LogFailedError: the leader's own log refuses writes.
     if (error instanceof ProtocolError && !(error instanceof LogFailedError)) return false;
     throw error;
   }
 }
 
-/** The size in bytes of the part of a log between two offsets; null if no batch begins or ends there. */
+/** The size in bytes of the part of a log between two offsets, damaged ranges included; null if the offsets are not at the boundaries of its batches. */
 async function bytesBetween(log: Log, start: number, end: number): Promise<number | null> {
   let bytes = 0;
   for (let from = start; from < end;) {

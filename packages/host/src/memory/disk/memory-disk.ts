@@ -96,7 +96,7 @@ export class MemoryDisk implements Disk {
     this.#content.restore(content);
   }
 
-  /** Simulates a power failure. Unsynced changes are lost as `keep` says, and this disk and its files fail every call from now on. */
+  /** Simulates a power failure. `keep` says which unsynced changes survive. This disk and its files fail every call from now on. */
   crash(options: { keep?: KeepUnsynced } = {}): void {
     if (this.#dead) return;
     this.#dead = true;
@@ -161,7 +161,7 @@ export class MemoryDisk implements Disk {
     return this.perform("removeDirectory", path, () => {
       const node = this.#content.find(path);
       if (node === null) return;
-      // The mode "files" models NTFS, where a directory with an open file cannot be removed.
+      // `durableNames: "files"` models NTFS, where a directory with an open file cannot be removed.
       if (this.#content.durableNames === "files" && this.#content.isOpen(node)) throw new DiskError("removeDirectory", path, "ENOTEMPTY");
       this.#content.unlink(this.#content.entryLocation("removeDirectory", path));
     });
@@ -202,8 +202,9 @@ export class MemoryDisk implements Disk {
     });
   }
 
-  /** Performs one operation: checks for a fault, calls `begin`, waits for the latency and calls `finish`, unless the power failed meanwhile. Also
-   * used by the files and stores on this disk. */
+  /** Performs one operation with its faults and latency. Also used by the files and stores on this disk.
+   * @param begin runs at once and returns the result; a `crash` fault cuts the power right after it
+   * @param finish runs after the latency, and only if there was no crash or kill meanwhile. A sync makes its data durable here */
   async perform<T>(operation: DiskOperation, path: string, begin: () => T, finish: () => void = () => {}): Promise<T> {
     if (this.#dead) throw new DiskError(operation, path, POWER_LOST_CODE);
     const fault = this.#logAndFindFault(operation, path);

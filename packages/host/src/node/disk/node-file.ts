@@ -33,7 +33,7 @@ export class NodeFile implements DiskFile {
   readonly #background: boolean;
   #inFlight = 0;
   #closing = false;
-  /** Called when the last operation in flight is done. Closing earlier would let the system reuse the file descriptor for another file. */
+  /** Wakes `close` when the last operation in flight is done. `close` must wait, or such an operation could hit another file that reuses the descriptor. */
   #onIdle: (() => void) | null = null;
 
   /** @param background true to run reads and writes always on the thread pool, so that they never block the event loop */

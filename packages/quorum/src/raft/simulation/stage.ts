@@ -91,10 +91,11 @@ export class Stage {
     throw new Error("The nodes of this script send messages without end");
   }
 
-  /** Runs a step of a node and describes its effects. */
+  /** Runs a step of a node and prints its effects. Also puts its messages into the network, and answers its requests to read entries from disk. */
   runAndPrint(voter: SimulatedVoter, run: () => StepResult): void {
     const node = voter.self.nodeId;
     const role = voter.raft.role;
+    // `messages` are sent now. `messagesAfterPersist` are only printed here: they return in the `messages` of the step that syncs the disk.
     const { effects, messages } = run();
     if (voter.raft.role !== role) this.print(`${node} is now ${voter.raft.role} in term ${voter.raft.term}`);
     const { persist, lost, committed, leading, reads, messagesAfterPersist } = effects;
