@@ -6,19 +6,20 @@ import { WindowedSession } from "./windowed-session.ts";
 export type Wire = (deliver: () => void) => void;
 
 /** Creates both ends of a session within this process. It behaves like a remote session: frames are ordered, copied, and limited by a flow-control window.
- * @param dialled the attributes that the accepting side reads
- * @param accepted the attributes that the dialling side reads */
+ * @param requestAttributes the headers that the dialling side sends and the accepting side reads
+ * @param responseAttributes the headers that the accepting side sends and the dialling side reads
+ * @param peers the name of each side, which the other side sees as its `peer` */
 export function createSessionPair(
   service: string,
-  dialled: Attributes,
-  accepted: Attributes,
+  requestAttributes: Attributes,
+  responseAttributes: Attributes,
   peers: { dialling: string; accepting: string },
 ): [dialling: Session, accepting: Session] {
   const direct: Wire = (deliver) => deliver();
   const dialling = new PairedSession(service, peers.accepting, "dialling", direct, Infinity);
   const accepting = new PairedSession(service, peers.dialling, "accepting", direct, Infinity);
-  dialling.attributes = accepted;
-  accepting.attributes = dialled;
+  dialling.attributes = responseAttributes;
+  accepting.attributes = requestAttributes;
   connect(dialling, accepting);
   return [dialling, accepting];
 }
@@ -29,9 +30,10 @@ export async function dialWithin(
   attributes: Attributes,
   peers: { dialling: string; accepting: string },
 ): Promise<Session> {
-  const accepted: Record<string, string> = {};
-  const [dialling, accepting] = createSessionPair(service.name, attributes, accepted, peers);
-  Object.assign(accepted, await service.accept(accepting));
+  // The service returns its attributes only once it has the session, so this object is filled in afterwards.
+  const responseAttributes: Record<string, string> = {};
+  const [dialling, accepting] = createSessionPair(service.name, attributes, responseAttributes, peers);
+  Object.assign(responseAttributes, await service.accept(accepting));
   return dialling;
 }
 
@@ -84,7 +86,8 @@ export class PairedSession extends WindowedSession {
     return this.window.waitUntilInWindow(sending);
   }
 
-  /** As in HTTP/2, consumed bytes are reported in large steps. Less than a quarter of the window can stay unreported, so a sender never blocks forever. */
+  /** Called when the reader on this side has consumed bytes. As in HTTP/2, they are reported to the sender in large steps: once they add up to a quarter of
+   * the window. The unreported rest is too small to fill the window, so it cannot block the sender. */
   protected onConsumed(bytes: number): void {
     const reported = (this.#unreported += bytes);
     if (reported < WINDOW_BYTES / 4) return;

@@ -14,8 +14,8 @@ export interface VoterStatus {
 }
 
 /** Returns the voters after the requested change. Only one voter is added or removed at a time, so that any two majorities before and after share a
- * voter (R15 of docs/invariants.md). A voter is a node id with a directory id. To replace one, this function removes the voter with the old directory id,
- * and {@link caughtUpReplacement} adds the new one later.
+ * voter (R15 of docs/invariants.md). A voter is a node id with the id of its data directory, so a node that has lost its disk returns as a learner.
+ * To replace a voter, this function removes it with its old directory id, and {@link caughtUpReplacement} later adds the learner with the new one.
  * @throws ProtocolError that says why the change is not possible */
 export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecord, status: VoterStatus): pb.VotersRecord {
   const { nodeId } = call;
@@ -43,20 +43,23 @@ export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecor
   return next;
 }
 
-/** Returns the next step to replace a voter whose node has returned with a new directory and has caught up: first the old voter is removed, then the
- * new one is added. `text` describes the step for the log. Null when there is nothing to do, or when it is not possible now. */
+/** Replaces a voter whose node has returned as a learner, with a new directory, and has caught up. That takes two steps: first the old voter is removed,
+ * then the learner is added.
+ * @returns the voters after the next step, and a `text` for the log line; null when there is nothing to do, or when no step is possible now */
 export function caughtUpReplacement(current: pb.VotersRecord, status: VoterStatus): { record: pb.VotersRecord; text: string } | null {
   for (const learner of status.members) {
     const { nodeId } = learner;
     if (learner.voter || !isCaughtUp(learner, status)) continue;
-    const voter = current.voters.find((each) => each.nodeId === nodeId);
-    // `replacing` lists the nodes whose old directory was removed from the voters and whose new one is still to be added.
-    if (voter === undefined && !current.replacing.includes(nodeId)) continue;
-    const record = voter === undefined ? withPromotedLearner(current, learner) : withoutVoter(current, nodeId, true);
-    if (voter !== undefined && countAlive(record, status) < majorityOf(record)) continue;
+    const oldVoter = current.voters.find((each) => each.nodeId === nodeId);
+    // `replacing` lists the nodes that are between the two steps. A learner that has no old voter and is not listed replaces nobody.
+    if (oldVoter === undefined && !current.replacing.includes(nodeId)) continue;
+    const isBeingReplaced = true;
+    const record = oldVoter === undefined ? withPromotedLearner(current, learner) : withoutVoter(current, nodeId, isBeingReplaced);
+    // Remove the old voter only if a majority of the remaining voters is alive.
+    if (oldVoter !== undefined && countAlive(record, status) < majorityOf(record)) continue;
     if (status.whyNot(votersIn(record)) !== null) continue;
     const text =
-      voter === undefined
+      oldVoter === undefined
         ? `controller ${nodeId} is added to the voters again, with its new directory`
         : `controller ${nodeId} lost its directory and is removed from the voters`;
     return { record, text };
@@ -86,7 +89,8 @@ function requireCaughtUpLearner(action: string, nodeId: number, status: VoterSta
   return learner;
 }
 
-/** Whether a learner has nearly all committed entries and has responded recently. A negative `silentMs` means that it has never responded. */
+/** Whether a learner has replicated something, lacks few committed entries, and has responded recently. `silentMs` is the time since its last response,
+ * and is negative if it has never responded. */
 function isCaughtUp({ matchIndex, silentMs }: pb.QuorumMember, { commitIndex, electionTimeoutMs }: VoterStatus): boolean {
   return matchIndex > 0 && matchIndex + MAX_LAG_ENTRIES >= commitIndex && silentMs >= 0 && silentMs < electionTimeoutMs;
 }
@@ -101,8 +105,8 @@ function requireMajority(action: string, next: pb.VotersRecord, status: VoterSta
     );
 }
 
-/** How recently a voter must have responded in order to count as alive when the voters change. This is shorter than the election timeout, because a
- * majority that depends on a voter which has just died would be lost permanently. */
+/** How recently a voter must have responded in order to count as alive when the voters change. This is stricter than the election timeout. If a voter
+ * that has just died counted as alive, the new voters might have no majority, and without a majority the change could not be undone. */
 export function aliveWithinMs(electionTimeoutMs: number): number {
   return electionTimeoutMs / 2;
 }

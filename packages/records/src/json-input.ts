@@ -5,14 +5,14 @@ import type { Entry, ParsedRecord } from "./input.ts";
 import { inOneLine, partsOf } from "./json-parts.ts";
 import { type Line, MAX_LINE_BYTES, lineLocation, splitLines } from "./lines.ts";
 
-/** The fields by which an object is recognized as a record. */
+/** An object with any of these fields is taken for a whole record, and not for the value of a record. */
 const identifyingFields = new Set(["value", "key", "headers", "partition", "timestamp", "topic", "offset", "leaderEpoch"]);
-/** `deliverAt` is the time at which share groups deliver the record. */
+/** All fields that a record may have. `deliverAt` is the time at which share groups deliver the record. */
 const recordFields = new Set([...identifyingFields, "deliverAt"]);
 
 /** Reads one JSON object per line, or a single JSON array of objects. Accepts everything that `ottla consume --format json` prints.
- * @param kind "value": each object is the value of a record. Undefined: the first object decides whether all objects are values, or whole records with fields
- * such as value, key and headers */
+ * An object is either a whole record, such as `{"key": …, "value": …}`, or only the value of a record.
+ * @param kind "value" if all objects are values. If undefined, the first object decides for all of them */
 export function jsonReader(kind: "value" | undefined): (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<Entry> {
   let decided: "record" | "value" | undefined = kind;
   return (source, text) =>
@@ -31,7 +31,8 @@ function isBareValue(parsed: unknown): boolean {
 
 async function* readJson(source: string, text: AsyncIterable<Buffer>, parseLine: (line: Line) => ParsedRecord): AsyncIterable<Entry> {
   const entry = (line: Line): Entry => ({ line: line.number, parse: () => (isBlank(line) ? null : parseLine(line)) });
-  // The first line that is not blank decides: with "[" the whole input is one list; otherwise the second loop reads an object from each line.
+  // The first loop handles the first line that is not blank. If that line begins with "[", the whole input is one list, and `itemsOf` reads all of it.
+  // Otherwise each line holds one object, and the second loop reads the remaining lines.
   const lines = splitLines(source, text)[Symbol.asyncIterator]();
   for (let next = await lines.next(); next.done !== true; next = await lines.next()) {
     const line = next.value;
@@ -49,7 +50,7 @@ function isBlank({ bytes }: Line): boolean {
   return bytes.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
 }
 
-/** The items of a JSON list that begins in the line `first` and goes to the end of the input. */
+/** Reads a JSON list that begins in the line `first` and goes to the end of the input. Returns each item as if it were a line of its own. */
 async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> {
   const lines = [first.bytes];
   let length = first.bytes.length;
@@ -62,7 +63,7 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
     lines.push(Buffer.from("\n"), next.value.bytes);
   }
   const text = utf8Of(Buffer.concat(lines), lineLocation(first));
-  parse(text, first);
+  parse(text, first); // only checks the syntax
   // `partsOf` yields the items of a JSON array, or the members of an object, each with its original text and its line.
   return Array.from(partsOf(text), (part) => ({
     source: first.source,
@@ -74,7 +75,7 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
 /** @throws InputError naming the line and what is wrong with it */
 function parseValue(line: Line): ParsedRecord {
   const text = utf8Of(line.bytes, lineLocation(line));
-  parse(text, line);
+  parse(text, line); // only checks the syntax
   return { value: inOneLine(text.trim()) };
 }
 
@@ -93,7 +94,7 @@ function parseRecord(line: Line): ParsedRecord {
       throw new InputError(
         `${place} has an unknown field "${name}"; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`,
       );
-  // `JSON.parse` rounds long numbers, so values that are not strings are taken from the text.
+  // `JSON.parse` rounds long numbers, so a key, value or header that is not a string is stored as its original JSON text, which `jsonTextOf` finds.
   let fieldTexts: Map<string | null, string> | undefined;
   const jsonTextOf = (name: string) => (): string => {
     fieldTexts ??= new Map(Array.from(partsOf(text), (part) => [part.name, part.text]));
@@ -176,8 +177,9 @@ function asHeaders(value: unknown, jsonText: () => string, place: string): (read
   return value.map((pair: unknown, at) => {
     if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string")
       throw new InputError(`${place}: header ${JSON.stringify(pair)} is not a [name, value] pair`);
-    const written = (): string => textAt(textAt(jsonText(), at), 1);
-    return [pair[0], asContent(pair[1], written, `${place}: header "${pair[0]}"`)] as const;
+    const pairText = (): string => textAt(jsonText(), at);
+    const valueText = (): string => textAt(pairText(), 1);
+    return [pair[0], asContent(pair[1], valueText, `${place}: header "${pair[0]}"`)] as const;
   });
 }
 

@@ -27,11 +27,11 @@ export class CertificateDirectory {
   /** All certificates of nodes and clients, sorted by file name. */
   async issued(): Promise<Issued[]> {
     const names = (await readdir(this.path).catch(nothingIfMissing)) ?? [];
-    const issued = names.filter((name) => /^(node|client)-.+\.pem$/.test(name));
-    issued.sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
+    const certificateNames = names.filter((name) => /^(node|client)-.+\.pem$/.test(name));
+    certificateNames.sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
     const list = await readIfThere(this.revocationsFile);
     const revoked = new Set(list === null ? [] : revokedEntries(list).map(({ serialNumber }) => serialNumber));
-    return Promise.all(issued.map((name) => readCertificate(join(this.path, name), revoked)));
+    return Promise.all(certificateNames.map((name) => readCertificate(join(this.path, name), revoked)));
   }
 
   /** Issues a certificate, which replaces an earlier one of the subject. In a new directory it also creates the certificate authority (CA).
@@ -61,7 +61,7 @@ export class CertificateDirectory {
     await replaceFile(this.revocationsFile, await authority.revoke(formerList, addedSerialNumbers), 0o644);
   }
 
-  /** @returns null for a directory without an authority and certificates */
+  /** @returns null for a new directory, which has neither an authority nor any issued certificate */
   async #openAuthority(): Promise<Authority | null> {
     const [certificate, key] = await Promise.all([readIfThere(this.authorityFile), readIfThere(this.authorityKeyFile)]);
     if (certificate !== null && key !== null)
@@ -76,7 +76,7 @@ export class CertificateDirectory {
 
   async #openOrCreateAuthority(): Promise<Authority> {
     const authority = (await this.#openAuthority()) ?? (await this.#createAuthority());
-    // An empty revocation list is written at once: nodes that are configured with it from the start pick up the first revocation without a restart.
+    // Write an empty revocation list now, so that nodes can be configured with the file from the start. They then see the first revocation without a restart.
     if ((await readIfThere(this.revocationsFile)) === null) await this.#writeRevocationList(authority, []);
     return authority;
   }

@@ -71,7 +71,8 @@ async function capture(records: AsyncIterable<ConsumerRecord>, mask: Mask, write
   return count;
 }
 
-/** Calls `use` with a function that writes to the file, or to standard output without one. An existing file is kept if `use` fails before its first line. */
+/** Calls `use` with a function that writes to the file, or to standard output if there is no `path`.
+ * The file is opened only at the first write, so an existing file is kept if `use` fails before that. */
 async function withOutput<T>(
   path: string | undefined,
   { terminal }: CommandContext,
@@ -102,14 +103,14 @@ async function* readOttla(
   const reading = { signal, isolation: "read_committed" as const };
   const { ends } = await endsOf(ottla, partitions, until, reading);
   const starts = await startsOf(ottla, partitions, from, reading, (text) => terminal.error(`${text}\n`));
-  // `ends` has the exclusive end offset of each unfinished partition. A partition whose range is empty is finished from the start.
+  // `ends` has the exclusive end offset of each partition, and tracks which partitions are finished. Those with nothing to read are finished at once.
   for (const [at, partition] of partitions.entries()) if ((starts[at] ?? 0) >= ends.endOffsetOf(partition)) ends.finish(partition);
   if (ends.finished) return;
   const assign = partitions.map((partition, at) => ({ ...partition, offset: starts[at] ?? 0 }));
   await using consumer = ottla.consumer({ assign, until: "end", signal });
   for await (const record of consumer) {
     if (record.offset < ends.endOffsetOf(record)) yield record;
-    // Past the range: skip the rest of this partition. Pausing it instead would keep the consumer from ever reaching its end.
+    // The record is past the range, so skip the rest of its partition. Pausing would not do: this consumer stops only when every partition is at its end.
     else await consumer.seek(record, "end");
     ends.finishIfReached(record, record.offset + 1);
     if (ends.finished) return;

@@ -43,12 +43,13 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
   const [keyColumn, setKeyColumn] = useState("");
   const [encoding, setEncoding] = useState("");
   const [delimiter, setDelimiter] = useState("");
-  const [hasNumbers, setNumbers] = useState(false);
+  const [parsesNumbers, setParsesNumbers] = useState(false);
   const isCsv = kind === "csv";
+  // Each [name, value] is both a query parameter of the upload and a flag of the equivalent command, which the dialog shows. "" is a flag without a value.
   const options = [
     ...(isCsv && keyColumn !== "" ? [["key-column", keyColumn] as const] : []),
     ...(isCsv && delimiter !== "" ? [["delimiter", delimiter] as const] : []),
-    ...(isCsv && hasNumbers ? [["numbers", ""] as const] : []),
+    ...(isCsv && parsesNumbers ? [["numbers", ""] as const] : []),
     ...(encoding === "" ? [] : [["encoding", encoding] as const]),
   ];
   const choose = (chosen: File | undefined): void => {
@@ -94,8 +95,8 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
       {isCsv ? <Choice title="Delimiter" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
       {isCsv ? (
         <label class="check">
-          <input type="checkbox" checked={hasNumbers} onChange={(event) => setNumbers(event.currentTarget.checked)} /> Store columns of
-          numbers as numbers
+          <input type="checkbox" checked={parsesNumbers} onChange={(event) => setParsesNumbers(event.currentTarget.checked)} /> Store
+          columns of numbers as numbers
         </label>
       ) : null}
       <Choice title="Encoding" of={encodings} value={encoding} choose={setEncoding} />

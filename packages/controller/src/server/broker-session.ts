@@ -4,9 +4,9 @@ import { refusal } from "../commands/decide-command.ts";
 
 /** A session is closed when more than this many bytes of replies are unsent, because the broker is not reading them. */
 const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
-/** Replies share a message up to this size. */
-const MESSAGE_BYTES = 512 * 1024;
-/** A larger reply is replaced by an error. Together with MESSAGE_BYTES this stays below the limit for one frame of a session. */
+/** Replies are added to a message until it has reached this size. The last reply may take it beyond that. */
+const FULL_MESSAGE_BYTES = 512 * 1024;
+/** A larger reply is replaced by an error. This size plus FULL_MESSAGE_BYTES stays below the size limit of a session's frames. */
 const MAX_REPLY_BYTES = 6 * 1024 * 1024;
 
 /** The status of this controller, which is included in every message to a broker. */
@@ -25,7 +25,7 @@ export class BrokerSession {
   readonly #session: Session;
   readonly #clock: Clock;
   readonly #controllerReport: () => ControllerReport;
-  /** The sequence numbers from {@link requestResend} that are not sent yet. They go into the field `ready` of the next message. */
+  /** The sequence numbers of the commands that the broker should resend. They go into the field `ready` of the next message. */
   #toResend: number[] = [];
   /** The producer ids from {@link notifyTransactionEnded} that are not sent yet. */
   #endedProducers: number[] = [];
@@ -75,7 +75,7 @@ export class BrokerSession {
     this.#sendSoon();
   }
 
-  /** Tells the broker to resend a command that was answered with `waiting`, because the controller may now be able to decide it. */
+  /** Tells the broker to resend a command that the controller may now be able to decide. The earlier reply was `waiting`: it could not be decided yet. */
   requestResend(sequence: number): void {
     if (!this.#open) return;
     this.#toResend.push(sequence);
@@ -89,7 +89,7 @@ export class BrokerSession {
     this.#sendSoon();
   }
 
-  /** Answers a message without commands, so that the broker sees that the controller is alive and which entry is committed. */
+  /** Answers a request that holds no commands. The answer shows the broker that this controller is alive, and carries the {@link ControllerReport}. */
   acknowledge(): void {
     if (this.#open) this.#send(this.#message({}));
   }
@@ -126,7 +126,7 @@ export class BrokerSession {
     while (this.#replies.length > 0 || this.#toResend.length > 0 || this.#endedProducers.length > 0) {
       let bytes = 0;
       let count = 0;
-      while (count < this.#replies.length && (count === 0 || bytes < MESSAGE_BYTES)) bytes += this.#replies[count++]?.bytes ?? 0;
+      while (count < this.#replies.length && (count === 0 || bytes < FULL_MESSAGE_BYTES)) bytes += this.#replies[count++]?.bytes ?? 0;
       const replies = this.#replies.splice(0, count).map(({ reply }) => reply);
       this.#send(this.#message({ replies, ready: this.#toResend.splice(0), endedProducers: this.#endedProducers.splice(0) }), bytes);
     }

@@ -24,7 +24,7 @@ export class MetadataStream {
   #needsSnapshot = true;
   #sending = false;
   #open = true;
-  /** The index of the last message that was handed to the session. */
+  /** The index that the broker will reach once it has applied everything that was sent or queued. Meaningless while `#needsSnapshot` is set. */
   #sentIndex = 0;
   /** The index that the broker had applied when the stream began. Nothing older is sent, even if this controller is behind the broker. */
   #minIndex = 0;
@@ -49,11 +49,11 @@ export class MetadataStream {
     this.#minIndex = brokerIndex;
     this.#needsSnapshot = brokerIndex !== controllerIndex || controllerIndex === 0;
     this.#sentIndex = brokerIndex;
-    // With index 0 this controller has applied nothing yet, so the snapshot waits for the next `push`.
+    // Index 0 means that this controller has applied nothing yet. The broker then always gets a snapshot, but only at the next `push`.
     if (this.#needsSnapshot && controllerIndex > 0) this.#send();
   }
 
-  /** Queues an encoded MetadataDelta that leads to `index`. */
+  /** Queues an encoded MetadataDelta that brings the broker to `index`. If a snapshot is due, the delta is dropped, because the snapshot will include it. */
   push(delta: Uint8Array, index: number): void {
     if (index < this.#minIndex) return;
     if (!this.#needsSnapshot) {
@@ -71,6 +71,7 @@ export class MetadataStream {
 
   /** Whether the broker has yet to be told that this controller has applied `index`. If so, the caller pushes a delta without records. */
   isBehind(index: number): boolean {
+    // A snapshot that is due can be sent only once this controller has caught up with the broker. The caller's `push` then sends it.
     return this.#open && (this.#needsSnapshot ? index >= this.#minIndex : index > this.#sentIndex);
   }
 
@@ -113,7 +114,7 @@ export class MetadataStream {
     }
   }
 
-  /** @returns false while this controller is behind the broker */
+  /** @returns false if nothing was sent, because this controller is still behind the broker */
   async #sendSnapshot(): Promise<boolean> {
     const { records, index, term, controllerId } = this.#snapshot();
     if (index < this.#minIndex) return false;

@@ -2,7 +2,7 @@ import { type Attributes, type Clock, messageOf, type Service, type Session, typ
 import { encodeServingStatus, HealthCheckRequest, type ServingStatus } from "@ottla/protocol";
 
 const NAME = "grpc.health.v1.Health";
-/** How often watchers are checked: no event announces that the health has changed. */
+/** How often the health is polled for open `Watch` calls. Polling is needed because no event announces a change. */
 const WATCH_INTERVAL_MS = 250;
 /** A client that opens a call must send its request within this time. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -85,11 +85,12 @@ export class HealthService {
   }
 
   #watch(session: Session, service: string): void {
-    if (!this.#sessions.has(session)) return;
+    if (!this.#sessions.has(session)) return; // the call ended while its request was being read
     this.#watchers.set(session, { service, sentStatus: null, isSending: false });
     this.#updateWatchers();
   }
 
+  /** Sends each watcher its status if that has changed, and schedules the next poll. */
   #updateWatchers(): void {
     this.#timer?.cancel();
     for (const [session, watcher] of this.#watchers) {

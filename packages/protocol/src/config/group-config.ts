@@ -37,7 +37,8 @@ function durationMs(text: string): number | null {
 }
 
 /** The per-group settings. They are stored in the cluster metadata, changed by command, and apply at once.
- * A key is the setting's name in camel case. `defaultText` is what the docs show as the default: here, the node setting that the group inherits. */
+ * A key is the setting's name in camel case. If a row has a `defaultText`, its default comes from the node setting of that name (see {@link groupConfig}),
+ * and the docs show that name in place of `default`. */
 const groupSettingTable = {
   consumerSessionTimeoutMs: {
     ...int({

@@ -6,13 +6,15 @@ import * as pb from "./generated/client.ts";
 /** The calls of `ottla.v1.Client/Call` by their names, such as createTopics. */
 export type CallName = NonNullable<pb.CallRequest["call"]["case"]>;
 
-/** The message type of each call, by the call's name. `clientFields` is generated from client.proto, and gives the type of each field of each message.
- * There a type ends in `[]` for a list, and in `?` for a field that may be absent. */
-const calls = Object.fromEntries(
+// `clientFields` is generated from client.proto, and gives the type of each field of each message. A field's type ends in `[]` for a list, and in `?` if
+// the field may be absent. `clientEnums` gives the numbers of each enumeration by their names.
+
+/** The message type of each call, such as `{ createTopics: "CreateTopicsCall" }`. CallRequest has one optional field for each call. */
+const callTypes = Object.fromEntries(
   Object.entries(clientFields["CallRequest"] ?? {}).flatMap(([name, type]) => (type.endsWith("Call?") ? [[name, type.slice(0, -1)]] : [])),
 );
 
-export const callNames: readonly string[] = Object.keys(calls);
+export const callNames: readonly string[] = Object.keys(callTypes);
 
 /** Defaults for fields that the JSON omits, where the protobuf default of 0 would mean something else. */
 const jsonDefaults: Readonly<Record<string, object>> = { NewTopic: { partitions: -1, replicationFactor: -1 } };
@@ -21,19 +23,20 @@ const jsonDefaults: Readonly<Record<string, object>> = { NewTopic: { partitions:
  * are left out have their defaults.
  * @throws ProtocolError INVALID_REQUEST naming the field, its value and the allowed values; UNSUPPORTED_VERSION for a call that does not exist */
 export function callFromJson(name: string, json: unknown): pb.CallRequest["call"] {
-  const type = Object.hasOwn(calls, name) ? calls[name] : undefined;
+  const type = Object.hasOwn(callTypes, name) ? callTypes[name] : undefined;
   if (type === undefined)
     throw new ProtocolError("UNSUPPORTED_VERSION", `There is no call ${JSON.stringify(name)}${didYouMean(name, callNames)}`);
   return { case: name, value: messageFrom(type, json, "") } as pb.CallRequest["call"];
 }
 
-/** The response of a call as JSON, with the field names of client.proto, and `error` with the name of each error code. */
+/** The response of a call as JSON, with the field names of client.proto. Beside each `errorCode` other than 0, a field `error` gives the code's name. */
 export function answerToJson(answer: pb.CallResponse["answer"]): unknown {
   if (answer.case === undefined) return {};
   const type = clientFields["CallResponse"]?.[answer.case] ?? "";
   return jsonOf(type.replace(/\?$/, ""), answer.value);
 }
 
+/** @param path where `json` is in the request, for error messages, such as `topics[0]`; empty for the request itself */
 function messageFrom(type: string, json: unknown, path: string): object {
   const fields = clientFields[type] ?? {};
   if (typeof json !== "object" || json === null || Array.isArray(json))
@@ -41,15 +44,17 @@ function messageFrom(type: string, json: unknown, path: string): object {
   const message = (pb as unknown as Record<string, { create(partial: object): object }>)[type]?.create({}) ?? {};
   const given: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(json)) {
-    const kind = Object.hasOwn(fields, name) ? fields[name] : undefined;
+    const fieldType = Object.hasOwn(fields, name) ? fields[name] : undefined;
     const at = path === "" ? name : `${path}.${name}`;
-    if (kind === undefined) {
+    if (fieldType === undefined) {
       const fieldNames = Object.keys(fields);
       throw invalid(`There is no ${at}${didYouMean(name, fieldNames) || `; the known fields are ${list(fieldNames)}`}`);
     }
     // As in protobuf's own JSON, null stands for a field that is left out.
     if (value !== null)
-      given[name] = kind.endsWith("[]") ? listFrom(kind.slice(0, -2), value, at) : valueFrom(kind.replace("?", ""), value, at);
+      given[name] = fieldType.endsWith("[]")
+        ? listFrom(fieldType.slice(0, -2), value, at)
+        : valueFrom(fieldType.replace("?", ""), value, at);
   }
   return Object.assign(message, jsonDefaults[type], given);
 }
@@ -60,11 +65,11 @@ function listFrom(type: string, json: unknown, path: string): unknown[] {
 }
 
 function valueFrom(type: string, json: unknown, path: string): unknown {
-  const numbers = clientEnums[type];
-  if (numbers !== undefined) {
-    const number = typeof json === "string" ? numbers[json] : json;
+  const enumeration = clientEnums[type];
+  if (enumeration !== undefined) {
+    const number = typeof json === "string" ? enumeration[json] : json;
     if (typeof number === "number" && Number.isInteger(number)) return number;
-    throw wrongValue(path, json, list(Object.keys(numbers)));
+    throw wrongValue(path, json, list(Object.keys(enumeration)));
   }
   if (type in clientFields) return messageFrom(type, json, path);
   switch (type) {
@@ -100,12 +105,12 @@ function jsonOf(type: string, value: unknown): unknown {
             ["error", errorName(Number(each))],
             [name, each],
           ];
-        const kind = (fields[name] ?? "").replace("?", "");
-        return [[name, Array.isArray(each) ? each.map((item: unknown) => jsonOf(kind.slice(0, -2), item)) : jsonOf(kind, each)]];
+        const fieldType = (fields[name] ?? "").replace("?", "");
+        return [[name, Array.isArray(each) ? each.map((item: unknown) => jsonOf(fieldType.slice(0, -2), item)) : jsonOf(fieldType, each)]];
       }),
     );
-  const numbers = clientEnums[type];
-  if (numbers !== undefined) return Object.keys(numbers).find((name) => numbers[name] === value) ?? value;
+  const enumeration = clientEnums[type];
+  if (enumeration !== undefined) return Object.keys(enumeration).find((name) => enumeration[name] === value) ?? value;
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString("base64");
   return value;
 }

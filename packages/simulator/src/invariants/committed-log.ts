@@ -11,7 +11,7 @@ interface CommittedBatch {
   damaged?: true;
 }
 
-/** The committed data of one partition: the highest high watermark of any replica, and the batches below it. The batches are taken from observed files,
+/** The committed data of one partition: the highest high watermark of any replica, and the batches below it. The batches are taken from the replicas' files,
  * not from what brokers report. Codes such as P2 and T2 name invariants of docs/invariants.md. */
 export class CommittedLog {
   readonly name: string;
@@ -39,7 +39,7 @@ export class CommittedLog {
   /** Called when a replica has a higher high watermark than any before. Its batches below that are committed from now on. */
   commitUpTo(nodeId: number, log: ReplicaLog | undefined, highWatermark: number): void {
     if (highWatermark <= this.highWatermark) return;
-    // A follower whose log ended before the start offset has an empty log now.
+    // A follower that fell behind the partition's start offset has emptied its log and begins again at that offset. It has no batches to commit.
     if (log?.batches.length === 0 && highWatermark <= this.startOffset) return;
     if (log === undefined || log.endOffset < highWatermark)
       throw new Violation(
@@ -57,7 +57,8 @@ export class CommittedLog {
 
   /** Called with the last stable offset of a leader. It must not decrease (T2). */
   raiseStableOffset(nodeId: number, highWatermark: number, stableOffset: number): void {
-    // A stable offset cannot exceed its high watermark, so a lower one is allowed while the leader's high watermark is below the known one.
+    // A leader's stable offset cannot exceed its high watermark. So a decrease is a violation only if that high watermark has reached the highest
+    // stable offset seen so far.
     if (stableOffset < this.stableOffset && highWatermark >= this.stableOffset)
       throw new Violation(
         "T2",
@@ -66,7 +67,7 @@ export class CommittedLog {
     this.stableOffset = Math.max(this.stableOffset, stableOffset);
   }
 
-  /** Compares a node's log with the committed batches below an offset.
+  /** Compares a node's log with the committed batches below `upTo`, skipping what earlier calls have verified.
    * @returns a description of the first difference, or null
    * @throws Violation if its compacted part has a wrong record, or lacks one that it must have */
   check(nodeId: number, log: ReplicaLog | undefined, upTo: number): string | null {
@@ -78,12 +79,12 @@ export class CommittedLog {
     // The compacted part is compared record by record, and the rest batch by batch.
     if (from < this.compactedTo) this.#latest.check(`${this.name} at node ${nodeId}`, log.batches, this.startOffset, this.compactedTo);
     const bytesFrom = Math.max(from, this.compactedTo);
-    let at = log.indexOf(bytesFrom);
+    let heldIndex = log.indexOf(bytesFrom);
     for (let index = batchIndexOf(this.batches, bytesFrom); index < this.batches.length; index += 1) {
       const committed = this.batches[index];
-      const held = log.batches[at];
+      const held = log.batches[heldIndex];
       if (committed === undefined || committed.baseOffset >= upTo) break;
-      if (held !== undefined && same(held, committed)) at += 1;
+      if (held !== undefined && same(held, committed)) heldIndex += 1;
       else if (committed.damaged !== true)
         return `${this.name} at node ${nodeId} has ${batchText(held)} where ${batchText(committed)} is committed`;
     }
@@ -91,7 +92,7 @@ export class CommittedLog {
     return null;
   }
 
-  /** Called when the end of a node's log has changed, so that it must be verified again from there. */
+  /** Makes the next {@link check} compare a node's log again from `fromOffset` on. Called when that part of the log may have changed. */
   verifyAgain(nodeId: number, fromOffset: number): void {
     const verified = this.#verified.get(nodeId);
     if (verified !== undefined && verified > fromOffset) this.#verified.set(nodeId, fromOffset);
@@ -121,7 +122,7 @@ export class CommittedLog {
     for (const batch of this.batches) if (batch.baseOffset >= fromOffset && batch.baseOffset < untilOffset) batch.damaged = true;
   }
 
-  /** The end offset that a log is credited with: `endOffset`, advanced past any damaged batches that begin there, because a replica may lack those. */
+  /** Advances the end offset of a replica's log past the damaged batches that directly follow it. A replica may lack those and still count as complete. */
   afterDamage(endOffset: number): number {
     let offset = endOffset;
     for (

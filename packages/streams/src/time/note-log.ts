@@ -1,10 +1,13 @@
 import { type Consumer, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
 import type { TaskNote } from "./task-notes.ts";
 
-/** Prefix of the keys of announcements: records with which processes show that they publish progress. No task's name begins with it. */
+// The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the task's name.
+// An announcement shows that a process publishes notes, which processes of older versions do not.
+
+/** The key of an announcement is this prefix and the name of the process. No task's name begins with the prefix. */
 const PROCESS_PREFIX = "@";
-/** Notes (progress records of tasks) are written all the time, and only the last one of each task matters, so segments are small and compacted soon. A broker
- * whose clock is behind must not reject notes for their timestamps, because the program would fail. */
+/** Notes are written all the time, and only the last one of each task matters, so segments are small and compacted soon. Timestamps in the future are
+ * allowed without limit: otherwise a broker whose clock is behind would reject notes, and the program would fail. */
 const CONFIGS = {
   "cleanup.policy": "compact",
   "segment.bytes": String(1 << 20),
@@ -18,8 +21,8 @@ interface WrittenNote {
   readonly time: number;
   /** The end offsets of the task's input partitions if it has read them all; otherwise null. */
   readonly ends: TaskNote["ends"];
-  /** Only in an announcement: the member id of the process in the group. Its name is not enough, because a process of an earlier version may take over the
-   * name. */
+  /** Only in an announcement: the member id of the process in the consumer group. The name in the key is not enough: a process of an older version
+   * could later run under the same name, and would seem to have announced itself. */
   readonly member?: string;
 }
 
@@ -93,7 +96,7 @@ export class NoteLog implements AsyncDisposable {
     return (await this.#consumer.position(place)) >= (end?.offset ?? Infinity);
   }
 
-  /** Publishes the notes that have changed.
+  /** Publishes the notes that have changed, and announces this process again if its member id has changed. Only one write of notes runs at a time.
    * @param own the notes of all of this process's tasks */
   publish(own: ReadonlyMap<string, TaskNote>): void {
     this.#ownNotes = own;
@@ -131,15 +134,15 @@ export class NoteLog implements AsyncDisposable {
         else this.#onNoteRead(key, { timeMs: value.time, ends: value.ends });
       }
       this.batchesRead++;
-      this.publish(this.#ownNotes);
+      this.publish(this.#ownNotes); // restores notes that another process has overwritten
       this.#options.onProgress();
     }
   }
 
-  /** Stores a note that was read. Another process that resumes after a long pause may overwrite the note of a task that this process owns now. The task is
-   * then removed from `#written`, so that its current note is published again. */
   #onNoteRead(task: string, note: TaskNote): void {
     this.notes.set(task, note);
+    // The former owner of a task may resume after a long pause and overwrite this process's note. So if the note differs from the one written here, forget
+    // that write, and `publish` writes the note again. Skip this check during a write: the note may be from that write, which `#written` does not have yet.
     if (this.#writing === null && !isSameNote(note, this.#written.get(task))) this.#written.delete(task);
   }
 }

@@ -64,15 +64,15 @@ export function watchedSession(session: Session, { clock, faults }: { readonly c
     frames: requests(),
     async send(frame) {
       if (responseFaults.size === 0) return session.send(frame);
-      // The sender may use its buffers again as soon as this returns.
+      // Copy the frame, because a fault may delay it, and the sender may reuse its buffers as soon as `send` returns.
       const copy = frame.map((part) => part.slice());
       const answer = decodeResponse(Buffer.concat(copy));
       const injected = responseFaults.get(answer.correlationId);
       responseFaults.delete(answer.correlationId);
-      if (injected?.fault.kind === "never") return undefined;
+      if (injected?.fault.kind === "never") return undefined; // drops the answer, but leaves the session open
       if (injected?.fault.kind === "late") await delay(clock, injected.fault.ms);
       if (injected?.fault.kind === "lost-answer") {
-        // This fault is meant to lose the answer to a successful request. An error answer is delivered, and the fault is queued for a later request.
+        // Break the session in place of the answer, but only if the request succeeded. If it failed, deliver the error and keep the fault for a later request.
         if (!hasError(answer)) return session.close();
         faults.requeue(injected);
       }

@@ -46,7 +46,7 @@ export class PassedTime {
     return new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]));
   }
 
-  /** Deletes the records that retention would delete if each were a segment of its own. */
+  /** Deletes the records that are older than their topic's `retention.ms`. Unlike a broker, this does not wait until a whole segment has expired. */
   async #expireRecords(topics: readonly TopicDescription[]): Promise<void> {
     const admin = this.#cluster.ottla.admin();
     const described = await admin.describeConfigs(topics.map(({ name }) => ({ topic: name })));
@@ -58,17 +58,17 @@ export class PassedTime {
       until: "end",
       isolation: "read_uncommitted",
     });
-    // Only the start of a partition can be deleted, so `foundUnexpired` is set at its first record that has not expired.
+    // Records can be deleted only from the start of a partition. So `before`, the offset below which to delete, stops at the first unexpired record.
     const deletions = new Map<string, { topic: string; partition: number; before: number; foundUnexpired: boolean }>();
     for await (const { topic, partition, offset, timestamp } of consumer) {
       const partitionKey = `${topic} ${partition}`;
-      const expired = deletions.get(partitionKey) ?? { topic, partition, before: offset, foundUnexpired: false };
-      deletions.set(partitionKey, expired);
-      // A record is aged by each call of `pass` that came after it was written, which its offset shows.
+      const deletion = deletions.get(partitionKey) ?? { topic, partition, before: offset, foundUnexpired: false };
+      deletions.set(partitionKey, deletion);
+      // Each call of `pass` ages the records that existed then: those below the end offset that it noted.
       const passedMs = this.#jumps.reduce((sum, { ms, ends }) => sum + (offset < (ends.get(partitionKey) ?? 0) ? ms : 0), 0);
       const ageMs = Date.now() - timestamp + passedMs;
-      if (ageMs <= (limitsMs.get(topic) ?? Infinity)) expired.foundUnexpired = true;
-      else if (!expired.foundUnexpired) expired.before = offset + 1;
+      if (ageMs <= (limitsMs.get(topic) ?? Infinity)) deletion.foundUnexpired = true;
+      else if (!deletion.foundUnexpired) deletion.before = offset + 1;
     }
     const partitions = [...deletions.values()].map(({ topic, partition, before }) => ({ topic, partition, before }));
     if (partitions.length > 0) await admin.deleteRecords(partitions);

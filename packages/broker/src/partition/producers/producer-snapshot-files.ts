@@ -13,17 +13,17 @@ export class ProducerSnapshotFiles {
   readonly #disk: Disk;
   readonly #directory: Pick<LogDirectory, "withReserve">;
   readonly #logger: Logger;
-  /** Limit on the producers in a loaded state. */
-  readonly #limit: number;
+  /** A loaded state evicts its least recently active producers when it has more than this many. */
+  readonly #maxProducers: number;
   /** The offset of the newest snapshot on the disk; -1 for none. */
   #newestOffset = -1;
   #writing: Promise<void> | null = null;
 
-  constructor(disk: Disk, directory: Pick<LogDirectory, "withReserve">, logger: Logger, limit: number) {
+  constructor(disk: Disk, directory: Pick<LogDirectory, "withReserve">, logger: Logger, maxProducers: number) {
     this.#disk = disk;
     this.#directory = directory;
     this.#logger = logger;
-    this.#limit = limit;
+    this.#maxProducers = maxProducers;
   }
 
   /** A snapshot on the disk covers all batches below this offset, so the log may delete them. */
@@ -37,8 +37,9 @@ export class ProducerSnapshotFiles {
     await this.#writing?.catch(() => {});
     this.#newestOffset = -1;
     const { producers, offset } = await this.#newestSnapshot(log);
-    // Below `tombstonesRemovedTo`, compaction may have removed tombstones and the end markers of transactions. If the snapshot is older than that, the
-    // transactions that were open in it have ended. Replaying the later batches finds the transactions that are open now.
+    // Below `tombstonesRemovedTo`, compaction has removed the end markers of transactions. If the snapshot is below that offset, the replay could miss the
+    // marker of a transaction that is open in the snapshot, and would leave it open forever. So forget those transactions. They have all ended, because
+    // compaction never passes an open transaction.
     if (offset < log.tombstonesRemovedTo) producers.transactions.forgetUndecided();
     let batchesRead = 0;
     for (let from = Math.max(offset, log.startOffset); from < log.endOffset;) {
@@ -76,7 +77,7 @@ export class ProducerSnapshotFiles {
    * @throws Error when the snapshot is damaged */
   async installSnapshot(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await this.#writing?.catch(() => {});
-    const found = decodeProducerSnapshot(bytes, this.#limit);
+    const found = decodeProducerSnapshot(bytes, this.#maxProducers);
     if (found.offset !== offset)
       throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
     await this.#disk.makeDirectory(log.directory);
@@ -86,8 +87,7 @@ export class ProducerSnapshotFiles {
 
   async #write(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await log.whenWritten(offset);
-    // The reserved disk space lets this write succeed on a full disk. That is needed because batches can be deleted to free space only once a snapshot covers
-    // them.
+    // On a full disk, batches must be deleted to free space, but only those that a snapshot covers may be. So this write may use the reserved space.
     await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
     this.#newestOffset = offset;
     const offsets = offsetsOf(await this.#names(log.directory));
@@ -118,7 +118,7 @@ export class ProducerSnapshotFiles {
     for (const offset of offsets.filter((each) => each <= log.endOffset)) {
       const path = snapshotPath(log.directory, offset);
       try {
-        const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#limit);
+        const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#maxProducers);
         if (snapshot.offset !== offset) throw new Error(`its content is for offset ${snapshot.offset}, which differs from its name`);
         this.#newestOffset = offset;
         return snapshot;
@@ -126,7 +126,7 @@ export class ProducerSnapshotFiles {
         this.#logger.warn({ path, err: error }, `Cannot use the producer snapshot ${path}; reading an older one, or the log itself`);
       }
     }
-    return { producers: new Producers(this.#limit), offset: 0 };
+    return { producers: new Producers(this.#maxProducers), offset: 0 };
   }
 
   /** Removes snapshots above the log end, which cover batches that were lost in a power failure. They would be wrong once other batches have those offsets,
