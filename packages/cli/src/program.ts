@@ -100,6 +100,7 @@ export function createProgram(context: CommandContext): Command {
   program.addCommand(completeCommand(context, program), { hidden: true });
   // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.
   program.addCommand(kafkaCommand(context), { hidden: true });
+  // Commander's `addCommand` does not pass `exitOverride` and `configureOutput` on, so copy them to both levels of subcommands.
   for (const command of [...program.commands, ...program.commands.flatMap((one) => one.commands)]) command.copyInheritedSettings(program);
   return program;
 }

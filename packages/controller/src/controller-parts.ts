@@ -26,12 +26,12 @@ export interface Parts {
 export interface PartsListener extends Pick<ReplicaListener, "committed" | "outdated" | "snapshotReceived"> {
   /** All entries that were committed together have been passed to `committed`. */
   caughtUp(replica: Replica): void;
-  /** @param restoredFrom the directory of the checkpoint that the wrong state came from, null if it came from the log alone */
+  /** @param restoredFrom the directory of the checkpoint that the wrong state was restored from; null if the state was built from the log alone */
   digestMismatch(error: DigestMismatch, restoredFrom: string | null): void;
 }
 
 /** Opens the parts. They do nothing until the replica is started.
- * @param startup.badCheckpoint a controller keeps two checkpoints of its state; this is the directory of one that led to a wrong state, or null */
+ * @param startup.badCheckpoint the directory of a checkpoint that led to a wrong state and must not be used (a controller keeps two), or null */
 export async function openParts(
   options: ControllerOptions,
   startup: { readonly clusterId: string | null; readonly badCheckpoint: string | null },
@@ -92,8 +92,9 @@ export function hasOtherControllers({ config, nodeId }: ControllerOptions): bool
   return config.controllerQuorumBootstrapServers.length > 0 || config.controllerQuorumVoters.some((voter) => voter.nodeId !== nodeId);
 }
 
-/** Checks that the controller's state and the data directory belong to the same cluster, and that an empty controller of an existing cluster has
- * others to copy the state from.
+/** Checks the controller against the cluster id in the node's data directory (`options.clusterId`), if that has one:
+ * - If the controller's log is empty, its state is lost, so there must be other controllers to copy the state from.
+ * - If the controller's state has a cluster id, it must be the same one.
  * @returns the error, or null if both checks pass */
 export function clusterMismatch(options: ControllerOptions, { clusterId, isEmpty }: Replica): Error | null {
   const { clusterId: expected, directory } = options;

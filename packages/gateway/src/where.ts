@@ -4,7 +4,8 @@ import { formsOf } from "./text-forms.ts";
 
 /** Matches one condition. The capture groups are the field, the path of members (`.a.b`, may be empty), and optionally the operator and the wanted value. */
 const CONDITION = /^\s*(value|key|headers|timestamp|partition|offset)((?:\.[^\s=!<>~.]+)*)\s*(?:(==?|!=|<=|>=|<|>|~)\s*(.*?)\s*)?$/s;
-/** Matches an `and` or `&&` only if another condition follows, so `value~salt and pepper` is not split. */
+/** Matches an `and` or `&&` only if another condition follows, so `value~salt and pepper` is not split. The lookahead accepts a field with an optional path
+ * and an operator (`key=`, `value.total>`), or a field with a path but no operator (`value.error`) before the next `and` or the end. */
 const AND =
   /(?:\s+and\s+|\s*&&\s*)(?=(?:value|key|headers|timestamp|partition|offset)(?:(?:\.[^\s=!<>~.]+)*\s*(?:!=|[=<>~])|(?:\.[^\s=!<>~.]+)+(?:\s+and\s|\s*&&|\s*$)))/i;
 const QUOTED = /^(["'])(.*)\1$/s;
@@ -21,9 +22,10 @@ interface FieldValue {
 /** Stands for a JSON null, or a missing key or value. A condition such as `key=null` matches it. */
 const NULL: FieldValue = { text: "null", isNumber: false };
 
-/** Parses a condition such as `value.total>100`, `headers.source=web`, `value~tea` (contains) or `value.error` (exists). Numbers are compared numerically.
- * Strings are equal only if identical, so `value.zip=1234` does not find "01234", but `<` and `>` compare numeric strings as numbers, because CSV has only
- * strings. The value may be quoted, and `and` or `&&` joins conditions.
+/** Parses a condition such as `value.total>100`, `headers.source=web`, `value~tea` (contains) or `value.error` (exists and is not null).
+ * - `=` and `!=` compare numbers numerically and strings exactly, so `value.zip=1234` does not find "01234". The wanted string may be quoted.
+ * - `<`, `>`, `<=` and `>=` also compare numeric strings as numbers, because records that come from CSV have only strings.
+ * - `and` or `&&` joins conditions.
  * @throws UsageError naming the accepted forms */
 export function parseCondition(text: string): Condition {
   const conditions = text.split(AND).map(parseOne);
@@ -55,6 +57,7 @@ function valueAt(record: ConsumerRecord, field: string, members: readonly string
   return members.length > 0 ? undefined : { text: String(record[field as "timestamp" | "partition" | "offset"]), isNumber: true };
 }
 
+/** Follows the path `members` into a JSON text; an empty path yields the text itself. Undefined if the text is not JSON or lacks the member. */
 function memberOf(text: string | null, members: readonly string[]): FieldValue | undefined {
   if (text === null) return NULL;
   if (members.length === 0) return { text, isNumber: false };
@@ -75,15 +78,14 @@ function memberOf(text: string | null, members: readonly string[]): FieldValue |
   if (typeof found === "string") return { text: found, isNumber: false };
   if (typeof found === "boolean") return { text: String(found), isNumber: false };
   if (typeof found === "number" && Math.abs(found) <= Number.MAX_SAFE_INTEGER) return { text: String(found), isNumber: true };
-  // JSON.parse rounds large numbers, also inside objects and arrays. Taking the value from the source text is slower, so it is done only in these cases.
+  // What remains is a large number, or an object or array that may contain one. JSON.parse rounds such numbers, so use the source text, which is slower.
   return { text: sourceTextAt(text, members), isNumber: typeof found === "number" };
 }
 
 /** The source text of a JSON member. Of members with the same name the last one counts, as for `JSON.parse`. */
 function sourceTextAt(json: string, members: readonly string[]): string {
   return members.reduce((inside, member) => {
-    // The items of an array have no names, so there the member is an index.
-    // `partsOf` yields the members of an object or the items of an array, each with its source text.
+    // `partsOf` yields the members of an object or the items of an array, each with its source text. Items have no names, so `member` is used as an index.
     const parts = [...partsOf(inside)];
     return (parts.findLast(({ name }) => name === member) ?? parts[Number(member)])?.text ?? "";
   }, json);
@@ -110,7 +112,7 @@ function compare({ text, isNumber }: FieldValue, operator: string, wanted: strin
   }
 }
 
-/** Compares texts. A record value that is the JSON string `"tea"` includes its quotes, so `wanted` is tried both with and without its quotes. */
+/** Whether `text` is `wanted`, with or without the quotes that `wanted` may have. So `value="tea"` finds both the plain text tea and the JSON string "tea". */
 function equals(text: string, wanted: string): boolean {
   return text === wanted || text === QUOTED.exec(wanted)?.[2];
 }

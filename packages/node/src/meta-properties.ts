@@ -7,8 +7,8 @@ const formatVersion = 1;
 const clusterIdPattern = /^[A-Za-z0-9_-]+$/;
 const crcLine = /^crc=([0-9a-f]{8})\n$/;
 
-/** `meta.properties` says to which node and cluster a data directory belongs. The log directory and the controller's directory have ids of their
- * own. */
+/** `meta.properties` says to which node and cluster a data directory belongs. Unlike Kafka's, it has no directory id: the log directory and the
+ * controller's directory store their ids themselves. */
 export interface MetaProperties {
   readonly nodeId: number;
   /** Null until the first entry of the controllers' log is committed. */
@@ -39,7 +39,7 @@ export async function readMetaProperties(disk: Disk, directory: string): Promise
       throw new Error(
         `Cannot use data directory ${directory}: its format is version ${copy.version}, this Ottla reads up to ${formatVersion}; start it with a newer Ottla`,
       );
-  // The first file is always written first, so it is the newer one when the two differ.
+  // Use the first intact file. If both are intact but differ, the first is up to date, because it is always written first.
   for (const { copy } of copies) {
     if (copy.state !== "intact") continue;
     const other = copies.find((each) => each.copy.state !== "intact" || each.copy.text !== copy.text);
@@ -87,7 +87,7 @@ function parseCopy(text: string | null): Copy {
   const isIntact =
     version === formatVersion &&
     Number.isSafeInteger(nodeId) &&
-    // A file without checksum was written by hand. It is accepted if it contains no unknown names.
+    // A well-formed checksum line was verified above. A file without one must look written by hand: it has no malformed `crc` line and no unknown key.
     (crc !== null || (!entries.has("crc") && [...entries.keys()].every((name) => knownKeys.includes(name)))) &&
     (clusterId === null || clusterIdPattern.test(clusterId));
   return isIntact ? { state: "intact", meta: { nodeId, clusterId }, text: textOf({ nodeId, clusterId }) } : { state: "damaged" };

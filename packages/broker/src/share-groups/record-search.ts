@@ -13,7 +13,7 @@ export class RecordSearch {
   readonly #group: string;
   /** The partition, and the group's settings for reading it. */
   readonly #source: ShareSource;
-  /** The group's unfinished records. `size` counts them, `free` counts those that members could acquire now.
+  /** The group's unfinished records. `size` counts them, `availableCount` counts those that members could acquire now.
    * `next` is the first offset that has not been scanned yet. */
   readonly #deliveries: Deliveries;
   #runningScan: Promise<void> | null = null;
@@ -28,8 +28,8 @@ export class RecordSearch {
     this.#deliveries = deliveries;
   }
 
-  /** Whether {@link findUntil} may find new records. This getter and `findUntil` must stop at the same offset, or a fetch that finds nothing would loop
-   * without waiting while a transaction is open. */
+  /** Whether {@link findUntil} may find new records. While this is true, a fetch tries again instead of waiting. So it must be false wherever `findUntil`
+   * stops, for example at an open transaction, or the fetch would spin. */
   get mayFindMore(): boolean {
     const { partition, isolation } = this.#source;
     return this.#deliveries.size < UNFINISHED_MAX && this.#deliveries.next < readableEnd(partition, isolation);
@@ -48,7 +48,7 @@ export class RecordSearch {
     }
   }
 
-  /** Finishes the records that retention or an administrator has removed since the last call.
+  /** Marks as finished the records that retention or an administrator has removed since the last call.
    * @returns whether the start of the log has moved */
   forgetRemoved(): boolean {
     const { startOffset } = this.#source.partition.log;
@@ -79,19 +79,22 @@ export class RecordSearch {
     if (from >= end) return;
     const { records, until } = await this.#parts.records.find(partition, isolation, from, end);
     const wallMs = this.#parts.clock.wallMs();
+    // `key` is a hash of the record's key, needed only to keep the order per key. `notBeforeMs` is its earliest delivery time; 0 means at once.
     const found = records.map(({ offset, key, notBeforeMs }) => ({
       offset,
       key: keepsOrder ? key : null,
       notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0,
     }));
+    // Advance by at least one offset, so that the loop in `findUntil` ends.
     this.#deliveries.addScanned(found, Math.max(until, from + 1));
   }
 
-  /** The offset at which a scan stops. While a new leader does not know yet what is committed, the scan does not pass its outdated high watermark. */
+  /** The offset at which a scan stops. Throws if this broker does not lead the partition. */
   #readableEnd(): number {
     const { partition, isolation } = this.#source;
     // The argument -1 skips the check of a client's leader epoch. The leader's `startOffset` is the log end at the start of its epoch.
     const { startOffset: epochStartOffset } = partition.requireLeader(-1);
+    // A new leader's high watermark may be outdated until it reaches the start of the epoch. A group at or beyond that high watermark stays where it is.
     if (partition.highWatermark < epochStartOffset && this.#deliveries.next >= partition.highWatermark) return this.#deliveries.next;
     return readableEnd(partition, isolation);
   }

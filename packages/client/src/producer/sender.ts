@@ -11,7 +11,7 @@ import { MAX_RECORD_BYTES } from "./settings.ts";
 const REQUEST_BYTES = 1024 * 1024;
 /** While this many requests are in flight, batches collect for the next one. */
 const MAX_REQUESTS = 8;
-/** The most requests that may be waiting to be written to the stream. */
+/** The most requests that may be waiting to be written to the connection. */
 const MAX_WRITING = 2;
 /** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
 const RESPONSE_SLACK_MS = 1_000;
@@ -106,7 +106,7 @@ export class Sender {
     if (!this.#closed) this.#options.onUnreachable(queues);
   }
 
-  /** Sends one request with a batch of each queue in turn. Queues that do not fit come first in the next one.
+  /** Sends one request with at most one batch of each ready queue. Queues that get no turn before the request is full come first in the next request.
    * @returns false if there was nothing to send */
   #sendOne(connection: BrokerConnection): boolean {
     const batches: SentBatch[] = [];
@@ -119,7 +119,7 @@ export class Sender {
       if (batch?.encoded == null) continue;
       // The queue may have more batches, so it goes to the end of the set.
       this.#ready.add(queue);
-      // The batch does not fit and stays the next one of its queue.
+      // MAX_RECORD_BYTES is the hard limit for all batches of a request together. A batch that would exceed it stays in its queue for a later request.
       if (batches.length > 0 && bytes + batch.encoded.length > MAX_RECORD_BYTES) break;
       bytes += batch.encoded.length;
       batches.push({ queue, batch, attempt: ++batch.attempt });
@@ -138,6 +138,7 @@ export class Sender {
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
     let writing = true;
+    // Called when the request is written, and again when it ends, because a request that fails or has `acks: 0` may not report the write.
     const written = (): void => {
       if (writing) this.#requestsBeingWritten--;
       writing = false;

@@ -62,13 +62,15 @@ function centersOf(layers: readonly (readonly Node[])[], widthOf: (node: Node) =
   const centers = new Map<Node, number>();
   /** Puts the centers of a layer's nodes as close to `targets` as possible without overlaps. */
   const place = (layer: readonly Node[], targets: readonly number[]): void => {
-    // The distance of each center from the first one when the layer is packed tightly.
     let offset = 0;
+    // The distance of each center from the first one when the layer is packed tightly.
     const offsets = layer.map((node, at) => (offset += at === 0 ? 0 : (widthOf(layer[at - 1] ?? node) + widthOf(node)) / 2 + gap));
-    // The nodes keep their order and minimum gaps if and only if the values of center minus offset do not decrease.
-    const starts = closestNonDecreasing(targets.map((target, at) => target - (offsets[at] ?? 0)));
-    for (const [at, node] of layer.entries()) centers.set(node, (starts[at] ?? 0) + (offsets[at] ?? 0));
+    // A node's shift is how far to the right of its packed position it lies. Two nodes would be too close if the right one were shifted less than the left
+    // one, so the shifts must not decrease from left to right.
+    const shifts = closestNonDecreasing(targets.map((target, at) => target - (offsets[at] ?? 0)));
+    for (const [at, node] of layer.entries()) centers.set(node, (shifts[at] ?? 0) + (offsets[at] ?? 0));
   };
+  // Start with each layer packed tightly around x = 0.
   for (const layer of layers)
     place(
       layer,

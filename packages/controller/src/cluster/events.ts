@@ -7,7 +7,7 @@ type EventKind =
   | "controller" // another node leads the controllers
   | "draining" // replicas are moved off a broker
   | "elected" // the leader of a partition has changed
-  | "feature"
+  | "feature" // metadata.version was raised
   | "fenced"
   | "founded" // the cluster was created
   | "isr"
@@ -16,8 +16,8 @@ type EventKind =
   | "removed"
   | "shutdown"
   | "space" // a broker's disk is low on space, or has space again
-  | "truncated"
-  | "unclean"
+  | "truncated" // a broker cut its log where it differed from the leader's
+  | "unclean" // an unclean leader election
   | "unfenced"
   | "voters";
 
@@ -27,14 +27,14 @@ interface About {
   readonly partition?: Pick<pb.PartitionRecord, "topicId" | "partition">;
 }
 
-/** The most per-partition events that one decision writes. Beyond that, a summary event gives the number of partitions. Without this limit, the loss of one
- * broker would evict all earlier events. */
+/** If a change affects more partitions than this, one summary event replaces the events of the single partitions. The event history has a limited size, and
+ * the loss of one broker would otherwise push all earlier events out of it. */
 const MAX_PER_PARTITION_EVENTS = 10;
 /** How many partitions a summary event lists by name. */
 const MAX_NAMED = 5;
 
 /** Appends an event to the cluster's event history, which `ottla cluster events` shows.
- * @param draft the log entry that the leading controller is building */
+ * @param draft the Raft log entry that the leading controller is building */
 export function writeEvent(draft: Draft, kind: EventKind, about: About, text: string): void {
   draft.write({
     case: "event",
@@ -92,8 +92,8 @@ export function describeEvents({ draft }: Context, { afterNumber, limit }: pb.De
 const LOGGED_ELSEWHERE: ReadonlySet<string> = new Set(["controller", "voters"]);
 const LOGGED_AS_WARNING: ReadonlySet<string> = new Set(["fenced", "unclean"]);
 
-/** Logs the events among the records with the text that `ottla cluster events` shows, so that the log of the leading controller also says which broker was
- * fenced, why, and which broker leads instead. */
+/** Passes the events among the records to the logger, with the text that `ottla cluster events` shows. An operator can then also read in the output of the
+ * leading controller which broker was fenced, why, and which broker leads instead. */
 export function logEvents(logger: Logger, records: readonly pb.MetadataRecord[]): void {
   for (const { record } of records) {
     if (record.case !== "event" || LOGGED_ELSEWHERE.has(record.value.kind)) continue;

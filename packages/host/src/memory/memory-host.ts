@@ -12,7 +12,7 @@ import { MemoryStores } from "./memory-stores.ts";
 import { SeededRandom } from "./seeded-random.ts";
 
 export interface MemoryHostOptions {
-  /** The seed of all random choices: the host's `random`, torn sectors, uncertain outcomes. */
+  /** The seed of all random choices: the host's `random`, and what the disk keeps of unsynced or failed writes. */
   readonly seed?: number;
   /** Another machine of the same cluster, with which this one shares virtual time and the network. */
   readonly beside?: MemoryHost;
@@ -31,8 +31,8 @@ export interface MemoryHost extends Host {
   readonly stores: MemoryStores;
   readonly network: MemoryNetwork;
   readonly crashed: boolean;
-  /** Simulates a power failure. Afterwards the timers of this host never fire, its sessions are reset, and its disk, files and stores fail without changing
-   * anything. The clock can still be advanced.
+  /** Simulates a power failure. Afterwards the timers of this host never fire, its network sessions are reset, and its disk, files and stores fail without
+   * changing anything. The clock can still be advanced.
    * @param options.keep which unsynced changes survive; "none" by default */
   crash(options?: { keep?: KeepUnsynced }): void;
   /** Simulates SIGKILL: like a crash, but unsynced data stay in the page cache, where the next start sees them and a later power failure may lose them. The
@@ -68,6 +68,7 @@ export function memoryHost(options: MemoryHostOptions = {}): MemoryHost {
 /** The disk that programs on the machine use. On a simulated Windows file system it is wrapped in a {@link WindowsDisk}.
  * @param disk the machine's own disk, or a wrapper that forwards every call to it */
 export function diskForPrograms({ disk: own, clock }: Pick<MemoryHost, "disk" | "clock">, disk: Disk = own): Disk {
+  // Windows is simulated by the mode "files", in which only a file sync makes directory entries durable.
   return own.content.durableNames === "files" ? new WindowsDisk(disk, clock) : disk;
 }
 

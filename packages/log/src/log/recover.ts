@@ -52,7 +52,7 @@ class Recovery {
   readonly #tornTail: TornTail;
   #scannedBatches = 0;
   #startOffset = 0;
-  /** The end offset of the last scanned batch from which compaction has removed records. */
+  /** A batch is sparse if compaction has removed some of its records. This is the end offset of the last sparse batch scanned; 0 if there is none. */
   #sparseTo = 0;
   /** Whether the directory of the log exists. It is created at the first append. */
   onDisk = false;
@@ -73,12 +73,13 @@ class Recovery {
     const found = await listSegmentBases(shared, this.#path);
     this.onDisk = found !== null;
     const bases = found ?? [];
-    const first = markAtSegmentStart(bases[0] ?? 0);
-    const point = this.#state === null ? first : { ...this.#state.point, headerCrc: null };
-    const mark = shared.marks.get(name);
-    this.#durableMark = mark !== null && mark.offset >= point.offset ? mark : point;
-    this.#recoveryPoint = statesDamaged ? first : point;
-    this.#startOffset = this.#state?.startOffset ?? first.offset;
+    const firstFileStart = markAtSegmentStart(bases[0] ?? 0);
+    const savedPoint = this.#state === null ? firstFileStart : { ...this.#state.point, headerCrc: null };
+    const savedMark = shared.marks.get(name);
+    this.#durableMark = savedMark !== null && savedMark.offset >= savedPoint.offset ? savedMark : savedPoint;
+    // If the saved state may be outdated, scan the whole log, and rebuild its epochs and damaged ranges from the files.
+    this.#recoveryPoint = statesDamaged ? firstFileStart : savedPoint;
+    this.#startOffset = this.#state?.startOffset ?? firstFileStart.offset;
     this.#epochs = new EpochCache(statesDamaged ? [] : (this.#state?.epochs ?? []));
     this.#damage = statesDamaged ? [] : [...(this.#state?.damage ?? [])];
     await this.#loadSegments(await this.#removeDeletedSegments(bases));
@@ -105,11 +106,12 @@ class Recovery {
     };
   }
 
-  /** Removes segments that end at or below the start of the log: they are left from an interrupted deletion.
+  /** Removes the files that an interrupted deletion has left: segments before the first one in the saved state, and segments that end at or below the
+   * log's start offset. A segment ends where the next one begins.
    * @returns the base offsets of the remaining segments */
   async #removeDeletedSegments(bases: readonly number[]): Promise<readonly number[]> {
-    const first = this.#options.statesDamaged ? 0 : (this.#state?.segments[0]?.base ?? 0);
-    const kept = bases.filter((base, at) => base >= first && (bases[at + 1] ?? Infinity) > this.#startOffset);
+    const firstSavedBase = this.#options.statesDamaged ? 0 : (this.#state?.segments[0]?.base ?? 0);
+    const kept = bases.filter((base, at) => base >= firstSavedBase && (bases[at + 1] ?? Infinity) > this.#startOffset);
     await removeSegments(this.#options.shared, this.#path, bases.slice(0, bases.length - kept.length));
     return kept;
   }
@@ -118,6 +120,7 @@ class Recovery {
    * is removed. */
   async #loadSegments(bases: readonly number[]): Promise<void> {
     const known = new Map((this.#state?.segments ?? []).map((summary) => [summary.base, summary]));
+    // If the first file begins after the log's start offset, begin at the start offset, so that the loop sees the gap.
     const begin = Math.min(bases[0] ?? this.#startOffset, this.#startOffset);
     this.#end = markAtSegmentStart(begin);
     for (const [at, base] of bases.entries()) {
@@ -137,7 +140,8 @@ class Recovery {
     }
   }
 
-  /** Records the segments between the end of the recovered part and `until` as damaged, because their files are missing. */
+  /** Records the offsets from the end of the recovered part up to `until` as damaged, because their files are missing. Each non-empty segment that the
+   * saved state has in that range is added without a file. */
   #addMissingFiles(until: number): void {
     const lost = (this.#state?.segments ?? []).filter(({ base }) => base >= this.#end.offset && base < until && this.#sizeOf(base) > 0);
     for (const [at, summary] of lost.entries()) {
@@ -159,7 +163,7 @@ class Recovery {
     return this.#state?.segments.find(({ base }) => base === segmentBase)?.sizeBytes ?? 0;
   }
 
-  /** Scans one segment. Returns false if it has a torn tail, where the log ends.
+  /** Scans one segment. Returns false if the log ends in this segment because of a torn tail.
    * @param next the base offset of the next segment, if there is one */
   async #scan(base: number, next: number | undefined, maxTimestamp: number, createdMs: number | undefined): Promise<boolean> {
     const { shared, indexIntervalBytes } = this.#options;
@@ -194,39 +198,42 @@ class Recovery {
       for (const damage of inspection.damage) this.#addDamage(base, damage);
       if (inspection.damage.length > 0) await backUpDamagedFile(shared, open.file, path, sizeBytes);
       if (inspection.torn !== null) await this.#tornTail.cut(open.file, inspection, base);
-      // If the next segment begins where the valid batches end, the log continues there. The torn bytes are then left from a failed write: the node had cut
-      // them off before it began the next segment, and a power failure has undone that truncation.
+      // Torn bytes do not end the log if the next segment begins exactly where the valid batches end. That happens when a write fails, the node truncates
+      // the file and begins the next segment, and a power failure then undoes the truncation.
       return inspection.torn === null || segment.endOffset === next;
     } finally {
       shared.files.release(open);
     }
   }
 
-  /** The durable mark for one segment. Segments before the one with the mark are durable entirely, because they were synced when they were full. */
+  /** How far one segment is known to be durable. A segment after the one with the log's durable mark is not durable at all. A segment before it is
+   * durable entirely, because it was synced when it was full. */
   #durableMarkIn(base: number, next: number | undefined, sizeBytes: number): Mark {
     const mark = this.#durableMark;
     if (base === mark.segmentBase) return mark;
     if (base > mark.segmentBase) return markAtSegmentStart(base);
+    // The segment ends where the next file begins, but no later than the mark's segment, whose file may be missing.
     const end = next !== undefined && next <= mark.segmentBase ? next : mark.segmentBase;
+    // If the file is shorter than its last known size, the missing bytes were durable too, and count as damage.
     return { offset: end, segmentBase: base, position: Math.max(sizeBytes, this.#sizeOf(base)), headerCrc: null };
   }
 
   #addDamage(segmentBase: number, bytes: Omit<DamageRange, "segmentBase" | "status">): void {
-    // The range may be known already, such as a gap that never had a file.
+    // Skip a range that is recorded already. A gap between segment files, for example, is found again by every recovery.
     if (this.#damage.some((known) => known.from <= bytes.from && bytes.until <= known.until)) return;
     const range: DamageRange = { ...bytes, segmentBase, status: "damaged" };
     this.#damage = mergeDamage(this.#damage, [range]);
     logDamage(this.#options.shared.logger, { name: this.#options.name, path: this.#path }, range);
   }
 
-  /** Determines where the next batch will be appended. That is the end of the last segment, unless durable batches are missing there or the log
-   * starts later. */
+  /** Determines where the next batch will be appended. Usually that is the end of the last segment. */
   async #setEnd(): Promise<void> {
-    // A log that ends with missing or damaged batches continues in a new segment.
+    // If durable batches are missing at the end, or the last batches are damaged, continue after their offsets in a new segment.
     if (this.#end.offset < this.#durableMark.offset) {
       this.#addMissingFiles(this.#durableMark.offset);
       this.#startSegmentAt(this.#durableMark.offset);
     } else if (this.#damage.some((range) => range.until === this.#end.offset)) this.#startSegmentAt(this.#end.offset);
+    // If all segments lie before the log's start offset, delete them and continue at the start offset.
     if (this.#end.offset < this.#startOffset) {
       const removed = this.#segments.filter((segment) => segment.onDisk).map((segment) => segment.base);
       await removeSegments(this.#options.shared, this.#path, removed);
@@ -245,7 +252,7 @@ class Recovery {
     const swapped = (this.#state?.compaction.swap ?? null) !== null;
     const hasChanged =
       this.#damage.length > (this.#state?.damage.length ?? 0) || this.#tornTail.bytes > 0 || this.#foundEpochs || statesDamaged || swapped;
-    // The state is saved before the mark, because batches below the mark are verified with the epochs in the state.
+    // Save the state before the mark: the next recovery expects the saved state to have the leader epoch of every batch below the mark.
     if (hasChanged) await shared.states.put(name, this.#newState());
     if (this.#end.offset !== shared.marks.get(name)?.offset && this.onDisk) await shared.marks.set(name, this.#end);
   }
@@ -273,13 +280,15 @@ class Recovery {
   /** The saved compaction state, updated with what the scan has found and cut to the recovered end of the log. */
   #compaction(): CompactionState {
     const sparseTo = this.#sparseTo;
-    // Without a reliable saved state, any record that compaction removed may have been a tombstone, so tombstones count as removed up to `sparseTo`.
+    // `tombstonesRemovedTo` is the offset below which tombstones may be missing. Without a reliable saved state, assume the worst: any record that
+    // compaction has removed may have been a tombstone.
     if (this.#options.statesDamaged)
       return sparseTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo: sparseTo, sparseTo };
     const saved = this.#state?.compaction ?? neverCompacted;
     const known =
       sparseTo > saved.sparseTo || saved.swap !== null ? { ...saved, sparseTo: Math.max(sparseTo, saved.sparseTo), swap: null } : saved;
-    // A replica that is still copying a compacted log inherits that log's `tombstonesRemovedTo`. The value may be above its own end, and must be kept.
+    // Do not cut `tombstonesRemovedTo` to the log end. A replica that is still copying a compacted log has taken the value from that log, so it also
+    // applies to records that are yet to be copied.
     return this.#end.offset < saved.tombstonesRemovedTo
       ? { ...truncateCompactionState(known, this.#end.offset), tombstonesRemovedTo: saved.tombstonesRemovedTo }
       : truncateCompactionState(known, this.#end.offset);

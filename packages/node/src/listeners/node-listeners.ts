@@ -91,11 +91,12 @@ export class NodeListeners {
     const { nodeId, nodeAdvertisedListeners, controllerQuorumVoters, nodeListeners } = config;
     const { hostName } = network;
     const [configured] = nodeListeners;
-    const listed = controllerQuorumVoters.find((voter) => voter.nodeId === nodeId && voter.address.port !== 0)?.address;
+    const voterAddress = controllerQuorumVoters.find((voter) => voter.nodeId === nodeId && voter.address.port !== 0)?.address;
     const [advertised] = nodeAdvertisedListeners;
     if (advertised) return advertised;
-    // The voter list of a single node says localhost even if the node listens elsewhere, so a loopback entry counts only for a loopback listener.
-    if (listed && (!isLoopback(listed.host) || (configured && isLoopback(configured.host)))) return listed;
+    // The voter list of a single-node cluster says localhost even if the node listens elsewhere. So use a loopback entry only if the listener is on loopback.
+    if (voterAddress && (!isLoopback(voterAddress.host) || (configured && isLoopback(configured.host)))) return voterAddress;
+    // `reachable` replaces a wildcard host with the machine's name. Port 0 means any free port, which only the open listener knows.
     if (configured && configured.port !== 0) return reachable(configured, hostName);
     const first = this.#listeners[0];
     assert(first, "the node listeners must be open before their address is asked for");
@@ -130,6 +131,7 @@ export class NodeListeners {
     try {
       return checkHandshake(attributes, { nodeId: config.nodeId, clusterId: clusterId(), address: this.name, processId });
     } catch (error) {
+      // Report a peer that has the right node id for this address but another cluster id. This node may have lost its data and founded a new cluster.
       const peerExpectsThisNodeId = attributes["ottla-expected-node-id"] === String(config.nodeId);
       const cluster = attributes["ottla-cluster-id"] ?? null;
       if (

@@ -54,12 +54,12 @@ export class RecordReader {
     if (this.#at !== this.#end) throw this.corrupt(`${this.#end - this.#at} bytes follow the last record`);
   }
 
-  /** Reads a signed number of variable length, which must be a safe integer. */
+  /** Reads a zigzag-encoded varint or varlong, which must be a safe integer. */
   varint(): number {
     const end = this.#end;
     let at = this.#at;
     let zigzag = 0;
-    // Most numbers have one or two bytes. Up to four bytes fit into a 32-bit integer.
+    // The fast path, for up to four bytes, which fit into a 32-bit integer. `#longVarint` reads a longer or truncated number again from its start.
     for (let shift = 0; shift < 28 && at < end; shift += 7) {
       const byte = this.#bytes[at++] as number;
       zigzag |= (byte & 127) << shift;

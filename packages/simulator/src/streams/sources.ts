@@ -3,7 +3,7 @@ import { type Stream, stream, type Table, table } from "@ottla/streams";
 import { partitionOfKey } from "@ottla/protocol";
 import { clicks, type Event, type Input, purchases, readings, type Row, type User, users } from "./input.ts";
 
-/** A stream of events, and a plain loop that computes the same records from the whole input. */
+/** A stream of events in a randomly generated streams program, with a reference implementation (`rows`) to check the program against. */
 export interface Source {
   /** Describes the steps, for the report of a failed check. */
   readonly text: string;
@@ -92,8 +92,10 @@ const all: Readonly<Record<string, Step>> = {
   },
 };
 
-/** The steps to choose from, by what a computation needs: any key, the user as key, or the original order (if its result depends on which records
- * are late). */
+/** The steps that may come before a computation, by what the computation requires of its input.
+ * - `any key`: nothing.
+ * - `users`: the key is still the user.
+ * - `order`: the records are still in their original order, because the result depends on which of them are late. */
 export const stepsFor = { "any key": Object.values(all), users: Object.values(byUser), order: Object.values(inOrder) };
 
 const MAX_STEPS = 3;
@@ -106,7 +108,8 @@ export function drawSource(from: Source, sources: Sources, random: Random, steps
   return source;
 }
 
-/** Gives records another key. The streams program writes them to a topic of its own and reads them from there in the order of their timestamps. */
+/** Gives the records another key. The program sends them through a repartition topic and reads them back in timestamp order, so the expected records get
+ * their new partition and are sorted too. */
 export function keyedInOrder(source: Source, text: string, keyOf: (event: Event) => string): Source {
   return withStep(source, `keyBy ${text}`, source.stream.keyBy(keyOf), (rows, { partitions }) =>
     rows

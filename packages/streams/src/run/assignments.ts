@@ -20,12 +20,13 @@ export interface AssignmentsOptions {
   /** The program's topics. `readTopics` has the ids of its input topics by name, `ownTopics` those of its internal topics and changelogs. */
   readonly layout: Layout;
   readonly tasks: Tasks;
-  /** The partitions that are paused for backpressure. Its `resume` also resumes those that are no longer assigned. */
+  /** The partitions paused for backpressure. `resume` is called after a revocation, so that a partition is not still paused if it is assigned again. */
   readonly paused: PausedInputs;
   readonly consumer: Consumer<unknown>;
   /** Aborts when the session ends. A session is one membership of this process in the program's group; after an error the program starts another. */
   readonly signal: AbortSignal;
-  /** Moves the position of an empty input to that of the consumer, past offsets without records such as transaction markers. */
+  /** An input is the buffer of one partition's records. If it is empty, this sets its position to the consumer's. That skips offsets without records, such
+   * as transaction markers, and tells a new input its start offset. */
   skipOffsetGaps(input: Input): Promise<void>;
   /** Makes the transaction in progress end soon, and waits for it. */
   finishTransaction(): Promise<void>;
@@ -35,8 +36,8 @@ export interface AssignmentsOptions {
 
 /** Handles rebalances of the consumer group: opens tasks when partitions are assigned to this process, and removes them when partitions are revoked. */
 export class Assignments {
-  /** Resolves once the tasks of the first assignment are open or have failed to open. If open transactions of other processes block their offsets, it waits at
-   * most {@link MAX_FIRST_WAIT_MS}. */
+  /** Resolves once the tasks of the first assignment are open or have failed to open. If the start offsets of a task are not known at once, it resolves after
+   * {@link MAX_FIRST_WAIT_MS} at the latest, because an open transaction of another process can delay them. */
   readonly firstOpened: Promise<void>;
   readonly #options: AssignmentsOptions;
   #resolveFirst: () => void = () => {};
@@ -46,7 +47,8 @@ export class Assignments {
     this.firstOpened = new Promise((resolve) => (this.#resolveFirst = resolve));
   }
 
-  /** Called when the group has assigned partitions. Resolves before their tasks are open: restoring a large state takes longer than the group waits for a member. */
+  /** Called when the group has assigned partitions. Resolves before their tasks are open: restoring a large state takes longer than the group waits for
+   * a member. */
   async assign(partitions: readonly TopicPartition[]): Promise<void> {
     const { tasks, consumer, clock, signal, fail } = this.#options;
     try {
@@ -80,8 +82,8 @@ export class Assignments {
     fail(new GroupError("UNKNOWN_MEMBER_ID", id, "The group has reassigned partitions of this process"));
   }
 
-  /** Opens a task once the start offsets of its inputs are known. Fetching the committed offsets may have to wait for a transaction of the task's previous
-   * owner to end, and only then do the changelogs contain the changes that belong to these offsets. */
+  /** Opens a task once the start offsets of its inputs are known. They stay unknown while the task's previous owner has an open transaction. Opening the
+   * task earlier would restore its state without the changes of that transaction. */
   async #openOnceOffsetsKnown(task: OpenableTask): Promise<void> {
     const { tasks, clock, signal, skipOffsetGaps, fail } = this.#options;
     try {
@@ -106,7 +108,7 @@ export class Assignments {
     }
   }
 
-  /** Checks that topics were not deleted and created again: the new ones may have another number of partitions, and equal keys would then be in different tasks.
+  /** Checks that the input topics still have the same ids. A recreated topic may have another number of partitions, which would send a key to another task.
    * @throws ChangedTopicError; errors of the cluster */
   async #checkTopics(names: ReadonlySet<string>): Promise<void> {
     const { ottla, layout, signal } = this.#options;

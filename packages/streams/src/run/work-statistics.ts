@@ -63,8 +63,9 @@ export class WorkStatistics implements AsyncDisposable {
     const { clock, state } = this.#options;
     const { signal } = this.#stop;
     const sizes = new StoreSizes(state);
+    // What the previous round saw: the step counts and the list of store partitions. Nothing is written until one of them changes.
     let previous = JSON.stringify([this.#stepCounts(), []]);
-    /** How many more times to write the current statistics. Each change is written twice: two equal records tell readers that the work has stopped. */
+    /** How many more times to write the current statistics. Each change is written twice: two equal records tell the console that the counts are steady. */
     let writesLeft = 0;
     while (!signal.aborted) {
       await delay(clock, PUBLISH_INTERVAL_MS, signal).catch(() => {});
@@ -73,9 +74,11 @@ export class WorkStatistics implements AsyncDisposable {
       if (current !== previous) writesLeft = 2;
       previous = current;
       if (writesLeft === 0) continue;
-      // `measure` scans a part of the stores, and returns true once it has covered all of them. Only such a round counts as one of the two writes.
-      const isMeasured = signal.aborted || (await sizes.measure(stores).catch(() => true)); // ignore read errors: the program detects damaged state on its own
+      // `measure` scans only a slice of the stores in each round, and returns true when it has covered all of them. Until then, writes do not count toward
+      // `writesLeft`. Shutdown skips the scan. Read errors are ignored, because the program detects damaged state on its own.
+      const isMeasured = signal.aborted || (await sizes.measure(stores).catch(() => true));
       if (isMeasured) writesLeft--;
+      // Skip the write if the previous one is still in flight, or if it would have to create the topic during shutdown.
       if (this.#writing === null && (this.#hasTopic || !signal.aborted)) this.#writing = this.#write({ steps, stores: sizes.of(stores) });
     }
   }

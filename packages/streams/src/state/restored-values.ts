@@ -6,11 +6,11 @@ import type { Write } from "./store.ts";
 
 /** Smaller values are stored in LevelDB. */
 const LARGE_BYTES = 256;
-/** Values that are this close to each other in memory are written as one chunk, with the bytes between them: one large write is faster than many small ones. */
+/** Values that are this close to each other in memory are written as one chunk, with the bytes between them: one large write is faster than many. */
 const GAP_BYTES = 64;
 /** Size of the pointer that LevelDB stores in place of a large value: the file's random id, the value's position in the file, its length and its checksum. */
 const POINTER_BYTES = 8 + 8 + 4 + 4;
-/** Size of a pointer without the checksum, for files of earlier versions. */
+/** Size of a pointer without the checksum, as earlier versions of Ottla wrote it. */
 const UNCHECKED_POINTER_BYTES = POINTER_BYTES - 4;
 
 /** Prefix of the names of the files. */
@@ -26,12 +26,12 @@ export interface RestoredFile {
   readonly until: number;
 }
 
-/** A file with the large values of a restored store partition, in the order of the changelog. LevelDB has only pointers to them, because its compactions
- * would write the values themselves several times. Values that change after the restoration are stored in LevelDB as usual. */
+/** While a store partition is restored from its changelog, its large values are appended to this file. LevelDB gets only pointers to them, because its
+ * compactions would write the values themselves several times. Values that change after the restoration are stored in LevelDB as usual. */
 export class RestoredValues {
   /** The changelog offset at which the restoration is complete. */
   readonly until: number;
-  /** False for a file that an earlier version created. */
+  /** Whether the pointers include a checksum. False for a file that an earlier version of Ottla created. */
   readonly hasChecksums: boolean;
   readonly #id: bigint;
   readonly #file: DiskFile;
@@ -39,7 +39,8 @@ export class RestoredValues {
   #synced: number;
   /** The size that the latest sync covers, even if it is still in progress. */
   #syncedOrSyncing: number;
-  /** Set by the store whenever it starts a {@link sync}. Resolves once that sync is done and LevelDB has the changelog position as of that sync. */
+  /** After each {@link sync}, the store saves in LevelDB up to which changelog offset the partition is restored. The store keeps the promise of its latest
+   * sync and save here; this class does not use it. */
   positionSaved: Promise<void> = Promise.resolve();
 
   private constructor({ id, size, until }: RestoredFile, file: DiskFile, hasChecksums: boolean) {
@@ -100,7 +101,7 @@ export class RestoredValues {
     const stored: (Uint8Array | null)[] = [];
     const pointerBytes = this.#pointerBytes;
     const pointers = new DataView(new ArrayBuffer(writes.length * pointerBytes));
-    /** The current chunk: a range of the memory in which the values arrived. */
+    /** Values are usually views into one fetched buffer. A chunk is a range of such a buffer that covers neighboring values, and is written as it is. */
     let chunk: { readonly memory: ArrayBufferLike; readonly from: number; until: number } | null = null;
     for (const { value } of writes) {
       if (value === null || value.length < LARGE_BYTES) {
@@ -108,6 +109,7 @@ export class RestoredValues {
         continue;
       }
       const { buffer: memory, byteOffset: from, length } = value;
+      // The bytes between the current chunk and this value. Negative if the value is in another buffer, or begins before the chunk's end.
       const gap = chunk?.memory === memory ? from - chunk.until : -1;
       if (chunk !== null && gap >= 0 && gap <= GAP_BYTES) {
         this.#size += gap;
@@ -128,8 +130,8 @@ export class RestoredValues {
     return { stored, written: chunks.length === 0 ? Promise.resolve() : this.#file.write(chunks, begin) };
   }
 
-  /** Follows a pointer.
-   * @param stored the bytes that LevelDB stores under a key: a value, which is returned as it is, or a pointer to a value */
+  /** Returns the value for the bytes that LevelDB stores under a key. They are a pointer into this file if they have a pointer's length and begin with the
+   * file's id. Any other bytes are the value itself. */
   valueOf(stored: Uint8Array): Uint8Array {
     if (stored.length !== this.#pointerBytes) return stored;
     const pointer = new DataView(stored.buffer, stored.byteOffset);

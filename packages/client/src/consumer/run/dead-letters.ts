@@ -28,11 +28,11 @@ export class DeadLetters {
 
   /** Resolves once all in-sync replicas have the record.
    * @param attempts how often processing it has failed
-   * @throws ConsumeError when the record cannot be written there */
+   * @throws ConsumeError when the record cannot be written to the dead-letter topic */
   async add(record: RawRecord, cause: unknown, attempts: number): Promise<void> {
     const { topic, partition, offset } = record;
     const error = messageOf(cause);
-    // This consumer would read the dead letter again, and fail again, for ever.
+    // Never put a record back into the topic that it came from: this consumer would read it again, and fail again, for ever.
     if (topic === this.#topic)
       throw new ConsumeError(
         cause instanceof ProtocolError ? cause.error : "UNKNOWN_SERVER_ERROR",
@@ -45,7 +45,7 @@ export class DeadLetters {
     try {
       await this.#send(record, added).catch((failure: unknown) => {
         if (!isTooLarge(failure)) throw failure;
-        // A record that just fits into its own topic may have no room for the text of the error, which is also logged.
+        // The added headers can push a record over the size limit. Try again without the error text, which is logged below anyway.
         return this.#send(
           record,
           added.filter(([name]) => name !== ERROR_HEADER),
