@@ -78,6 +78,7 @@ const resources = { topic: "topic", group: "group", transactionalId: "transactio
 
 /** A form that asks the node whether a user may perform an operation on a resource, and which rule decides that. */
 function AccessCheckForm(): JSX.Element {
+  // A string is the error message of a failed request.
   const [answer, setAnswer] = useState<AdminResult<"explainAccess"> | string | null>(null);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();

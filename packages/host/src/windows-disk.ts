@@ -9,12 +9,13 @@ const FIRST_PAUSE_MS = 5;
 
 /** The error codes of Windows when a process has the file open in a mode that forbids the operation. */
 const HELD_CODES = ["EBUSY", "EPERM", "EACCES"];
-/** A removed file keeps a name until the last program closes it. Until then its directory is not empty. */
+/** For removing a directory: a removed file stays in its directory until the last program closes it, so ENOTEMPTY is retried too. */
 const HELD_OR_NOT_EMPTY_CODES = [...HELD_CODES, "ENOTEMPTY"];
 const DISK_FULL_CODES = ["ENOSPC", "EDQUOT"];
 
-/** The name prefixes of temporary files: one is created and flushed to sync a directory, the other is a file that was renamed in order to remove it. */
+/** The name prefix of the temporary files that `syncDirectory` creates and flushes. */
 const FLUSHED_PREFIX = ".flushed-";
+/** The prefix of the temporary name that `remove` gives a file before removing it. */
 const REMOVED_PREFIX = ".removed-";
 
 /** Provides the guarantees of {@link Disk} on Windows, on top of a disk that forwards each call unchanged to the system. Wraps both real and simulated
@@ -46,6 +47,7 @@ export class WindowsDisk implements Disk {
     return this.#disk.exists(path);
   }
 
+  /** Hides the temporary files, and removes those that are leftovers. */
   async list(directory: string): Promise<string[]> {
     const names = await this.#disk.list(directory);
     const isTemporary = (name: string): boolean => name.startsWith(FLUSHED_PREFIX) || name.startsWith(REMOVED_PREFIX);
@@ -58,7 +60,7 @@ export class WindowsDisk implements Disk {
     return this.#change(() => this.#disk.makeDirectory(path, options));
   }
 
-  /** Renames the file before removing it, because on Windows a removed file keeps its name until the last program has closed it. */
+  /** Renames the file before removing it, so that its name is free at once. On Windows a removed file keeps its name until the last program closes it. */
   async remove(path: string): Promise<void> {
     const removed = join(dirname(path), `${REMOVED_PREFIX}${this.#temporaryCount++}`);
     this.#temporary.add(removed);
@@ -69,7 +71,8 @@ export class WindowsDisk implements Disk {
         throw error;
       });
     } catch (error) {
-      if (hasCode(error, DISK_FULL_CODES)) return await this.#change(() => this.#disk.remove(path)); // a longer name may need space
+      // A rename may need disk space for the new name. If the disk is full, remove the file without renaming it.
+      if (hasCode(error, DISK_FULL_CODES)) return await this.#change(() => this.#disk.remove(path));
       throw error instanceof DiskError ? new DiskError("remove", path, error.code, error) : error;
     } finally {
       this.#temporary.delete(removed);
@@ -84,8 +87,10 @@ export class WindowsDisk implements Disk {
     return this.#change(() => this.#disk.rename(from, to));
   }
 
-  /** Creates and flushes a temporary file: NTFS journals all changes of directory entries on a volume in order, and flushing a new file writes the journal
-   * up to that file's creation. Microsoft documents that flushing the directory does the same, but only on NTFS, and a program cannot verify it. */
+  /** Makes changes of directory entries durable in two ways, either of which should be enough:
+   * 1. If there are new changes, it creates and flushes a temporary file. NTFS journals all such changes of a volume in order, and flushing a new file
+   *    writes the journal up to that file's creation. So this covers the changes in all directories.
+   * 2. It flushes the directory. Microsoft documents that this works, but only on NTFS, and a program cannot verify it. */
   async syncDirectory(directory: string): Promise<void> {
     const changeCount = this.#changeCount;
     if (this.#durableChangeCount < changeCount && (await this.#flushNewFile(directory)))
@@ -123,7 +128,7 @@ export class WindowsDisk implements Disk {
         return await this.#disk.open(path, "create-new");
       } catch (error) {
         this.#temporary.delete(path);
-        if (hasCode(error, DISK_FULL_CODES)) return null; // deletions must go on when the disk is full
+        if (hasCode(error, DISK_FULL_CODES)) return null; // not an error: a deletion on a full disk must be able to sync its directory
         if (!hasCode(error, ["EEXIST"])) throw error; // on EEXIST try the next name: a crash or another process has left this one
       }
     }

@@ -35,7 +35,7 @@ export class Partitions {
   readonly #topics: LocalTopics;
   /** A semaphore that limits concurrent disk work. */
   readonly #ioSlots = new Slots(CONCURRENT_OPENS_MAX);
-  /** After a call of `watch`, periodically tries to reopen failed logs and to open missing ones. */
+  /** After a call of `scheduleReopen`, periodically tries to reopen failed logs and to open missing ones. */
   readonly #failedLogs: FailedLogs;
   /** Deletes the logs of deleted topics and of reassigned partitions. */
   readonly #removals: Removals;
@@ -120,10 +120,11 @@ export class Partitions {
     for (const id of change.deleted) this.#closeTopic(id);
     const hasJustCaughtUp = !this.#caughtUp && this.#brokerEpoch >= 0 && this.#image.index >= this.#brokerEpoch;
     this.#caughtUp ||= hasJustCaughtUp;
+    // `change.configs` means that broker settings or topic defaults have changed, which may affect every topic.
     const topics =
       change.configs || hasJustCaughtUp ? [...this.#image.topics()] : [...change.topics].flatMap((id) => this.#image.topic(id) ?? []);
     const opened = topics.flatMap((topic) => this.#applyTopic(topic));
-    // Tells replication that the image has changed, and which brokers have.
+    // Tells replication that the image has changed, and passes the ids of the brokers whose registration has changed.
     this.#environment.peers.changed(change.brokers);
     await Promise.all(opened);
   }
@@ -157,7 +158,8 @@ export class Partitions {
     this.#reviewTimer?.cancel();
     await Promise.all([...this.#opening.values(), this.#removals.settled(), this.#failedLogs.close()]);
     for (const partition of this.all()) partition.close(reason);
-    await this.#highWatermarks.close(!hasFailed);
+    const savesHighWatermarks = !hasFailed;
+    await this.#highWatermarks.close(savesHighWatermarks);
     if (hasFailed) return;
     await Promise.all(
       this.all().map((partition) =>
@@ -180,7 +182,7 @@ export class Partitions {
     const opening: Promise<void>[] = [];
     for (const record of topic.partitions) {
       const partition = this.get(topic.id, record.partition);
-      // This includes a partition that is now assigned to other brokers: it must stop leading.
+      // An open partition is updated even if this broker is no longer a replica: `#updateRole` then removes it.
       if (partition !== undefined) this.#update(partition, topic, record, local);
       else if (record.replicas.includes(this.#environment.nodeId)) opening.push(this.#startOpening(topic, record.partition, local));
     }
@@ -237,7 +239,7 @@ export class Partitions {
     if (partition === undefined || this.#closed || !this.#caughtUp) return;
     const { nodeId } = this.#environment;
     if (!record.replicas.includes(nodeId)) this.#removeReassigned(partition, record);
-    // A leadership that was given to an earlier process of this node has another broker epoch, and does not count.
+    // Lead only if elected under this process's broker epoch. If an earlier process of this node was elected, or there is no leader, resign.
     else if (record.leader === nodeId && record.leaderBrokerEpoch === this.#brokerEpoch) partition.lead(record);
     else if (record.leader >= 0 && record.leader !== nodeId) {
       // Only a replica outside the ISR and the eligible leader replicas (ELR) may truncate a damaged log and fetch the rest again.
@@ -264,6 +266,7 @@ export class Partitions {
   /** Closes the open partitions of a deleted topic. */
   #closeTopic(topicId: Uuid): void {
     const name = this.#topics.delete(topicId);
+    // Refused batches are kept under the topic's name or under its id, whichever the producer sent.
     if (name !== undefined) this.refusedBatches.forget(name);
     this.refusedBatches.forget(topicId);
     const partitions = this.#open.get(topicId);

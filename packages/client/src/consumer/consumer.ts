@@ -78,7 +78,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onActiveChange: (isActive) => this.#groupPartitions?.setReaderActive(isActive),
       // `runExactlyOnce` calls this once every former process with the same transactional id is fenced.
       onFenced: (transactionalId) => this.#groupPartitions?.takeOver(transactionalId),
-      // The reader calls this after `close`, once the last record is processed.
+      // The reader calls this after `close`, once the last record is processed, to get that record committed. A group member commits it when it
+      // leaves the group, so the reader only waits for that.
       finishClose: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
     });
     const { signal } = options;
@@ -130,13 +131,13 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         'Cannot run exactly once with isolation: "read_uncommitted": it would also process records of aborted transactions',
       );
     const { random } = this.#cluster.host;
-    // The transactional id is the group id, followed by this name.
-    const name =
+    // The transactional id is the group id, followed by this suffix.
+    const idSuffix =
       membership === null
         ? // With `assign`, programs that read the same partitions have the same id, so that the last one fences the others.
           assignments.map(({ name, partition }) => (partition === null ? name : `${name}-${partition}`)).join("+")
         : (membership.instanceId ?? uuidToText(uuidFromBytes(random.uuid())));
-    await this.#reader.runExactlyOnce(options, commits, name);
+    await this.#reader.runExactlyOnce(options, commits, idSuffix);
   }
 
   /** The member id of this consumer in its group; empty for a consumer with `assign`.
@@ -145,15 +146,15 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     return this.#groupPartitions?.memberId ?? "";
   }
 
-  /** Called once a former process with the same `instanceId` is fenced. This consumer may then replace it in the group at once, without waiting for
-   * its session to expire.
+  /** Lets this consumer replace a former process with the same `instanceId` in the group, without waiting for that process's session to expire.
+   * Call it only once the former process is fenced or has ended.
    * @internal */
   takeOver(transactionalId = ""): void {
     this.#groupPartitions?.takeOver(transactionalId);
   }
 
-  /** Checks that this consumer is still a member of its group. Resolves at once, unless the process was paused or cut off. Then it waits for
-   * a heartbeat response, because the group may have reassigned the partitions.
+  /** Checks that this consumer is still a member of its group. Resolves at once if a heartbeat has succeeded recently. If none has, the group
+   * may have reassigned the partitions, so it waits until a heartbeat succeeds.
    * @internal
    * @throws GroupError when it is no longer a member */
   async confirmMembership(): Promise<void> {
@@ -253,9 +254,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         `Cannot commit offset ${offset} of ${found.label}: records up to ${found.position} (exclusive) have been delivered`,
       );
     });
+    // `lostPartition` is set if the group has reassigned the partition of the record that is being processed.
     const { lostPartition } = this.#reader;
     if (offsets === undefined && lostPartition !== null) throw partitionLostError(this.#settings.group ?? "", lostPartition.label);
-    // In a parallel run, records before `position` may be unfinished. An offset of -1 means that the partition has no start yet.
+    // `position` is the next offset to deliver. In a parallel run, records before it may be unfinished, so commit `processed`, the first unfinished
+    // offset. Either is -1 while the offset at which reading starts is unknown.
     const field = this.#reader.parallel ? "processed" : "position";
     return chosen ?? partitions.all.flatMap((each) => (each[field] < 0 ? [] : { partition: each, offset: each[field] }));
   }
@@ -308,7 +311,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       await abortable(this.#reader.running, limit.signal);
       await abortable(this.#finished, limit.signal);
     } catch (error) {
-      // The caller of `run` gets its errors.
+      // Only the timeout is logged. An error of `run` goes to the caller of `run`.
       if (limit.signal.aborted) logger.warn({ error: messageOf(error) }, "the consumer was closed while its callback was still running");
     } finally {
       limit.cancel();
@@ -321,15 +324,17 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const isProcessing = this.#source.partitions.all.some(({ processing }) => processing.isActive);
     const committed = this.#commitLast();
     this.#finished = committed.then(() => this.#groupPartitions?.leave());
+    // Leaving the group waits for the record being processed, whose callback may be awaiting this `close`. Avoid that deadlock: await only the commit.
     await (isProcessing ? committed : this.#finished);
-    // The client keeps the consumer until its callback has finished, and waits for it when it closes itself.
+    // `#onClosed` makes the client forget this consumer. Call it only after the callback of `run` has finished, so that the client's `close` waits too.
     this.#reader.running
       .catch(() => {}) // the caller of `run` gets it
       .then(() => this.#finished)
       .then(this.#onClosed, this.#onClosed);
   }
 
-  /** Commits when the consumer closes, and again when its reader has finished. A failure is logged once, as an error, because nothing retries it. */
+  /** The last automatic commit. Runs in `close`, and with `assign` again when the reader has finished. Only the first failure is logged, and as an
+   * error, because no periodic commit follows. */
   async #commitLast(): Promise<void> {
     if (!this.#settings.autoCommit) return;
     const { host, logger } = this.#cluster;

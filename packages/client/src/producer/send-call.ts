@@ -17,7 +17,8 @@ export interface SendCall extends Delivery {
   release(): void;
   /** Rejects the records that are not in the buffer yet. */
   refuse(error: ProduceError): void;
-  /** Like {@link refuse}, when the caller aborts the call. */
+  /** Handles the caller's abort signal. If no record is in the buffer yet, the call rejects with `reason`. If some are, they are still sent, and the
+   * rest are refused. */
   abort(reason: unknown): void;
   /** A callback that the producer sets while the call waits for metadata or for room in the buffer; otherwise null. It runs when the wait ends: all
    * records are in the buffer or refused, or the call is aborted. */
@@ -63,7 +64,7 @@ export class SingleSendCall implements SendCall {
   }
 }
 
-/** The result of every record whose caller ignores the metadata. */
+/** The placeholder that `sendAll` returns for every record with `ignoresMetadata`, which saves an object per record. */
 const IGNORED_METADATA: RecordMetadata = { topic: "", partition: -1, offset: -1, timestamp: -1 };
 
 /** A call of `Producer.sendAll`, which settles once every record is acknowledged or has failed. */
@@ -80,7 +81,7 @@ export class SendAllCall implements SendCall {
   readonly #reject: (reason: unknown) => void;
   #unsettled: number;
 
-  /** @param ignoresMetadata see {@link SendOptions.ignoresMetadata} */
+  /** @param ignoresMetadata whether the result of each delivered record is {@link IGNORED_METADATA} */
   constructor(
     topic: string,
     records: readonly Outgoing[],

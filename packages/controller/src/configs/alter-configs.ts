@@ -86,7 +86,7 @@ function changedList(target: ConfigTarget, name: string, operation: pb.AlterOper
 
 function settingOf(target: ConfigTarget, name: string): pb.DescribedConfig {
   const setting = target.describe().find((each) => each.name === name);
-  // This check throws for an unknown name and suggests the closest known one.
+  // `check` is called only for its better error, which suggests the closest known name. The next line is for the case that it does not throw.
   if (setting === undefined) target.check(name, "");
   if (setting === undefined) throw new ProtocolError("INVALID_CONFIG", `This resource has no setting "${name}"`);
   return setting;

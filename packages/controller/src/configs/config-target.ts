@@ -15,8 +15,8 @@ import type { Context } from "../commands/context.ts";
 import { findTopic } from "../topics/find.ts";
 import { groupTarget } from "./group-target.ts";
 
-/** The settings that every cluster records for all brokers when it is created. */
-const foundingDefaults = initialClusterSettings();
+/** The built-in defaults of the settings that must be the same on all nodes, and are therefore always stored in the cluster's metadata. */
+const requiredDefaults = initialClusterSettings();
 
 /** The resource whose settings change: a topic, a group, a broker, or the cluster-wide defaults for brokers and topics. */
 export interface ConfigTarget {
@@ -24,7 +24,7 @@ export interface ConfigTarget {
   record(name: string, value: string | undefined): pb.ConfigRecord;
   /** The settings that have been changed from their defaults. */
   readonly configs: ReadonlyMap<string, string>;
-  /** The name under which a setting is stored. It may differ from `name`, because Kafka names a topic setting and its broker-level default differently. */
+  /** The name under which a setting is stored. A cluster-wide default is stored under the topic setting's name: log.retention.ms as retention.ms. */
   storedName(name: string): string;
   /** @throws ProtocolError INVALID_CONFIG */
   check(name: string, value: string): void;
@@ -75,8 +75,8 @@ function allBrokers({ draft, config }: Context): ConfigTarget {
     storedName: topicSettingName,
     check: checkAllBrokersConfig,
     describe: () => [...describeTopicConfig(config, configs), ...describeBrokerConfig(configs)],
-    // Without a recorded value every node would use its own configuration file, and these may differ.
-    fallback: (name) => foundingDefaults.get(name),
+    // Deleting one of these settings resets it. If it were removed, each node would use the value in its own configuration file, and the files may differ.
+    fallback: (name) => requiredDefaults.get(name),
     partitions: () => partitionsOf(draft.state),
   };
 }

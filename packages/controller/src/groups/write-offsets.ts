@@ -7,8 +7,8 @@ import { appendOffset, blockOf, emptyBlock } from "../state/offset-blocks.ts";
 /** An offset with more characters of metadata gets a record of its own, so that the blocks of offsets stay small. */
 const LONG_METADATA = 1024;
 
-/** Writes committed offsets, in blocks of neighbouring partitions (see offset-blocks.ts). If a partition appears twice, the later offset wins.
- * {@link NO_OFFSET} removes the partition's committed offset.
+/** Writes committed offsets. The state keeps an offset either in a block with those of neighbouring partitions (see offset-blocks.ts), or in a record
+ * of its own, never in both. If a partition appears twice, the later offset wins. {@link NO_OFFSET} removes the partition's committed offset.
  * @param draft the entry of the controllers' log that is being built; each record that is written to it changes `draft.state` at once */
 export function writeOffsets(draft: Draft, offsets: readonly pb.OffsetRecord[]): void {
   // The LEVEL_OF constants are values of metadata.version. Below this one there are no blocks: each offset has a record of its own.
@@ -19,10 +19,13 @@ export function writeOffsets(draft: Draft, offsets: readonly pb.OffsetRecord[]):
     return;
   }
   for (const blockOffsets of byBlock(offsets)) {
+    // `block` collects only the changes: offsets to set, and in `removed` the partitions to take out of the stored block.
     const block = emptyBlock(blockOffsets[0] as pb.OffsetRecord);
     for (const offset of lastPerPartition(blockOffsets)) {
       if (offset.offset === NO_OFFSET) {
-        if (!removeOwnRecord(draft, offset) && hasOffset(draft, offset)) block.removed.push(offset.partition);
+        const wasOwnRecord = removeOwnRecord(draft, offset);
+        const isInBlock = !wasOwnRecord && hasOffset(draft, offset);
+        if (isInBlock) block.removed.push(offset.partition);
       } else if (offset.metadata.length > LONG_METADATA) {
         // The offset moves from its block into a record of its own.
         block.removed.push(offset.partition);
@@ -71,7 +74,8 @@ function removeOwnRecord(draft: Draft, key: GroupPartition): boolean {
 
 /** The last offset given for each partition, sorted by partition. */
 function lastPerPartition(offsets: readonly pb.OffsetRecord[]): readonly pb.OffsetRecord[] {
-  if (offsets.every(({ partition }, at) => at === 0 || partition > (offsets[at - 1]?.partition ?? 0))) return offsets;
+  const isSortedAndUnique = offsets.every(({ partition }, at) => at === 0 || partition > (offsets[at - 1]?.partition ?? 0));
+  if (isSortedAndUnique) return offsets;
   const latest = new Map(offsets.map((offset) => [offset.partition, offset]));
   return [...latest.values()].sort((one, other) => one.partition - other.partition);
 }

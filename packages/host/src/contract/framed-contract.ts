@@ -116,6 +116,7 @@ export function framedContract(name: string, open: () => Setup): void {
             const got = await take(connection, sizes.length);
             expect(got.map((frame) => frame.byteLength)).toEqual(sizes);
             got.forEach((frame, i) => expect(frame.every((byte) => byte === i + 1)).toBe(true));
+            // The network reserves budget only for large messages, and whoever reads one has to give its budget back.
             for (const { byteLength } of got) if (byteLength > LARGE_FRAME_BYTES) fixture.budget.give(byteLength);
             client.close();
           },
@@ -342,10 +343,10 @@ function join(parts: readonly Uint8Array[]): Uint8Array {
 
 async function sendInPieces(client: ByteClient, bytes: Uint8Array, pieceSizes: readonly number[]): Promise<void> {
   for (let at = 0, i = 0; at < bytes.byteLength; i++) {
-    const until = at + (pieceSizes[i % pieceSizes.length] ?? 1);
-    await client.send(bytes.subarray(at, until));
+    const end = at + (pieceSizes[i % pieceSizes.length] ?? 1);
+    await client.send(bytes.subarray(at, end));
     await new Promise((resolve) => setImmediate(resolve));
-    at = until;
+    at = end;
   }
 }
 
@@ -374,7 +375,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Waits until nothing more can happen in this process without outside input. */
+/** Waits for 50 turns of the event loop, enough for the work in progress to finish or block. */
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

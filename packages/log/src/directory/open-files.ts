@@ -6,11 +6,11 @@ export interface OpenFile {
   readonly path: string;
   readonly file: DiskFile;
   users: number;
-  /** Whether the file was written to since its last sync began. Then it is synced before it is closed, because a new file descriptor would not report a failed
-   * write-back. */
+  /** Whether the file was written to since its last sync began. If so, it is synced before it is closed: a later sync through a new file descriptor
+   * might not report that the kernel failed to write the data to the disk. */
   unsynced: boolean;
-  /** Whether the file was removed from the cache. It is closed when its last user releases it. */
-  forgotten: boolean;
+  /** Set by `forget` and `retire`: the file is not handed out again, and is closed when its last user releases it. */
+  closesOnRelease: boolean;
 }
 
 /** The open files of a log directory, at most `limit`. The least recently used one is closed first; if all are in use, the next open waits. Do not open a second
@@ -24,6 +24,7 @@ export class OpenFiles {
   readonly #opening = new Map<string, Promise<OpenFile>>();
   readonly #closing = new Set<Promise<void>>();
   #opensInFlight = 0;
+  /** Wakes the opens that wait for a free slot. Files that are open, being opened or being closed each take one of the `limit` slots. */
   #waiting: (() => void)[] = [];
 
   constructor(disk: Disk, limit: number, onSyncFailed: (error: unknown) => void) {
@@ -68,7 +69,7 @@ export class OpenFiles {
   release(open: OpenFile): void {
     open.users--;
     if (open.users > 0) return;
-    if (open.forgotten) void this.#close(open);
+    if (open.closesOnRelease) void this.#close(open);
     else if (this.#waiting.length > 0) void this.#evict();
   }
 
@@ -77,7 +78,7 @@ export class OpenFiles {
     const open = this.#open.get(path);
     if (open === undefined) return;
     this.#open.delete(path);
-    open.forgotten = true;
+    open.closesOnRelease = true;
     open.unsynced = false;
     if (open.users === 0) void this.#close(open);
   }
@@ -93,11 +94,11 @@ export class OpenFiles {
     const open = this.#open.get(path);
     if (open === undefined) return;
     this.#open.delete(path);
-    open.forgotten = true;
+    open.closesOnRelease = true;
     if (open.users === 0) void this.#close(open);
   }
 
-  /** Runs an operation that opens a file. If the process has no file descriptors left, because sockets use them, it closes unused files and tries again. */
+  /** Runs an operation that opens a file. If the process is out of file descriptors (sockets use them too), closes unused files and tries again. */
   async retryIfOutOfFiles<T>(run: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -128,7 +129,7 @@ export class OpenFiles {
         file: await this.retryIfOutOfFiles(() => this.#disk.open(path, mode)),
         users: 0,
         unsynced: false,
-        forgotten: false,
+        closesOnRelease: false,
       };
       this.#open.set(path, open);
       return open;

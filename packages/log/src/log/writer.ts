@@ -92,7 +92,8 @@ export class Writer {
         await this.#writeFailed(group, error);
         return;
       }
-      // The log has failed during the write, and waiting callers got the error. Reopening truncates these bytes; recovery may keep them.
+      // The write succeeded, but the log failed meanwhile, and the waiting callers got that error. So the bytes do not count as written.
+      // Reopening the log truncates them. If the process restarts first, recovery may keep them.
       if (this.#core.failure !== null) return;
       this.#completeWrite(group);
       if (this.#mustWaitForSync()) return;
@@ -120,10 +121,10 @@ export class Writer {
     const { shared } = this.#core;
     const write = (): Promise<void> => open.file.write(group.batches, segment.writtenBytes);
     try {
-      // The reserve is disk space set aside in advance, which is released when the disk is full.
+      // If the disk is full, `withReserve` frees disk space that was set aside in advance, and repeats the write.
       await (shared.appendsMayUseReserve ? shared.space.withReserve(write) : write());
     } catch (error) {
-      // The bytes of the failed write are truncated first. Otherwise a later, smaller write could succeed after them and reorder the log.
+      // A part of the failed write may be in the file. Truncate it, so that the file ends with the last batch that counts as written.
       await open.file
         .truncate(segment.writtenBytes)
         .catch((cause: unknown) =>
@@ -132,7 +133,7 @@ export class Writer {
             "Cannot truncate the file after a failed write; the next recovery will truncate it",
           ),
         );
-      // Until the file is synced, a power failure may bring back a part of what was written.
+      // The truncation needs a sync too. Until then, a power failure may bring the truncated bytes back.
       open.unsynced = true;
       throw error;
     }
@@ -197,6 +198,6 @@ export function dropUnwritten(core: LogCore): void {
   active.maxTimestamp = active.writtenMaxTimestamp;
   core.epochs.forgetBeyond(core.writtenOffset);
   core.shared.cache.cut(core.cached, core.writtenOffset);
-  // A read in progress sees the new version and retries.
+  // A read in progress may include removed batches. It notices that `version` has changed, and retries.
   core.version++;
 }

@@ -33,6 +33,7 @@ export function becomeLeader(core: Core): void {
     transfer: null,
     suspended: new Map(),
   };
+  // A log without any set of voters means that the cluster is new.
   const first = entries.voterSets.newest === null ? core.founding : null;
   append(core, [first ?? { data: NO_DATA, voters: null }]);
   core.founding = null;
@@ -67,9 +68,10 @@ function append(core: Core, proposals: readonly Proposal[]): void {
   for (const progress of leadershipOf(core).followers.values()) replicate(core, progress);
 }
 
-/** Updates the followers that get entries, after the voters or learners have changed. A learner replaces the voter with the same node id, which has
- * lost its data directory. Suspended voters, which lack entries that they had acknowledged, get no entries.
- * @param silentTicks for how many ticks a new follower counts as not having answered; 0 gives a new voter an election timeout to answer */
+/** Updates the followers that get entries, after the voters or learners have changed. A voter that has lost its data directory returns as a learner
+ * with the same node id; that learner replaces the voter here. A voter that lacks entries which it had acknowledged is suspended, and gets no entries.
+ * @param silentTicks a new follower starts as if its last answer was this many ticks ago. With 0, {@link hasQuorum} counts a new voter as alive for
+ * one election timeout */
 export function updateFollowers(core: Core, silentTicks: number): void {
   const { followers, suspended } = leadershipOf(core);
   const wanted = new Map<NodeId, Voter>();
@@ -83,8 +85,9 @@ export function updateFollowers(core: Core, silentTicks: number): void {
 /** Ends the leadership of this node. The caller must set its next role. */
 export function stepDown(core: Core): void {
   const { announced, reads } = leadershipOf(core);
-  // Refuses the pending reads. The loss of leadership is reported to the caller only if its beginning was reported (`announced`).
+  // `index: null` refuses a pending read.
   for (const read of reads) core.outbox.answer({ id: read.id, index: null });
+  // Report the loss of the leadership only if its beginning was reported.
   if (announced) core.outbox.lost(core.term);
   core.leadership = null;
   core.elapsedTicks = 0;
@@ -92,7 +95,8 @@ export function stepDown(core: Core): void {
 
 /** Whether a majority has answered this leader within the election timeout. If not, the leader can commit nothing, and there may be another leader. */
 export function hasQuorum(core: Core): boolean {
-  // `reachedByMajority` prefers high values, so the silences are negated. The result is the longest silence in the majority that responded last.
+  // `reachedByMajority` returns the highest value that a majority has reached. Given `-silentTicks` (0 for the leader itself), it returns -n, where n is
+  // the fewest ticks within which a majority has answered.
   return -reachedByMajority(core, 0, (progress) => -progress.silentTicks) < core.limits.electionTicks;
 }
 

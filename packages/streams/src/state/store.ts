@@ -9,8 +9,8 @@ export interface StoreDefinition<V = unknown, K = unknown> {
   readonly meaning: string;
   readonly key: Codec<K>;
   readonly value: Codec<V>;
-  /** Upstream stores whose complete history of changes this store needs.
-   * This store therefore cannot be added to a program that has already run with one of them. */
+  /** The names of upstream stores whose every change this store must have seen. If a program has already run with one of them, this store cannot be
+   * added to it, because it would have missed the earlier changes. */
   readonly follows?: readonly string[];
 }
 
@@ -43,12 +43,12 @@ export class Store<V = unknown, K = unknown> {
   readonly #definition: StoreDefinition<V, K>;
   readonly #committedEntries: CommittedEntries;
   /** Uncommitted changes by `id`; null for a deleted key. An `id` is an encoded key as latin1 text, one character for each byte.
-   * `retainedText` turns a key into an `id` that is safe to keep in a Map; `textOf` and `bytesOf` convert between bytes and `id`. */
+   * `retainedText` encodes a key as an `id`; `textOf` and `bytesOf` convert between bytes and `id`. */
   readonly #changed = new Map<string, V | null>();
   /** The recent generation of the cache. Dropping a whole generation is faster than removing the first entry of a Map again and again. */
   #recent = new Map<string, V | null>();
   #older = new Map<string, V | null>();
-  /** Average size of the entries in the last {@link changes}. */
+  /** The estimated size of an encoded entry, key included: the average of those that {@link changes} last encoded. */
   #valueBytes = ASSUMED_VALUE_BYTES;
   /** The undo log since {@link mark}; null if that was never called. */
   #undoLog: { readonly id: string; readonly before: V | null | undefined }[] | null = null;
@@ -76,7 +76,7 @@ export class Store<V = unknown, K = unknown> {
     return { before, after };
   }
 
-  /** All entries in a range of encoded keys. The caller may change the store during the scan. */
+  /** All entries in a range of encoded keys. The caller may delete entries during the scan. An entry that it updates may be yielded a second time. */
   async *scan(from: Uint8Array | null = null, until: Uint8Array | null = null): AsyncGenerator<[key: K, value: V]> {
     const { key: keys, value: values } = this.#definition;
     const seen = new Set<string>();
@@ -137,7 +137,7 @@ export class Store<V = unknown, K = unknown> {
     return writes;
   }
 
-  /** Called once the changes are committed and part of the committed entries. */
+  /** Moves the changes into the cache. Call it once their transaction is committed and `committedEntries` includes them. */
   committed(): void {
     for (const [id, value] of this.#changed) this.#cache(id, value);
     this.#changed.clear();

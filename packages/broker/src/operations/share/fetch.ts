@@ -7,7 +7,7 @@ import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "..
 import { requireShareGroups } from "./require-share-groups.ts";
 
 const WAIT_MAX_MS = 300_000;
-/** The pause before a fetch tries again at a new leader that does not know its high watermark yet. */
+/** How soon a fetch tries again if this broker has just become a partition's leader and does not know the high watermark yet. */
 const NEW_LEADER_RETRY_MS = 100;
 const NO_BYTES = new Uint8Array(0);
 
@@ -26,7 +26,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
   // Start at a random partition, so that a busy one does not starve those after it.
   const first = wanted.length > 1 ? parts.random.below(wanted.length) : 0;
   const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];
-  // The partitions of the previous round, one of which may have woken this fetch.
+  // Each round of the loop checks the partitions, then answers or waits. These are the ones that the previous round checked and waited for.
   let previouslyChecked: readonly SharePartition[] = [];
   for (;;) {
     context.signal.throwIfAborted();
@@ -46,8 +46,8 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
         ({ lockMs, deliveryLimit } = sharePartition);
         const isAbandoned = (): boolean => context.signal.aborted || memberLeft.aborted;
         const acquired = await sharePartition.take(memberId, maxRecords - records, maxBytes - bytes, isAbandoned);
-        // `take` marks records that are no longer in the log as finished. In a group that is ordered by key, later records with the same keys are
-        // blocked until the controllers have committed that state, so write it soon.
+        // `take` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks later ones
+        // with its key until the share partition's state is written to the controllers. `mustWrite` means that such a write is due.
         if (sharePartition.mustWrite) parts.shareGroups.writeSoon(sharePartition);
         if (acquired === null) continue;
         records += acquired.count;
@@ -64,14 +64,15 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
         });
       } catch (cause) {
         const error = asProtocolError(cause);
-        // A new leader does not know yet what is committed.
+        // This error is temporary, typically because this broker is a new leader and does not know its high watermark yet. Try again soon.
         if (error.error === "OFFSET_NOT_AVAILABLE") isLeaderNew = true;
         else found.push(failed(parts, topicId, index, error));
       }
     }
-    // A partition wakes only one waiting fetch at a time. Wake the next, so that it gets the records that this fetch had no room for. If this round
-    // checked fewer partitions than the previous one, the wake-up may have come from an unchecked one, so use the previous list.
-    for (const sharePartition of checked.length < previouslyChecked.length ? previouslyChecked : checked) sharePartition.wakeNext();
+    // A partition wakes only one waiting fetch. That fetch must wake the next one, which then gets the records that are left.
+    // A round can miss partitions, as when the answer is full early. The partition that woke this fetch may be among them, but it is in the previous list.
+    const hasMissedPartitions = checked.length < previouslyChecked.length;
+    for (const sharePartition of hasMissedPartitions ? previouslyChecked : checked) sharePartition.wakeNext();
     previouslyChecked = checked;
     // `draining` aborts when the connection is about to close, or when requests queued behind this one hold memory that other clients need.
     const leftMs = context.draining.aborted || memberLeft.aborted ? 0 : untilMs - parts.clock.monotonicMs();
@@ -100,6 +101,7 @@ async function waitForRecords(
   if (partitions.some((partition) => partition.mayHaveRecords)) return;
   let wake = (): void => {};
   const woken = new Promise<void>((resolve) => (wake = resolve));
+  // The list is empty if every partition failed with OFFSET_NOT_AVAILABLE. No partition can wake this fetch then, so it polls.
   const timer = timeouts.after(partitions.length === 0 ? Math.min(waitMs, NEW_LEADER_RETRY_MS) : waitMs, wake);
   for (const each of [signal, draining, memberLeft]) each.addEventListener("abort", wake, { once: true });
   for (const partition of partitions) partition.wait(wake);
@@ -107,7 +109,7 @@ async function waitForRecords(
   for (const partition of partitions) partition.stopWaiting(wake);
   for (const each of [signal, draining, memberLeft]) each.removeEventListener("abort", wake);
   timer.cancel();
-  // If the client has disconnected, pass the wake-up on to the next fetch.
+  // If the client has disconnected, this fetch takes no records. A partition may have woken only this fetch, so wake the next one.
   if (signal.aborted) for (const partition of partitions) partition.wakeNext();
   signal.throwIfAborted();
 }

@@ -70,8 +70,8 @@ export class ProducerStateManager {
   }
 
   /** Throws unless a batch matches its producer's transaction state: see {@link Producers.requireTransaction}.
-   * @param transaction the number of the transaction that the controllers know to be open; null if they were not asked. A producer's transactions are
-   * numbered within its epoch */
+   * @param transaction the number of the producer's open transaction, according to the controllers, which coordinate transactions; null if they were
+   * not asked. A producer's transactions are numbered within its epoch */
   requireTransaction(header: BatchHeader, transaction: number | null): void {
     this.#producers.requireTransaction(header, transaction);
   }
@@ -96,8 +96,8 @@ export class ProducerStateManager {
     return this.#producers.transactions.stableOffset(highWatermark);
   }
 
-  /** The aborted transactions with records in this range, except those whose end markers compaction may have removed. Their records are gone too, and a
-   * reader that is told of such a transaction would skip all later records of the producer, until the next end marker. */
+  /** The aborted transactions with records in this range. Those that ended below `tombstonesRemovedTo` are left out, because compaction may have removed
+   * their records and abort markers. A consumer skips a producer's records until it sees the abort marker, so without one it would skip too many. */
   abortedWithin(from: number, until: number): AbortedTransaction[] {
     return this.#producers.transactions.abortedWithin(Math.max(from, this.#log.tombstonesRemovedTo), until);
   }
@@ -121,8 +121,8 @@ export class ProducerStateManager {
   /** The offset of the end marker of this transaction, or of a later one of the same producer; -1 if there is none. */
   endMarkerOffset({ producerId, producerEpoch, number }: Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number">): number {
     const state = this.#producers.get(producerId);
+    // `state.ended` is the producer's last transaction whose end marker is in the log. Transactions are ordered by producer epoch, then by number.
     if (state === undefined || state.ended === null || state.epoch < producerEpoch) return -1;
-    // `state.ended` is the producer's last transaction whose end marker is in the log.
     return state.epoch > producerEpoch || state.ended.number >= number ? state.ended.offset : -1;
   }
 
@@ -159,7 +159,7 @@ export class ProducerStateManager {
     const { endOffset } = this.#log;
     this.#unsavedBatches = 0;
     this.#unsavedBytes = 0;
-    // A failure or a truncation may move the log's end back meanwhile: lost batches need no snapshot.
+    // The log's end is read again in each round: a failure or a truncation may move it back, and lost batches need no snapshot.
     while (this.#files.savedOffset < Math.min(endOffset, this.#log.endOffset)) {
       if (!this.matchesLog) throw new Error(`Cannot save the producer state of log ${this.#log.name} during recovery or truncation`);
       await this.#files.save(this.#log, this.#producers);
@@ -176,7 +176,7 @@ export class ProducerStateManager {
     return this.reloadAfter(nowMs, () => this.#log.reopen());
   }
 
-  /** The snapshot for a follower whose log is reset to begin at `offset`. Replaying the batches from there on gives the complete state. */
+  /** A snapshot of the state below `offset`, for a follower whose log is reset to begin there. The follower gets the rest by replaying later batches. */
   snapshotAt(offset: number): Uint8Array {
     return encodeProducerSnapshot(offset, this.#producers.stateBelow(offset));
   }

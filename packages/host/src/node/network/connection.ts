@@ -57,7 +57,8 @@ export class Connection {
       });
       return dialled.session;
     } catch (error) {
-      // After a failed connect a channel waits for its backoff and refuses calls meanwhile. A new channel notices at once when the peer is back.
+      // Retire a channel that could not connect: it would refuse calls during its backoff, whereas a new one notices at once when the peer is back.
+      // Keep the channel if it evidently works: the peer itself has "rejected" the session, or other sessions are open.
       if (error instanceof NetworkError && error.reason.kind !== "rejected" && this.streams.size === 0) this.#retired = true;
       throw this.#withTlsReason(error);
     } finally {
@@ -86,6 +87,7 @@ export class Connection {
   /** Adds the reason to the error of a connection that failed because of TLS. grpc-js reports such errors like any other. */
   #withTlsReason(error: unknown): unknown {
     if (!(error instanceof NetworkError) || this.#tls === null) return error;
+    // A rejection is a response of the peer too, so TLS has worked.
     if (error.reason.kind === "rejected") this.#tls.answered();
     const { failure } = this.#tls;
     return error.reason.kind === "unreachable" && failure !== null ? new NetworkError(failure) : error;
