@@ -6,6 +6,7 @@ export interface ErrorRow {
   readonly meaning: string;
 }
 
+/** "fatal" only means that the error is not `retriable`. A client may still recover in another way, such as by joining its group again. */
 const row = (code: number, kind: "fatal" | "retriable", meaning: string): ErrorRow => ({ code, retriable: kind === "retriable", meaning });
 
 /** Every error code of Apache Kafka 4.3, and from 10 000 on those that exist only in the gRPC API. */

@@ -1,11 +1,11 @@
 import type { Clock, Frame, Logger } from "@ottla/host";
 import { crc32c } from "@ottla/protocol";
 
-/** The most lines that are kept for the analysis of a failing run. */
+/** The most lines that are kept for the analysis of a failing run. Later lines are dropped. */
 const MAX_LINES = 200_000;
 const FNV_PRIME = 0x01000193;
 
-/** What a trace keeps: a hash, or also lines. `nothing` is for runs whose hash is not compared. */
+/** What a trace keeps. `hash`: the hash only. `lines`: the hash and readable lines. `nothing`: neither, for runs whose hash is not compared. */
 export type Kept = "nothing" | "hash" | "lines";
 
 /** Records what happened in a run: as a hash of all frames and notes, which must be equal for two runs of the same seed, and as readable lines. */
@@ -55,6 +55,7 @@ export class Trace {
     this.#addLine("scenario", text);
   }
 
+  /** A logger that writes into the lines of the trace. What it logs is not part of the hash. */
   logger(who: string, fields: Record<string, unknown> = {}): Logger {
     const logAt =
       (level: string) =>

@@ -3,7 +3,7 @@ import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
 
-/** A marker that is not committed within this time is tried again. */
+/** A marker that is not committed (below the partition's high watermark) within this time is written again. */
 const COMMIT_WITHIN_MS = 10_000;
 /** Pause after a marker could not be written, because the partition has no leader yet or its log accepts no writes. */
 const RETRY_MS = 50;
@@ -41,13 +41,15 @@ export class MarkerWriter {
   /** Call this when the metadata has changed: writes the new markers, and resolves {@link whenEnded} for those that are no longer pending. */
   applyChange(change: ImageChange): void {
     const { markers } = this.#options.image;
-    // A change of topics may have made this broker a leader.
+    // `change.markers` has the ids of the producers whose pending marker has changed. If topics have changed, this broker may lead more partitions now,
+    // so the markers of all producers are written.
     const producers = change.topics.size > 0 && markers.size > 0 ? markers.keys() : change.markers;
     for (const producerId of producers) this.#write(producerId);
     for (const producerId of change.markers) if (!markers.has(producerId)) this.#resolveWaiters(producerId);
   }
 
-  /** Confirms all markers again to a new leader of the controllers, because the former one may have received confirmations without replicating them. */
+  /** Writes and confirms all pending markers again when the controllers have a new leader, because the former leader may have received confirmations
+   * without replicating them. */
   controllerElected(term: number): void {
     if (term <= this.#term) return;
     this.#term = term;
@@ -96,7 +98,7 @@ export class MarkerWriter {
       for (const partition of partitions)
         if (topic?.partitions[partition]?.leader === nodeId) written.push(this.#writeOne(marker, topicId, partition, topic.name));
     }
-    // The controllers need the confirmations of all partitions anyway, so these are sent together.
+    // Wait for all of these partitions and confirm them together. Confirming one earlier gains nothing: the marker is pending until the last one.
     void Promise.all(written).then((markers) => {
       for (const each of markers) if (each !== null) this.#toConfirm.push(each);
       if (this.#toConfirm.length > 0 && !this.#closed) this.#confirming ??= this.#options.clock.soon(() => this.#confirm());
@@ -128,8 +130,9 @@ export class MarkerWriter {
       const partition = partitions.get(uuidFromBytes(topicId), index);
       if (partition === undefined) return new Error("its log is not open yet");
       const { leader } = partition;
-      // A new leader may still be asking the controllers whether its log has lost an earlier marker of this producer. That one must be written first.
-      // `mayHaveEnded` is true while that question is unanswered and the producer has an open transaction in the log.
+      // A new partition leader may find a transaction open in its log only because the end marker was lost, so it asks the controllers which of those
+      // transactions have ended. `mayHaveEnded` is true while this producer has an open transaction and the answer is missing. Wait for the answer:
+      // this marker may belong to the producer's next transaction, and the lost marker must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
       // -1: any leader epoch is accepted.
       return await partition.requireLeader(-1).endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());

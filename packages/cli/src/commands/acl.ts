@@ -48,6 +48,7 @@ function listCommand(context: CommandContext): Command {
         const found = await Promise.all(filters.map((filter) => admin.describeAcls(filter, { signal: context.signal })));
         const acls = unique(found.flatMap((each) => each.acls));
         await showAcls(cluster, acls, "There are no such rules");
+        // Every response also says whether the rules are enforced and who the super users are, so one is enough.
         const [first] = found;
         if (first === undefined || cluster.json) return;
         if (!first.enabled)
@@ -126,6 +127,7 @@ function explainCommand(context: CommandContext): Command {
       const { principal, operations, resources } = parse(words, options);
       if (principal === undefined) throw new UsageError("No user is named; write for example: ottla acl explain alice topic:orders write");
       if (resources.length === 0) throw new UsageError("No resource is named; write for example topic:orders");
+      // If "all" or no right is named, every operation that exists for the type of the resource is explained.
       const wanted = operations.includes("all") ? [] : operations;
       const questions = resources.flatMap((resource) =>
         pairOperationsWithResources({
@@ -178,11 +180,13 @@ function requireComplete(rule: RuleWords): RuleWords & { readonly principal: str
 }
 
 /** Builds a filter for each combination of a resource and a right. A part that the arguments leave out matches every rule.
- * @param includeCoveringRules whether to also match prefix and wildcard rules that cover the resource; the client's filter calls this `concerning` */
+ * @param includeCoveringRules whether `topic:orders` also matches the rules for `topic:ord*` and `topic:*`, which cover that topic */
 function filtersOf({ principal, operations, resources }: RuleWords, includeCoveringRules: boolean) {
   const who = principal === undefined ? {} : { principal };
   const resourceFilter = (resource: Resource): Partial<Resource> & { concerning?: boolean } => {
+    // A prefix, such as `topic:ord*`, always matches only the rules that were written with that same prefix.
     if (!includeCoveringRules || resource.prefixed) return resource;
+    // `topic:*` matches the rules for any topic. For a single name, `concerning` adds the rules that cover it.
     return resource.resource === "*" ? { resourceType: resource.resourceType } : { ...resource, concerning: true };
   };
   const byResource = resources.length === 0 ? [{}] : resources.map(resourceFilter);

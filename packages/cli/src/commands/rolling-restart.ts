@@ -38,12 +38,12 @@ export function rollingRestartCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         await report("waiting", null, "Waiting until the cluster is healthy before anything is restarted");
-        let before = await waitUntilHealthy(admin, () => null, withinMs, signal);
+        let clusterNodes = await waitUntilHealthy(admin, () => null, withinMs, signal);
         for (const node of nodes) {
           await report("restarting", node, `Restarting node ${node}`);
           await runRestartCommand(node, command, cluster.json, signal);
-          const known = before;
-          before = await waitUntilHealthy(admin, (now) => whyNotRestarted(node, known, now), withinMs, signal);
+          const before = clusterNodes;
+          clusterNodes = await waitUntilHealthy(admin, (now) => whyNotRestarted(node, before, now), withinMs, signal);
           await report("restarted", node, `Node ${node} is back, the cluster is healthy`);
         }
       });
@@ -52,7 +52,7 @@ export function rollingRestartCommand(context: CommandContext): Command {
 
 /** Waits until the cluster is healthy.
  * @param whyNot an extra check, called once the cluster is healthy; returns a reason to keep waiting, or null
- * @returns the nodes
+ * @returns the nodes of the healthy cluster
  * @throws Error with what is still wrong after `withinMs` */
 async function waitUntilHealthy(
   admin: Admin,
@@ -84,16 +84,16 @@ async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: rea
   }
 }
 
-/** Checks that a node has restarted: a broker registers with a higher epoch whenever its process starts. If `node` is not an id, because the command
- * names nodes in its own way, any broker that has restarted counts.
+/** Checks that a node has restarted, by its broker epoch, which rises whenever its process starts.
+ * @param node a node id, or a name that only the user's restart command knows. A name matches no node here, so the restart of any broker is accepted
  * @returns why the node does not count as restarted, or null */
 export function whyNotRestarted(node: string, before: readonly ClusterNode[], now: readonly ClusterNode[]): string | null {
   const named = now.filter(({ nodeId }) => String(nodeId) === node);
   // A node that is only a controller has no broker epoch to compare, so it counts as restarted.
   if (named.some(({ broker }) => !broker)) return null;
-  const isNew = ({ nodeId, brokerEpoch }: ClusterNode): boolean =>
+  const hasRestarted = ({ nodeId, brokerEpoch }: ClusterNode): boolean =>
     brokerEpoch > (before.find((each) => each.nodeId === nodeId)?.brokerEpoch ?? -1);
-  if ((named.length > 0 ? named : now).some(isNew)) return null;
+  if ((named.length > 0 ? named : now).some(hasRestarted)) return null;
   return `node ${node} still runs in the process that it had before: check that the command restarts it`;
 }
 

@@ -9,8 +9,7 @@ import type { CommandContext } from "../invocation.ts";
 import { collect, keyValues, wholeNumber } from "../option-values.ts";
 
 const BROKERS_MAX = 9;
-/** A random seed is below this number. */
-const SEEDS = 1_000_000;
+const RANDOM_SEED_LIMIT = 1_000_000;
 
 interface Options {
   readonly brokers?: string;
@@ -40,12 +39,13 @@ export function testCommand(context: CommandContext): Command {
     )
     .action(async ([program, ...args]: string[], options: Options) => {
       const brokers = wholeNumber("--brokers", options.brokers ?? (options.faults ? "3" : "1"), 1, BROKERS_MAX);
-      const seed = options.seed === undefined ? Math.floor(Math.random() * SEEDS) : wholeNumber("--seed", options.seed, 0);
+      const seed = options.seed === undefined ? Math.floor(Math.random() * RANDOM_SEED_LIMIT) : wholeNumber("--seed", options.seed, 0);
       if (options.seed !== undefined && !options.faults) throw new UsageError("--seed chooses the faults of --faults; give that too");
       const topics = options.topic.map(topicOf);
       const { BrokerCluster, runFaults } = await import("@ottla/testbed");
       await using cluster = await BrokerCluster.start(brokers, Object.fromEntries(keyValues("--set", options.set)));
       if (topics.length > 0) await cluster.ottla.admin().createTopics(topics);
+      // `ExitWithCode` is not a failure: it makes `ottla` exit with the code of the user's command.
       if (!options.faults) throw new ExitWithCode(await runProgram(program ?? "", args, cluster, context));
 
       const { terminal } = context;
@@ -69,7 +69,7 @@ function topicOf(text: string): { name: string; partitions?: number } {
   return partitions === undefined ? { name } : { name, partitions: wholeNumber("--topic", partitions, 1) };
 }
 
-/** Runs the command in this terminal.
+/** Runs the user's command in this terminal.
  * @returns its exit code */
 function runProgram(
   program: string,
@@ -90,12 +90,12 @@ function runProgram(
     // Windows finds npm and pytest only through its shell.
     const child =
       process.platform === "win32" ? spawn(cmdLine([program, ...args]), { ...options, shell: true }) : spawn(program, args, options);
-    const interrupt = (): void => {
+    const forwardSignal = (): void => {
       const name = signal.reason instanceof InterruptedError ? signal.reason.signal : "SIGTERM";
-      // A terminal sends Ctrl-C to the command as well, and a second signal would end it before it has cleaned up.
+      // Ctrl-C in a terminal is not forwarded: the child has received it too, and a second SIGINT would end the child before it has cleaned up.
       if (name !== "SIGINT" || !terminal.interactive) child.kill(name);
     };
-    signal.addEventListener("abort", interrupt, { once: true });
+    signal.addEventListener("abort", forwardSignal, { once: true });
     child.once("error", (cause) => reject(new Error(`Cannot run ${program}: ${cause.message}`, { cause })));
     // As in a shell, a command that a signal has killed gives 128 plus the number of the signal.
     child.once("exit", (code, name) => resolve(code ?? 128 + (name === null ? 0 : constants.signals[name])));

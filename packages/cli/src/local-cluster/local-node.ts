@@ -9,11 +9,11 @@ export type NodeState =
   // `startMs` is how long the node took to start.
   | { readonly kind: "ready"; readonly pid: number; readonly startMs: number }
   | { readonly kind: "stopping"; readonly pid: number }
-  // `how` is a text such as "by SIGKILL" or "with exit code 0". `unasked` is true if the node exited although no command had stopped or killed it.
+  // `how` is a text such as "by SIGKILL" or "with exit code 0". `unasked` is true if the node exited without a call of `stop` or `kill`.
   | { readonly kind: "ended"; readonly how: string; readonly unasked: boolean };
 
-/** The script that started this command. Nodes are started with it too. */
-const launcher = process.argv[1] ?? "";
+/** The script of the `ottla` command, which this process runs. Each node runs it too, as `ottla start`. */
+const cliScript = process.argv[1] ?? "";
 const keptLogLines = 5;
 
 /** One node process of `ottla cluster start`. It is never restarted automatically, so that the user can find out why it died. */
@@ -26,7 +26,7 @@ export class LocalNode {
   #child: ChildProcess | undefined;
   /** Resolves with how the process ended, such as `by SIGKILL`. */
   #ended = Promise.resolve("not started");
-  /** Whether a command has stopped or killed the process. */
+  /** Whether `stop` or `kill` was called since the last start. */
   #stopRequested = false;
   #lastLogLines: string[] = [];
 
@@ -52,7 +52,7 @@ export class LocalNode {
     this.#lastLogLines = [];
     // The node gets its own process group, so that Ctrl-C reaches only this process, which then stops its nodes gracefully. Should this process be killed,
     // the node stops because its IPC channel closes.
-    const child = spawn(process.execPath, [launcher, "start", "--json", ...this.plan.settings], {
+    const child = spawn(process.execPath, [cliScript, "start", "--json", ...this.plan.settings], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       detached: true,
     });
@@ -72,6 +72,7 @@ export class LocalNode {
       }),
     );
     this.#setState({ kind: "starting", pid });
+    // With `--json`, the node prints its first line to standard output when it is ready.
     const ready = new Promise<void>((resolve) =>
       createInterface({ input: stdout }).once("line", (line) => {
         const { startMs }: { startMs: number } = JSON.parse(line);
@@ -86,7 +87,7 @@ export class LocalNode {
     await Promise.race([ready, failed]);
   }
 
-  /** Stops the node gracefully: with SIGTERM, or on Windows, where that kills, with an IPC message. Resolves with how the process ended.
+  /** Stops the node gracefully: with SIGTERM, or with an IPC message on Windows, where SIGTERM kills at once. Resolves with how the process ended.
    * @param why the reason that is written to the node's log */
   stop(why: string): Promise<string> {
     if (this.#state.kind === "starting" || this.#state.kind === "ready") this.#setState({ kind: "stopping", pid: this.#state.pid });

@@ -11,8 +11,8 @@ import type { SentBatch } from "./sender.ts";
 import type { ProducerSettings } from "./settings.ts";
 import { actionFor, responseError } from "./produce-response.ts";
 
-/** Every broker accepts messages of this size. */
-const ALWAYS_ACCEPTED_BYTES = 1024 * 1024;
+/** A batch above this size is suspected of exceeding the broker's grpc.max.message.bytes, which the client does not know. */
+const LARGE_BATCH_BYTES = 1024 * 1024;
 
 export interface ResponseHandlerOptions {
   readonly cluster: Cluster;
@@ -33,24 +33,28 @@ export class ResponseHandler {
   }
 
   onResponse({ queue, batch, attempt }: SentBatch, answer: pb.ProducedPartition, connection: BrokerConnection): void {
+    // Ignore a late response: the batch is already acknowledged or failed (`settled`), or a newer attempt has replaced this one.
     if (batch.settled || batch.attempt !== attempt) return;
     batch.inFlight = false;
     const action = actionFor(answer, batch, queue.producerId?.isTransactional === true);
     if (action === "acknowledged") return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
+    // An earlier attempt is in the log. Its offset and append time are unknown (-1).
     if (action === "duplicate") return this.#acknowledge(queue, batch, -1, -1);
     const error = responseError(answer, connection.label);
-    // The topic may have become compacted, and a record may lack a key. With fresh metadata, such a record is rejected before it can fail a whole batch.
+    // Perhaps the topic has become compacted and a record has no key. Once the producer knows that from fresh metadata, it rejects such a record
+    // by itself, so that the record no longer fails a whole batch.
     if (error.error === "INVALID_RECORD") this.#options.cluster.metadata.requestRefresh();
     if (action === "fail") return this.fail(queue, batch, error.error, error.message, !answer.notAppended, error);
     if (action === "split") {
       queue.replace(batch, batch.split());
       // The two halves carry the records from now on, so this batch is finished.
       batch.settled = true;
-      // The metadata has an outdated max.message.bytes.
+      // The batch was too large for the topic, so the max.message.bytes in the producer's metadata is outdated.
       this.#options.cluster.metadata.requestRefresh();
     } else if (action === "out-of-order") {
-      const isCausedByEarlierBatch = queue.onOutOfOrder(batch, error);
-      if (!isCausedByEarlierBatch) {
+      // The queue prepares the retry. It knows the cause if an earlier batch is still unacknowledged, or if it has already seen a gap in the sequences.
+      const isCauseKnown = queue.onOutOfOrder(batch, error);
+      if (!isCauseKnown) {
         this.#options.cluster.logger.warn(
           { topic: queue.topic.name, partition: queue.partition, error: error.message },
           "earlier records of this producer are missing on the broker; continuing with a new producer id",
@@ -67,10 +71,12 @@ export class ResponseHandler {
 
   onConnectionError({ queue, batch, attempt }: SentBatch, error: ConnectionError): void {
     if (batch.settled || batch.attempt !== attempt) return;
-    // The broker closes the stream when a message exceeds its limit. Sending the large batch again would have the same result.
-    if (error.sent && error.reason === "RESOURCE_EXHAUSTED" && batch.bytes > ALWAYS_ACCEPTED_BYTES) {
+    // The broker closes the stream with RESOURCE_EXHAUSTED when a gRPC message is too large. If a large batch was sent on that stream, fail the batch,
+    // because sending it again would have the same result.
+    if (error.sent && error.reason === "RESOURCE_EXHAUSTED" && batch.bytes > LARGE_BATCH_BYTES) {
       const why = `${error.message}; lower batchBytes, or raise the broker's grpc.max.message.bytes`;
-      return this.fail(queue, batch, "MESSAGE_TOO_LARGE", why, true, error);
+      const maybeAppended = true;
+      return this.fail(queue, batch, "MESSAGE_TOO_LARGE", why, maybeAppended, error);
     }
     queue.markForRetry(batch, error, error.sent);
     this.#options.wake(queue);

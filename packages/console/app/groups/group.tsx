@@ -8,16 +8,16 @@ import { CommandLine, Sparkline, SPARKLINE_POINTS, Dialog, Loading, ErrorMessage
 import { ShareGroup } from "./share-group.tsx";
 import { usePolled } from "../use-polled.ts";
 
-const SHOWN_MAX = 500;
+const SHOWN_PARTITIONS_MAX = 500;
 /** The key of the group's total lag in the result of {@link useLagHistory}. */
 const TOTAL_KEY = "";
-/** Chosen so that a curve covers the last two minutes. */
+/** Chosen so that a lag curve (sparkline) covers the last two minutes. */
 const RELOAD_EVERY_MS = 120_000 / SPARKLINE_POINTS;
 
 interface PageData {
   readonly described: AdminResult<"describeGroups">[number] | undefined;
   readonly lags: AdminResult<"groupLag">;
-  /** Null unless the group is a share group. */
+  /** The progress of a share group in each partition; null for a consumer group. For a share group, `lags` and `history` are empty. */
   readonly progress: AdminResult<"shareProgress"> | null;
   readonly history: AdminResult<"groupHistory">;
 }
@@ -130,7 +130,7 @@ function useLagHistory(data: PageData | undefined): ReadonlyMap<string, readonly
   return curves.current;
 }
 
-/** The records that the group has yet to read or, for a share group, to finish (`left`). */
+/** How many records a consumer group has not read yet, or a share group has not finished yet (`left`). */
 function totalLag({ lags, progress }: PageData): number {
   return progress === null ? lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0) : progress.reduce((sum, { left }) => sum + (left ?? 0), 0);
 }
@@ -144,13 +144,13 @@ function Lags({ lags, curves }: { lags: PageData["lags"]; curves: ReadonlyMap<st
     { title: "Committed", isNumber: true },
     { title: "Read by" },
   ];
-  const more = lags.length - SHOWN_MAX;
-  const furthestBehind = new Set(lags.toSorted((one, other) => (other.lag ?? 0) - (one.lag ?? 0)).slice(0, SHOWN_MAX));
+  const more = lags.length - SHOWN_PARTITIONS_MAX;
+  const furthestBehind = new Set(lags.toSorted((one, other) => (other.lag ?? 0) - (one.lag ?? 0)).slice(0, SHOWN_PARTITIONS_MAX));
   return (
     <>
       {more > 0 ? (
         <p class="quiet">
-          The {SHOWN_MAX} partitions that are furthest behind. The command below also lists the {plural(more, "other")}.
+          The {SHOWN_PARTITIONS_MAX} partitions that are furthest behind. The command below also lists the {plural(more, "other")}.
         </p>
       ) : null}
       <Table label="Partitions" columns={columns}>

@@ -26,16 +26,16 @@ const ROUNDS = 8;
 /** Assigns boxes to layers so that arrows point down, and sorts each layer so that few arrows cross (Sugiyama's method). */
 export function layersOf(boxCount: number, arrows: readonly Arrow[]): Layers {
   const { order, pointsUp } = topologicalOrder(boxCount, arrows);
-  const down = arrows.map(([from, to], at): Arrow => (pointsUp[at] === true ? [to, from] : [from, to]));
-  const depths = depthsOf(order, down);
-  const layers: Node[][] = Array.from({ length: Math.max(0, ...depths.map((depth) => depth + 1)) }, () => []);
+  const downwardArrows = arrows.map(([from, to], at): Arrow => (pointsUp[at] === true ? [to, from] : [from, to]));
+  const layerOfBox = assignLayers(order, downwardArrows);
+  const layers: Node[][] = Array.from({ length: Math.max(0, ...layerOfBox.map((layer) => layer + 1)) }, () => []);
   const add = (box: number | null, layer: number): Node => {
     const node = { box, layer, above: [], below: [] };
     layers[layer]?.push(node);
     return node;
   };
-  const boxes = new Map(order.map((box) => [box, add(box, depths[box] ?? 0)]));
-  const arrowPaths = down.map(([from, to]) => {
+  const boxes = new Map(order.map((box) => [box, add(box, layerOfBox[box] ?? 0)]));
+  const arrowPaths = downwardArrows.map(([from, to]) => {
     const [first, last] = [boxes.get(from), boxes.get(to)];
     if (first === undefined || last === undefined) return [];
     const dummies = Array.from({ length: last.layer - first.layer - 1 }, (_, at) => add(null, first.layer + 1 + at));
@@ -55,6 +55,7 @@ function topologicalOrder(boxCount: number, arrows: readonly Arrow[]): { order: 
   const leaving = Array.from({ length: boxCount }, (_, box) => [...arrows.keys()].filter((at) => arrows[at]?.[0] === box));
   const states = new Map<number, "open" | "done">();
   const order: number[] = [];
+  // A finished box goes to the front of `order`. Boxes are therefore visited in reverse below, so that siblings keep their given order.
   const visit = (box: number): void => {
     if (states.has(box)) return;
     states.set(box, "open");
@@ -74,17 +75,22 @@ function topologicalOrder(boxCount: number, arrows: readonly Arrow[]): { order: 
   return { order, pointsUp };
 }
 
-/** The layer of each box: below all its predecessors, and moved down to its nearest successor unless that makes the arrows longer in total. */
-function depthsOf(order: readonly number[], arrows: readonly Arrow[]): readonly number[] {
-  const depths = order.map(() => 0);
-  const depthOf = (box: number): number => depths[box] ?? 0;
-  for (const box of order) depths[box] = Math.max(0, ...arrows.flatMap(([from, to]) => (to === box ? [depthOf(from) + 1] : [])));
+/** Returns the layer of each box; 0 is the top.
+ * @param order the boxes in topological order */
+function assignLayers(order: readonly number[], arrows: readonly Arrow[]): readonly number[] {
+  const layers = order.map(() => 0);
+  const layerOf = (box: number): number => layers[box] ?? 0;
+  // First put each box directly below its lowest predecessor.
+  for (const box of order) layers[box] = Math.max(0, ...arrows.flatMap(([from, to]) => (to === box ? [layerOf(from) + 1] : [])));
+  // Then move each box down to directly above its highest successor. That shortens its outgoing arrows and lengthens its incoming ones, so a box
+  // moves only if it has at least as many outgoing arrows as incoming ones.
   for (const box of order.toReversed()) {
-    const lowestLayers = arrows.flatMap(([from, to]) => (from === box ? [depthOf(to) - 1] : []));
+    const aboveSuccessors = arrows.flatMap(([from, to]) => (from === box ? [layerOf(to) - 1] : []));
+    const outgoingCount = aboveSuccessors.length;
     const incomingCount = arrows.filter(([, to]) => to === box).length;
-    if (lowestLayers.length > 0 && lowestLayers.length >= incomingCount) depths[box] = Math.min(...lowestLayers);
+    if (outgoingCount > 0 && outgoingCount >= incomingCount) layers[box] = Math.min(...aboveSuccessors);
   }
-  return depths;
+  return layers;
 }
 
 /** Repeatedly sorts each layer by the mean position of each node's neighbors (the barycenter), and keeps the order with the fewest crossings. */

@@ -13,8 +13,8 @@ const KEYS_PER_BATCH = 5000;
 
 const encoder = new TextEncoder();
 
-/** The committed state at one index, as facts: its key-value entries, with null for a deleted key. Facts are immutable, so the state does not change while
- * it is being written. */
+/** The controller's committed state at the log index in the `Header`. `facts` are the key-value entries of the state, with null for a deleted key: all
+ * entries for a new checkpoint, the changed ones for an update. Facts are immutable, so they cannot change while they are being written. */
 export interface Committed extends Header {
   readonly facts: readonly (readonly [FactKey, Fact | null])[];
 }
@@ -138,10 +138,11 @@ function putHeader(committed: Header): StoreOperation {
 }
 
 const READ_BYTES = 1 << 20;
-/** LevelDB's lock file. It is skipped because closing it would release a lock that this process holds. */
+/** LevelDB's lock file. `checkReadable` skips it, because closing any descriptor of that file would release a lock that this process holds on it. */
 const LOCK_FILE = "LOCK";
 
 /** Reads every file of a store once before LevelDB opens it. LevelDB maps its tables into memory, where an unreadable disk page kills the process (SIGBUS).
+ * An ordinary read reports such a page as an error instead.
  * @throws DiskError for a file that cannot be read */
 async function checkReadable(disk: Disk, directory: string): Promise<void> {
   const into = new Uint8Array(READ_BYTES);
@@ -149,6 +150,7 @@ async function checkReadable(disk: Disk, directory: string): Promise<void> {
     if (name === LOCK_FILE) continue;
     const file = await disk.open(join(directory, name), "read");
     try {
+      // The bytes are discarded. A read that does not fill the buffer has reached the end of the file.
       for (let at = 0, read = READ_BYTES; read === READ_BYTES; at += read) read = await file.read(into, at);
     } finally {
       await file.close();

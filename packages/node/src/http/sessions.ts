@@ -4,10 +4,11 @@ import { ProtocolError } from "@ottla/protocol";
 
 const TOKEN_BYTES = 32;
 const DURATION_MAX_MS = 24 * 60 * 60 * 1000;
-/** The limits on sessions, in total and per user. At a limit the oldest session is evicted, so a program that logs in for each request evicts only its own. */
+/** At this total, a login evicts the oldest session of any user. */
 const SESSIONS_MAX = 10_000;
+/** A user who has this many sessions evicts their own oldest one. That keeps a program that logs in for each request from evicting other users. */
 const SESSIONS_PER_USER_MAX = 100;
-/** How often sessions are checked for expiry, so that long-running requests, such as those that follow a topic, end with their session. */
+/** How often sessions are checked for expiry, so that long-running requests, such as those that stream the records of a topic, end with their session. */
 const CHECK_MS = 5000;
 
 export interface HttpSession {

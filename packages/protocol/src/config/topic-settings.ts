@@ -15,7 +15,8 @@ function throttledReplicas(doc: string): Setting<readonly string[]> {
   return list({ default: [], allowed, check, doc });
 }
 
-/** The topic settings that have an effect. Their defaults are those of the corresponding node settings. */
+/** The topic settings that have an effect; Kafka's other topic settings are only stored. A key gives the name of its setting: `retentionMs` is
+ * retention.ms. Where a corresponding node setting exists, the default comes from it. */
 export const topicSettingTable = {
   cleanupPolicy: node.logCleanupPolicy,
   minCleanableDirtyRatio: node.logCleanerMinCleanableRatio,
@@ -102,7 +103,7 @@ export interface TopicSettings extends ValuesOf<typeof topicSettingTable> {}
 
 export type TopicKey = keyof TopicSettings;
 
-/** The settings of a topic without values of its own, which come from the configuration of the node. */
+/** The settings of a topic that overrides none. They come from the node's configuration, or are the default where the node has no such setting. */
 export function inheritedSettings(config: NodeConfig): TopicSettings {
   return {
     cleanupPolicy: config.logCleanupPolicy,

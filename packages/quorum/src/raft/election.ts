@@ -58,9 +58,9 @@ export function lostPeer(core: Core, peer: NodeId): void {
   core.timeoutTicks = LOST_LEADER_TICKS + LOST_LEADER_TICKS_PER_RANK * rankAfter(core, peer);
 }
 
-/** Called when a connection to `peer` is made. A voter without a leader then starts a pre-vote soon instead of waiting for its election timeout,
- * because after a start, or after a time without a majority, there may be no leader. If there is one, its heartbeat arrives first or the pre-vote is
- * refused. Voters take turns by node id, which rarely splits the vote. */
+/** Called when a connection to `peer` is made. The cluster may have no leader then, because it has just started or has lacked a majority. So a voter
+ * that knows no leader starts a pre-vote soon, instead of waiting for its election timeout. If a leader does exist, its heartbeat arrives first or the
+ * pre-vote is refused. Voters take turns by node id, which rarely splits the vote. */
 export function reachedPeer(core: Core, peer: NodeId): void {
   const ids = votersOf(core).map((voter) => voter.nodeId);
   if (!ids.includes(peer)) return;
@@ -73,12 +73,14 @@ function preVoteWithin(core: Core, ticks: number): void {
   if (core.leader === null && core.role !== "candidate") core.timeoutTicks = Math.min(core.timeoutTicks, core.elapsedTicks + ticks);
 }
 
+/** Answers a request for a vote or a pre-vote. The caller has rejected requests of older terms, and has adopted the term of a real vote request. */
 export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): void {
   const upToDate = !isBefore(request.last, core.entries.last);
   if (request.preVote) {
-    // If the leader of this term asks for votes in a later one, it no longer leads. Its process has restarted before the others noticed its absence.
+    // If the sender is this node's leader, its pre-vote for a later term shows that it no longer leads: it may have restarted before the others noticed.
+    // `lostPeer` then forgets that leader, and does nothing for any other sender.
     if (request.term > core.term && isVoter(core, from)) lostPeer(core, from.nodeId);
-    // The sender lacks entries that this voter has and cannot win, so this voter starts a pre-vote itself.
+    // This voter refuses a sender whose log is behind its own. If it knows no leader either, it starts its own pre-vote at the next tick.
     if (!upToDate) preVoteWithin(core, 1);
     const granted = request.term > core.term && upToDate && !hasLiveLeader(core);
     return sendWithTerm(core, from, { kind: "vote-reply", term: granted ? request.term : core.term, preVote: true, granted });
@@ -86,6 +88,7 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
   // A node that knows the leader of this term gives no new vote in it, even if it has not voted.
   const free = core.votedFor === null && core.leader === null;
   const granted = request.term === core.term && upToDate && (free || isSameVoter(core.votedFor, from));
+  // Only a new vote has to be persisted. A repeated request of the same candidate is just granted again.
   if (granted && core.votedFor === null) {
     becomeFollower(core, core.term, null);
     core.votedFor = from;

@@ -16,7 +16,7 @@ export interface WrittenBatch {
   readonly lastSequence: number;
   /** `part`: its records belong to a transaction. `commit`, `abort`: it is the marker that ends one. Null for a batch outside of transactions. */
   readonly transaction: "part" | "commit" | "abort" | null;
-  /** The records, if they have keys. */
+  /** The records, for checking compaction. Empty for a control batch, a compressed batch, or a batch in which a record has no key. */
   readonly records: readonly KeyedRecord[];
   /** Whether it was synced. */
   durable: boolean;
@@ -75,7 +75,7 @@ export class ReplicaLog {
         from += header.sizeBytes;
         at += header.sizeBytes;
       }
-    // Recovery writes existing batches again, so that the next sync includes them. These are not new.
+    // A broker's recovery writes existing batches again, so that the next sync includes them. Skip those, so that they do not count as added.
     while (added[0] !== undefined && this.#has(added[0])) added.shift();
     const first = added[0];
     const replaced = first === undefined ? [] : this.#removeFrom(this.indexOf(first.baseOffset));
@@ -101,18 +101,19 @@ export class ReplicaLog {
     return copy;
   }
 
-  /** Replaces batches with those of a compacted segment. Batches that the segment lacks because they were damaged stay in this log. */
+  /** Replaces the batches in the offset range of a compacted segment with the batches of that segment. Damaged batches are missing from `compacted` (see
+   * {@link validBatches}), which leaves gaps in its offsets. The former batches in those gaps are kept. */
   replace(compacted: readonly WrittenBatch[]): void {
     const [first, last] = [compacted[0], compacted.at(-1)];
     if (first === undefined || last === undefined) return;
     const from = this.indexOf(first.baseOffset);
     const until = this.indexOf(last.lastOffset) + 1;
-    const damaged = this.batches
+    const kept = this.batches
       .slice(from, until)
       .filter(
         (former) => !compacted.some(({ baseOffset, lastOffset }) => baseOffset <= former.lastOffset && former.baseOffset <= lastOffset),
       );
-    this.batches.splice(from, until - from, ...[...compacted, ...damaged].sort((a, b) => a.baseOffset - b.baseOffset));
+    this.batches.splice(from, until - from, ...[...compacted, ...kept].sort((a, b) => a.baseOffset - b.baseOffset));
     this.#durableCount = Math.min(this.#durableCount, from);
   }
 
@@ -121,16 +122,17 @@ export class ReplicaLog {
     return this.batches.splice(index);
   }
 
-  /** Adds the batches of a segment that was found on a disk, up to the first invalid one. Batches that were durable in the log before the restart
-   * count as valid even if their checksum is wrong, because then the simulator has flipped their bits.
+  /** Adds the batches of a segment that was found on a disk after a restart, up to the first invalid one. A batch is valid in two cases:
+   * - It was durable before the restart, and the file still holds its full length. A wrong checksum is ignored: the simulator has flipped those bits.
+   * - Its checksum is right, and it is the first batch of the log or begins at `endOffset`.
    * @param former the log before the restart */
   read(path: string, bytes: Uint8Array, former: ReplicaLog | undefined): void {
     for (let at = 0; at < bytes.byteLength;) {
-      const known = former?.batches.find(
+      const durableBefore = former?.batches.find(
         (batch) => batch.durable && batch.path === path && batch.position === at && !isReplaced(batch, bytes),
       );
-      const header = known === undefined && batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
-      if (known !== undefined && at + known.sizeBytes <= bytes.byteLength) this.batches.push(known);
+      const header = durableBefore === undefined && batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
+      if (durableBefore !== undefined && at + durableBefore.sizeBytes <= bytes.byteLength) this.batches.push(durableBefore);
       else if (header !== null && (this.batches.length === 0 || header.baseOffset === this.endOffset))
         this.batches.push({ ...toWrittenBatch(path, at, header, bytes, at), durable: true });
       else return;
@@ -173,8 +175,8 @@ export function validBatches(path: string, bytes: Uint8Array): WrittenBatch[] {
   return found;
 }
 
-/** Whether the file has another valid batch at the position of this one. That happens when a power failure undoes the replacement of a segment by a
- * compacted one. */
+/** Whether the file has a different valid batch at the position of the given one. That happens when a compacted segment has replaced the file,
+ * and a power failure then brings the old file back. */
 function isReplaced({ position, crc }: WrittenBatch, bytes: Uint8Array): boolean {
   return batchCrcMatches(bytes, position) && readBatchHeader(bytes, position).crc !== crc;
 }

@@ -14,10 +14,10 @@ import {
 import type { IsHostClient } from "./host-clients.ts";
 import { adoptSocket } from "./adopt-socket.ts";
 
-/** While more bytes than this are unread, nothing is read from the socket. */
+/** The socket is paused while this many bytes of received messages wait in the queue for the reader of `frames`. */
 const MAX_UNREAD_BYTES = 65_536;
-/** How long a connection that this side has closed may take to end. It first delivers what was sent, and reads and drops what the peer still sends: unread
- * data would turn the close into a reset, and the peer would lose the last responses. */
+/** How long the socket stays open at most after this side has closed the connection. Meanwhile it sends the remaining responses, and reads and drops what
+ * the peer still sends. If it were closed with data unread, the system would send a TCP reset, and the peer would lose the last responses. */
 const LINGER_MS = 2000;
 /** After this time without data the system sends TCP keepalive probes; after ten probes, one a second, a vanished peer is noticed. */
 const KEEPALIVE_MS = 60_000;
@@ -28,13 +28,13 @@ const SMALL_MESSAGE_BYTES = 4096;
 /** A read buffer that all connections share, except while they receive a large message. That is safe because its content is copied in the read callback. */
 const scratch = new Uint8Array(Buffer.allocUnsafeSlow(65_536).buffer);
 
-/** An accepted socket that carries length-prefixed messages. It pauses reading while too many bytes are unread or the memory budget is used up. */
+/** An accepted socket that carries length-prefixed messages (frames). It pauses reading while too many bytes are unread or the memory budget is used up. */
 export class FramedSocket implements FramedConnection {
   readonly certificate: PeerCertificate | null;
   readonly peer: string;
   readonly local: Address;
   readonly remote: Address;
-  /** Resolves with the reason once the connection has ended for its user. */
+  /** Resolves with the reason once the connection has ended: no more messages can be sent or will arrive. */
   readonly closed: Promise<Reason>;
   /** Resolves when the socket itself is closed, which may be later than `closed`; see {@link LINGER_MS}. */
   readonly socketClosed: Promise<void>;
@@ -50,7 +50,8 @@ export class FramedSocket implements FramedConnection {
   #corked = false;
 
   /** @param accepted a connection from which nothing has been read yet, or one that has passed the listener's TLS step ({@link Handshakes})
-   * @param isHostClient whether an address is that of the machine that hosts this container. Such a client reaches the node as localhost */
+   * @param isHostClient whether an address is that of the machine that hosts this container. Such a client reaches the node as localhost,
+   * so `local` reports that name instead of the container's address */
   constructor(
     accepted: net.Socket,
     certificate: PeerCertificate | null,
@@ -66,6 +67,7 @@ export class FramedSocket implements FramedConnection {
       maxFrameBytes: options.maxFrameBytes,
       budget: options.largeFrameBudget,
       onFrame: (frame) => this.#queue.push(frame),
+      // A group holds the messages that arrived complete with one read.
       onGroup: (group) => this.#queue.pushGroup(group),
       onMalformed: (head) =>
         this.#abort(
@@ -76,7 +78,7 @@ export class FramedSocket implements FramedConnection {
       onWaiting: () => this.#setWaitsForMemory(true),
       onResumed: () => this.#setWaitsForMemory(false),
     });
-    // On a listener with TLS every connection, even a plaintext one, is read through "data" events. Other connections read directly into our buffers.
+    // On a listener with TLS every connection, even a plaintext one, is read through "data" events. Others read directly into the assembler's buffers.
     const usesDataEvents = options.tls !== undefined;
     const socket = usesDataEvents ? accepted : this.#adopt(accepted);
     this.#socket = socket;
@@ -147,6 +149,7 @@ export class FramedSocket implements FramedConnection {
     this.#assembler.maxFrameBytes = bytes;
   }
 
+  /** Without a reason, closes gracefully (see {@link LINGER_MS}). With a reason, closes at once, and unsent data is lost. */
   close(reason?: { code: string; message: string }): void {
     if (reason !== undefined) return this.#abort({ kind: "closed-here", ...reason });
     this.#discard();
@@ -170,6 +173,7 @@ export class FramedSocket implements FramedConnection {
       callback: (bytes, into) => {
         this.#assembler.bytesRead(bytes, into);
         this.#updateReading();
+        // Returning false would pause the socket; that is left to `#updateReading`.
         return true;
       },
     });
@@ -211,7 +215,7 @@ export class FramedSocket implements FramedConnection {
     this.#resolveClosed(reason);
   }
 
-  /** Drops unread messages and releases the memory budget of the large ones. */
+  /** Drops unread messages and releases the memory budget of the large ones. A message larger than the whole budget has taken only `limit` bytes. */
   #discard(): void {
     const { largeFrameBudget } = this.#options;
     for (const { byteLength } of this.#queue.discard())
@@ -223,7 +227,8 @@ export class FramedSocket implements FramedConnection {
     this.#updateReading();
   }
 
-  /** Pauses the socket while there is no memory for more data, and resumes it afterwards. */
+  /** Pauses the socket while a message waits for memory or the queue is full, and resumes it afterwards. After the connection has ended, a full queue no
+   * longer pauses it, because the remaining data has to be read and dropped (see {@link LINGER_MS}). */
   #updateReading(): void {
     const pause = this.#waitsForMemory || (this.#queue.bytes >= MAX_UNREAD_BYTES && this.#ended === null);
     if (pause === this.#paused || this.#socket.destroyed) return;

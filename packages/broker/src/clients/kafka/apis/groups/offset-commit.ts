@@ -9,7 +9,7 @@ import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, memberOf, itemError } from "./group-errors.ts";
 import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
 
-/** Size limit of one command to the controllers. They change at most 4 MiB of their state at once, replies included. */
+/** Size limit of one command to the controllers. It stays well below their own limit of 4 MiB for the state changes and replies of one command. */
 const COMMAND_BYTES = 1 << 20;
 /** Size of one offset in the controllers' state and in their reply, without the group id and the metadata string. */
 const OFFSET_BYTES = 120;
@@ -38,7 +38,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.OffsetComm
     findTopic: (named) => findTopic(broker.parts, version, named),
     // A consumer that assigns its partitions itself is not a member and has no generation, although newer clients still send a member id.
     member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
-    // -1 asks for the retention time of the cluster.
+    // The client sends -1 to ask for the cluster's retention time. The controllers expect 0 for that.
     retentionMs: Math.max(0, body.retentionTimeMs),
   });
   return { topics };
@@ -57,8 +57,8 @@ interface Commit extends Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "m
   readonly check?: () => Promise<void>;
 }
 
-/** A client that commits this offset wants to read from the earliest record. The controllers cannot store a negative offset, so offset 0 is stored
- * with this value as the leader epoch, by which OffsetFetch recognizes it. */
+/** A client that commits this offset wants to read from the earliest record. The controllers cannot store a negative offset, so the commit is stored as
+ * offset 0 with leader epoch -2. OffsetFetch recognizes such a commit by that epoch. */
 export const EARLIEST = -2;
 
 /** Commits the offsets of a request, inside or outside of a transaction.
@@ -71,7 +71,7 @@ export async function commitTopics<T extends TopicToCommit>(
 ): Promise<(T & { partitions: { partitionIndex: number; errorCode: number }[] })[]> {
   checkItemCount(api, requested, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countErrorAndGetCode(metrics, api, version, error);
-  // A refusal is the authorization error for a right that the client lacks, or null. This one is for the group and the transactional id.
+  // The authorization error if the client lacks the rights for the group or the transactional id, else null. Rights for topics are checked below.
   const requestRefusal = commitRefusal(parts, context, commit);
   const toCommit: OffsetToCommit[] = [];
   const topics = requested.map((named) => {
@@ -83,9 +83,10 @@ export async function commitTopics<T extends TopicToCommit>(
       const answer = { partitionIndex, errorCode: code(error) };
       if (topic !== undefined && error === "NONE") {
         const metadata = committedMetadata ?? "";
+        // kafkajs and sarama reset a group by committing -2 (earliest) or -1 (latest).
         const isEarliest = committedOffset === EARLIEST;
         const leaderEpoch = isEarliest ? EARLIEST : Math.max(-1, committedLeaderEpoch);
-        // kafkajs and sarama reset a group by committing -2 (earliest) or -1 (latest). All clients read -1 back as "nothing committed".
+        // Any negative offset other than -2 becomes NO_OFFSET, which makes the controllers remove the committed offset of the partition.
         const storedOffset = isEarliest ? 0 : committedOffset < 0 ? NO_OFFSET : committedOffset;
         const offset = { topicId: topic.idBytes, partition: partitionIndex, offset: storedOffset, leaderEpoch, metadata };
         toCommit.push({ offset, answer });
