@@ -23,7 +23,7 @@ export interface NodeInspector {
 
 /** How often a node that does not serve yet logs what it waits for. */
 const WAITING_LOG_INTERVAL_MS = 5000;
-/** Grace period for messages to other nodes that are still in flight. The broker and the controller have closed their sessions before it begins. */
+/** At shutdown, how long the listeners for other nodes wait for messages in flight. It can be short: the broker and the controller have already stopped. */
 const NODE_LISTENER_GRACE_MS = 500;
 
 /** The components of a node (listeners, controller, broker), and the order in which they start and stop. */
@@ -116,9 +116,11 @@ export class Parts {
     return [...(this.#broker?.samples() ?? []), ...(this.#controller?.samples() ?? []), ...this.#certificates.samples()];
   }
 
-  /** Shuts all parts down gracefully. First the leadership of partitions moves, while clients are still served. Then the clients are disconnected. Then
-   * the controller stops: by then the broker has announced its shutdown, and the controller hands over its own leadership. The node and HTTP listeners
-   * close last, because the earlier steps need them.
+  /** Shuts all parts down gracefully. The order is:
+   * 1. The broker hands over the leadership of its partitions, while clients are still served.
+   * 2. The clients are disconnected, and the broker stops.
+   * 3. The controller hands over its Raft leadership and stops. It must outlive the broker, which announces its shutdown to the controllers.
+   * 4. The listeners for other nodes and for HTTP close. The earlier steps need them.
    * @param timeoutMs for the whole shutdown */
   async close(timeoutMs: number): Promise<void> {
     this.#closeTimers();
@@ -127,14 +129,14 @@ export class Parts {
     const leftMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
     await this.#broker?.resign(deadlineMs);
     await this.#api.close();
-    const serving = await Promise.allSettled([
+    const brokerClosed = await Promise.allSettled([
       this.clients.close(leftMs()),
       this.kafka.close(leftMs()),
       this.#broker?.shutdown(deadlineMs),
     ]);
     const controllerClosed = await Promise.allSettled([this.#controller?.close()]);
     const listeners = await Promise.allSettled([this.#nodes.close(Math.min(NODE_LISTENER_GRACE_MS, leftMs())), this.#http?.close()]);
-    const failed = [...serving, ...controllerClosed, ...listeners].find((end) => end.status === "rejected");
+    const failed = [...brokerClosed, ...controllerClosed, ...listeners].find((end) => end.status === "rejected");
     if (failed) throw failed.reason;
   }
 
@@ -168,7 +170,7 @@ export class Parts {
         origins: loaded.config.httpApiOrigins,
         health: () => this.health(),
         samples: () => this.samples(),
-        refusal: (client) => this.#admission.refusal(client),
+        refusal: (client) => this.#admission.refusal(client), // why the client may not read metrics; null if it may
         failed: this.#requestErrorLogger("http"),
         api: this.#api,
       },
@@ -176,7 +178,7 @@ export class Parts {
     );
     this.#http = http;
     if (http) this.#cleanups.push(() => http.close());
-    // The other listeners open while the controller starts: they load the gRPC library, and the controller waits for the disk.
+    // To save time, the other listeners open while the controller starts: loading the gRPC library then overlaps with waiting for the disk.
     const nodeListenersOpen = this.#registerCleanup(this.#nodes, this.#nodes.open(this.#security.forOttlaListener("node")));
     const clientListenersOpen = processRoles.includes("broker")
       ? Promise.all([
@@ -227,11 +229,11 @@ export class Parts {
   /** The advertised addresses of the listeners that require TLS. */
   #advertisedHosts(): AdvertisedHost[] {
     const { config } = this.#environment.loaded;
-    const secured = securedListeners(config);
+    const requiresTls = securedListeners(config);
     const forClients = config.processRoles.includes("broker")
       ? [...this.clients.endpoints().map(({ host }) => ({ listener: "grpc", host })), ...this.kafka.endpoints()]
       : [];
-    return [{ listener: "node", host: this.#nodes.address.host }, ...forClients].filter(({ listener }) => secured.get(listener));
+    return [{ listener: "node", host: this.#nodes.address.host }, ...forClients].filter(({ listener }) => requiresTls.get(listener));
   }
 
   async #storeClusterId({ clusterId }: Broker): Promise<void> {

@@ -67,7 +67,7 @@ export class Outbound {
     const seenMs = this.#options.host.clock.monotonicMs();
     for (const { nodeId, address } of incoming) this.#reportedAddresses.set(nodeId, { address, seenMs });
     for (const [nodeId, reported] of this.#reportedAddresses) if (seenMs - reported.seenMs < RECONNECT_GRACE_MS) wanted.add(nodeId);
-    // Once there are voters, the configured list only supplies addresses. A removed voter connects to this node by itself.
+    // Dial the controllers in the configured list only until there are voters. Later, one that is no voter gets a link only if it connects to this node.
     if (voters.length === 0) for (const { nodeId } of this.#options.listed) wanted.add(nodeId);
     wanted.delete(this.#options.nodeId);
     for (const [nodeId, link] of this.#links) if (!wanted.has(nodeId)) this.#drop(nodeId, link);
@@ -78,12 +78,13 @@ export class Outbound {
           this.#createLink(nodeId, () => this.#addressesOf(nodeId)),
         );
     }
-    // Bootstrap addresses are needed while no voters are known: all links may lead to controllers that have not joined a cluster either.
-    // They are also needed while all links fail: all voters may have new addresses.
+    // Search for the cluster at the bootstrap addresses in two cases:
+    // - No voters are known. Working links do not help then, because they may all lead to controllers that have not joined a cluster either.
+    // - All links fail. The voters may all have moved to new addresses.
     this.#dialBootstrap(voters.length === 0 || [...this.#links.values()].every(({ failure }) => failure !== null));
   }
 
-  /** Sends a message, unless the receiver has reconnected with another directory id. */
+  /** Sends a message, unless the connected controller has another directory id than `to`: with another data directory, it is not the same voter. */
   send(to: Voter, bytes: Uint8Array): void {
     const link = this.#links.get(to.nodeId);
     // A link without a handshake is not connected. It gets the message only to count it as dropped.
@@ -96,16 +97,16 @@ export class Outbound {
     await Promise.all(this.#closing);
   }
 
-  /** Opens links to the bootstrap addresses while this node searches for its cluster. Controllers that answer connect back and then have a link by node id.
-   * The link by address is then closed, because a second stream to the same controller would replace the first. */
+  /** Opens links to the bootstrap addresses while this node searches for its cluster. A controller that answers connects back, so `update` gives
+   * it a link in `#links`. Its bootstrap link is then closed, because the controller keeps only the newest stream from this node. */
   #dialBootstrap(searching: boolean): void {
     for (const address of this.#options.bootstrap) {
       const link = this.#bootstrap.get(address);
       const nodeId = link?.handshake?.nodeId ?? this.#nodeIdsByAddress.get(address);
       if (nodeId !== undefined) this.#nodeIdsByAddress.set(address, nodeId);
-      // The controller at this address has a link by node id already, and that link has not failed.
-      const isKnown = nodeId !== undefined && this.#links.get(nodeId)?.failure === null;
-      if (searching && !isKnown) {
+      // The controller at this address is in `#links` already, and that link has not failed.
+      const isLinked = nodeId !== undefined && this.#links.get(nodeId)?.failure === null;
+      if (searching && !isLinked) {
         if (link === undefined)
           this.#bootstrap.set(
             address,

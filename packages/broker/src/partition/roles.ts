@@ -12,7 +12,7 @@ export class Roles {
   /** Starts the next role once the log is free; null if no role is waiting. */
   #next: (() => void) | null = null;
   /** Resolves once no former role changes the log any more. */
-  #logInUse: Promise<void> = Promise.resolve();
+  #logReleased: Promise<void> = Promise.resolve();
   #closed = false;
 
   /** @param onFailed called when the log must be reopened */
@@ -45,7 +45,7 @@ export class Roles {
     this.#switchRole(() => {
       const leader = new Leader(this.#replica, record);
       this.#role = leader;
-      // The replication between brokers must hear of a new leadership. The list of changed brokers is empty.
+      // Let replication to the followers adapt to the new leadership. The list is empty because no broker's registration has changed.
       this.#replica.environment.peers.changed([]);
       this.#replica.wakeReaders();
       this.#replica.environment.onLeading(leader);
@@ -80,7 +80,7 @@ export class Roles {
 
   /** Resolves once no former role uses the log any more. */
   released(): Promise<void> {
-    return this.#logInUse;
+    return this.#logReleased;
   }
 
   /** Ends the current role, and calls `next` to start the new one once the log is free. */
@@ -88,9 +88,9 @@ export class Roles {
     if (this.#closed) return;
     const isWaiting = this.#next !== null;
     this.#next = next;
-    // An earlier call has already ended the old role and waits for the log. It will start this role instead of its own.
+    // An earlier call has already ended the old role and waits for the log. When the log is free, that call starts whichever role is in `#next`.
     if (isWaiting) return;
-    const busy = this.busy ?? this.#pendingWrites();
+    const logFree = this.busy ?? this.#pendingWrites();
     this.#endRole(
       new ProtocolError(
         "NOT_LEADER_OR_FOLLOWER",
@@ -102,12 +102,13 @@ export class Roles {
       this.#next = null;
       start?.();
     };
-    if (busy === null) begin();
-    else void busy.then(begin);
+    if (logFree === null) begin();
+    else void logFree.then(begin);
   }
 
-  /** Resolves when all appended records are written; null if they already are. The next role must wait for that: if the write fails and a leader appends
-   * other records at the same offsets, a follower that got the lost records would seem to have the new ones. */
+  /** Resolves when all appended records are written; null if they already are, or if the log has failed.
+   * The next role must wait, because followers may already have fetched the unwritten records. If the write then failed, a leader could append other
+   * records at the same offsets, and those followers would seem to have the new records. */
   #pendingWrites(): Promise<void> | null {
     const { log } = this.#replica;
     return log.failure === null && log.writtenOffset < log.endOffset ? log.whenWritten(log.endOffset).catch(() => {}) : null;
@@ -115,7 +116,8 @@ export class Roles {
 
   #endRole(reason: ProtocolError): void {
     const role = this.#role;
-    this.#logInUse = this.busy ?? this.#logInUse;
+    // A follower may be in the middle of truncating or resetting the log, which goes on after its role has ended.
+    this.#logReleased = this.busy ?? this.#logReleased;
     this.#role = null;
     if (role instanceof Leader) role.end(reason);
     else role?.end();

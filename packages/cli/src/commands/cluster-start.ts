@@ -59,8 +59,8 @@ export function clusterStartCommand(context: CommandContext): Command {
       });
       // Settings are checked here, so that a wrong value is reported once and not by every node.
       for (const each of plans) {
-        const { config: file, ...flags } = settingFlags(each.settings);
-        await nodeConfig(flags, file, context.env);
+        const { config: configFile, ...flags } = settingFlags(each.settings);
+        await nodeConfig(flags, configFile, context.env);
       }
       await run(options, plans, context);
     });
@@ -100,6 +100,7 @@ async function run(options: Options, plans: ReturnType<typeof plan>, context: Co
   await checkPortsAreFree(plans);
   await cluster.start(signal);
   live = true;
+  // The addresses for Ottla's own clients (gRPC), and those for Kafka's clients.
   const bootstrap = plans.map(({ grpc }) => grpc).join(",");
   const kafka = plans.map((each) => each.kafka);
   const startMs = Math.round(performance.now() - startedMs);
@@ -163,7 +164,8 @@ function welcome(
   variables: readonly string[],
 ): string {
   const first = bootstrap.split(",")[0] ?? "";
-  const option = first === "127.0.0.1:9093" ? "" : ` -b ${bootstrap}`;
+  // The suggested commands need no -b if the first node is at their default address.
+  const bootstrapFlag = first === "127.0.0.1:9093" ? "" : ` -b ${bootstrap}`;
   return [
     `${kafka.length} nodes are ready after ${(startMs / 1000).toFixed(2)} s`,
     `  clients    ${bootstrap}`,
@@ -172,8 +174,8 @@ function welcome(
     ...(basePort === "9092" ? [] : [`  first port ${basePort}`]),
     "",
     `Next, in another terminal${variables.length === 0 ? "" : `, with ${variables.join(", ")} as here`}:`,
-    `  npx ottla topic create orders --partitions 6${option}`,
-    `  npx ottla cluster status${option}`,
+    `  npx ottla topic create orders --partitions 6${bootstrapFlag}`,
+    `  npx ottla cluster status${bootstrapFlag}`,
     `  npx ottla cluster kill 2${dataDir === defaultClusterDirectory ? "" : ` --data-dir ${dataDir}`}      (stop and restart too)`,
     "",
     "Ctrl-C stops all nodes; acknowledged records are kept.",

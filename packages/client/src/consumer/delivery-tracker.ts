@@ -27,7 +27,7 @@ interface UnfinishedDelivery {
 export class DeliveryTracker {
   readonly #source: PartitionSource;
   readonly #budget: RecordBudget;
-  /** The decoded records being delivered. They are obsolete once a seek or a revocation has raised the `generation` of their partition. */
+  /** The decoded records being delivered. They are obsolete once the `generation` of their partition has risen, by a seek or by its removal. */
   #cursor: Cursor | null = null;
   #unfinished: UnfinishedDelivery | null = null;
   /** The partition whose record or batch the reader is processing. */
@@ -41,7 +41,8 @@ export class DeliveryTracker {
   /** The partition of the record or batch in progress, if the group gave it to another consumer meanwhile. */
   get lostPartition(): Partition | null {
     const partition = this.#processing;
-    // The signal aborts as soon as the group revokes the partition. The generation rises when the partition is actually removed.
+    // Both conditions are needed. A revoked partition still belongs to this consumer until it is removed, which raises its generation.
+    // A new generation without a revocation may be just a seek.
     return partition !== null && partition.revokedSignal.aborted && this.#unfinished?.cursor.generation !== partition.generation
       ? partition
       : null;
@@ -70,8 +71,8 @@ export class DeliveryTracker {
     if (this.#unfinished === null) return;
     const { cursor, nextOffset } = this.#unfinished;
     const { partition } = cursor;
-    // `processed`, the offset up to which the partition is processed, never goes back. It may be ahead already, if the reader committed these records
-    // explicitly, then failed and got them again.
+    // Advance the processed offset, but never move it back. It is ahead already if the reader committed records explicitly, then failed, and is now
+    // getting them again.
     if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
     this.#unfinished = null;
     this.#stopProcessing();
@@ -143,7 +144,7 @@ export class DeliveryTracker {
   #delivered(cursor: Cursor, index: number): void {
     const { partition, records } = cursor;
     const last = records[index - 1];
-    // After the cursor's last record, the position moves to the end of its batch, past offsets without a record.
+    // After the cursor's last record, move to `cursor.nextOffset`. That also skips trailing offsets without a record (compaction, transaction markers).
     const nextOffset = index === records.length || last === undefined ? cursor.nextOffset : last.offset + 1;
     this.#unfinished = { cursor, fromIndex: cursor.index, fromOffset: partition.position, nextOffset };
     this.#budget.left -= index - cursor.index;

@@ -60,7 +60,7 @@ export class FetchResponseHandler {
       const { fetchState } = partition;
       if (fetchState.token !== token) continue;
       fetchState.drop();
-      // `abandon` switches from a preferred read replica back to the leader, and returns whether it did. The leader is then asked without a delay.
+      // If the fetch went to a preferred read replica, ask the leader next, without a delay. If it went to the leader, back off.
       if (!fetchState.readReplica.abandon(cluster.host.clock.monotonicMs())) this.backOff(partition);
     }
   }
@@ -78,10 +78,12 @@ export class FetchResponseHandler {
 
   #onPartitionData(partition: Partition, answer: pb.FetchedPartition): void {
     const { metadata, host } = this.#options.cluster;
+    // The leader sends no records, but names the replica to fetch from instead (KIP-392).
     if (answer.preferredReplica !== undefined)
       return partition.fetchState.readReplica.use(answer.preferredReplica, host.clock.monotonicMs());
     const cached = metadata.partition(partition.topic.id, partition.partition);
-    // The broker does not know yet that it no longer leads. Its answer may contain records that the new leader does not have.
+    // Discard an answer from an older leader epoch than the consumer knows (-1 means unknown). The broker has missed a change of leader, so the answer
+    // may contain records that the new leader does not have.
     if (cached !== undefined && answer.leaderEpoch >= 0 && answer.leaderEpoch < cached.leaderEpoch) {
       this.backOff(partition);
       return metadata.requestRefresh();
@@ -100,7 +102,8 @@ export class FetchResponseHandler {
 
   #onPartitionError(partition: Partition, answer: pb.FetchedPartition): void {
     const { cluster, onOutOfRange, onFailed } = this.#options;
-    // Only the leader knows whether an offset is out of range, or a partition cannot be read at all.
+    // If the error comes from a preferred read replica, ask the leader instead. Only the leader knows whether an offset is out of range, or whether
+    // the partition cannot be read at all.
     if (partition.fetchState.readReplica.abandon(cluster.host.clock.monotonicMs()))
       return cluster.metadata.applyLeaderHint(partition.topic.id, partition.partition, answer.leader);
     const reaction = reactionToFetchError(partition, answer, cluster.host.clock.monotonicMs(), cluster.logger);

@@ -6,8 +6,8 @@ import type { Draft } from "../state/draft.ts";
 import { unknownGroup } from "./delete-groups.ts";
 
 const { ADMINISTERED, REBALANCED, REPLACED, TIMED_OUT } = pb.GroupEvent_Kind;
-/** Events that move no partitions. If the process that replaces a static member causes a rebalance, a JOINED event says so. */
-const kindsWithoutMoves: ReadonlySet<pb.GroupEvent_Kind> = new Set([ADMINISTERED, REPLACED]);
+/** Events that are ignored in calculating for how long a rebalance left partitions unread. */
+const kindsWithoutIdleTime: ReadonlySet<pb.GroupEvent_Kind> = new Set([ADMINISTERED, REPLACED]);
 /** An event takes some 650 bytes of each controller's memory. Once all groups together have more than this many events, a group that gets a new
  * event keeps only its latest {@link MIN_KEPT_EVENTS}. */
 const MANY_EVENTS = 50_000;
@@ -55,7 +55,7 @@ export function writeGroupEvent(
 }
 
 /** Records in the group's history that a rebalance is complete: every member has its partitions.
- * @param moved how many partitions have another owner than before; by default the sum over the events since the last rebalance */
+ * @param moved how many partitions have another owner than before; by default the sum of `moved` in the events since the last rebalance */
 export function writeRebalanced(draft: Draft, groupId: string, moved?: number): void {
   const group = draft.state.groups.get(groupId);
   if (!group) return;
@@ -63,10 +63,10 @@ export function writeRebalanced(draft: Draft, groupId: string, moved?: number): 
   const causes = events.slice(events.findLastIndex(({ kind }) => kind === REBALANCED) + 1);
   // Without an event since the last rebalance, a member has only confirmed its assignment, which is not a rebalance.
   if (moved === undefined && causes.length === 0) return;
-  // The earliest time since which partitions have gone unread because of these events.
+  // Find the time at which the first partition stopped being read. An event's `idleMs` is how long partitions had already been unread when it happened.
   const sinceMs = Math.min(
     draft.decidedAtMs,
-    ...causes.filter(({ kind }) => !kindsWithoutMoves.has(kind)).map(({ timeMs, idleMs }) => timeMs - idleMs),
+    ...causes.filter(({ kind }) => !kindsWithoutIdleTime.has(kind)).map(({ timeMs, idleMs }) => timeMs - idleMs),
   );
   writeGroupEvent(draft, groupId, REBALANCED, null, {
     members: group.members.size,
@@ -85,6 +85,7 @@ export function inSeconds(ms: number): string {
 export function groupHistory({ draft: { state } }: Context, { group: id }: pb.GroupHistoryCall): pb.GroupHistoryAnswer {
   requireMetadataVersion(state, LEVEL_OF_CONSUMER_GROUPS, "Group history is supported");
   const group = state.groups.get(id);
+  // A group that has only committed offsets exists too, with an empty history.
   if (!group && !state.offsets.ofGroup(id)) throw unknownGroup(id);
   return { events: [...(group?.history.after(0) ?? [])] };
 }

@@ -20,8 +20,8 @@ interface RequestedChange {
   readonly forced?: number;
   /** New reports from unclean replicas about where their logs end. */
   readonly reports?: readonly pb.ReplicaReport[];
-  /** Whether the leader itself requests the change. That proves that it is acting as leader, so followers truncate to its log and earlier reports are
-   * obsolete. */
+  /** Whether the leader itself requests the change. That proves that it has begun to lead. Followers then truncate their logs to match the leader's,
+   * so their earlier reports are obsolete. */
   readonly byLeader?: boolean;
 }
 
@@ -31,9 +31,9 @@ export interface PartitionChange {
   readonly after: pb.PartitionRecord;
 }
 
-/** Changes a partition as requested and derives the rest: the in-sync and eligible replicas (P11), a leader from the in-sync or else from the eligible
- * ones, and the end of a reassignment that is complete. Eligible replicas (`elr`, KIP-966) are out of sync but have all committed records.
- * Writes at most one record to `draft`, the metadata log entry that is being built. P11 is an invariant in docs/invariants.md.
+/** Changes a partition as requested and derives the rest: the in-sync replicas, the eligible replicas and the leader. Completes a reassignment if it can.
+ * Eligible replicas (`elr`, KIP-966) are out of sync but have all committed records, so one of them can lead when no replica is in sync.
+ * Writes at most one record to `draft`, the metadata log entry that is being built.
  * @returns null when nothing changes */
 export function changePartition(
   draft: Draft,
@@ -45,8 +45,8 @@ export function changePartition(
   const derived = completeReassignment(state, environment, derive(state, environment, before, wanted));
   const sameLeader = derived.leader === before.leader && derived.leaderBrokerEpoch === before.leaderBrokerEpoch;
   if (sameLeader && sameReplicaState(before, derived)) return null;
-  // A removed replica deletes its log, perhaps late. A new leader epoch makes the leader forget what it knew of that log, in case the replica is
-  // added again.
+  // Removing a replica starts a new leader epoch, so that the leader (if there is one) forgets how far that replica had got. The replica deletes its
+  // log some time later. If it were added again, the leader could otherwise count on records that are gone.
   const someRemoved = derived.leader !== -1 && !before.replicas.every((nodeId) => derived.replicas.includes(nodeId));
   const keepsLeaderEpoch = sameLeader && !someRemoved && wanted.forced === undefined;
   const after = {
@@ -93,12 +93,14 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
     next.isr = [leader.nodeId];
     next.elr = next.elr.filter((nodeId) => nodeId !== leader.nodeId);
   }
+  // With enough replicas in sync the high watermark advances, so the replicas that are out of sync no longer have all committed records.
   if (next.isr.length >= minInSyncOf(state, environment, next)) next.elr = [];
   next.leader = leader?.nodeId ?? -1;
   next.leaderBrokerEpoch = leader?.brokerEpoch ?? 0;
-  // Without a leader, the partition waits for one of the replicas that were in sync or eligible last.
+  // While there is no leader, remember which replicas were in sync or eligible under the last one. An unclean election waits for their reports.
   next.lastEligible = leader ? [] : onlyReplicas(before.leader === -1 ? before.lastEligible : [...new Set([...before.isr, ...before.elr])]);
-  // An election alone does not discard the reports. The new leader may die before it acts as leader, and come back with a shorter log than those reported.
+  // Discard the reports only when a leader has proved that it leads, or is forced. A normal election is not enough: the new leader may die at once and
+  // come back with a shortened log. The reports are then needed to find the longest log.
   const reports = wanted.byLeader || wanted.forced !== undefined ? [] : [...(wanted.reports ?? []), ...before.reports];
   // For each replica that is neither in sync nor eligible, only its newest report is kept.
   const isInSyncOrEligible = (nodeId: number): boolean => next.isr.includes(nodeId) || next.elr.includes(nodeId);
@@ -128,8 +130,8 @@ function chooseLeader(
   );
 }
 
-/** Completes a reassignment once all added replicas are in sync, by removing the old ones. It waits longer when too few replicas would stay in sync,
- * or when a removed one is eligible and may hold records that only one other replica has. */
+/** Completes a reassignment once all added replicas are in sync, by removing the old ones. Returns the partition unchanged if too few replicas
+ * would stay in sync. */
 function completeReassignment(state: State, environment: Environment, partition: pb.PartitionRecord): pb.PartitionRecord {
   const { adding, removing, replicas, isr, elr, leader } = partition;
   if (adding.length === 0 && removing.length === 0) return partition;
@@ -137,10 +139,11 @@ function completeReassignment(state: State, environment: Environment, partition:
   const kept = { ...partition, replicas: replicas.filter((nodeId) => !removing.includes(nodeId)), adding: [] };
   const inSync = isr.filter((nodeId) => kept.replicas.includes(nodeId));
   const keepsMinIsr = inSync.length >= minInSyncOf(state, environment, kept);
-  // A partition that is already below min.insync.replicas may complete too, if it loses no in-sync replica.
-  const wasBelowMinIsr = isr.length < minInSyncOf(state, environment, partition) && inSync.length === isr.length;
+  // A partition that is already below min.insync.replicas may complete too, provided that it loses no copy of its committed records: neither an in-sync
+  // replica nor an eligible one.
+  const keepsSmallIsr = isr.length < minInSyncOf(state, environment, partition) && inSync.length === isr.length;
   const removesEligible = elr.some((nodeId) => removing.includes(nodeId));
-  if (inSync.length === 0 || !(keepsMinIsr || (wasBelowMinIsr && !removesEligible))) return partition;
+  if (inSync.length === 0 || !(keepsMinIsr || (keepsSmallIsr && !removesEligible))) return partition;
   return derive(state, environment, partition, { replicas: kept.replicas, adding: [], removing: [], addingRate: 0, isr: inSync });
 }
 
@@ -170,7 +173,8 @@ function sameMembers(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((each) => b.includes(each));
 }
 
-/** Asserts that no replica is both in sync and eligible (P11), that only live brokers are in sync, and that the leader is one of them. */
+/** Asserts that no replica is both in sync and eligible (P11 in docs/invariants.md), that only live brokers are in sync, and that the leader
+ * is in sync. */
 function assertValidPartition(state: State, record: pb.PartitionRecord): void {
   const { replicas, isr, elr, leader } = record;
   const live = isr.every((nodeId) => state.brokers.isActive(nodeId));

@@ -2,8 +2,8 @@ import { type FactChange, type FactKey, type FactRows, sortable } from "@ottla/m
 import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
-// The controller's state consists of facts: a fact is the latest metadata record stored under a key. The first character of a key (here 8) sets the order
-// of the kinds of facts, and `sortable` formats a number so that keys sort in numeric order.
+// The controller's state consists of facts: a fact is the latest metadata record stored under a key. The prefix of a key ("8/" in this file) only
+// determines where this kind of fact sorts among the other kinds. `sortable` formats a number so that keys sort in numeric order.
 
 /** The progress of a share group in one partition: every record below `record.end` is finished, except those listed in `blocks`. */
 export interface PartitionProgress {
@@ -49,7 +49,8 @@ export class ShareProgress {
       }
   }
 
-  /** Applies the change of a fact. `after` is the new record, or null if it was removed; `value` is the new record, or else the removed one. */
+  /** Stores or removes a progress record. `after` is the new record, or null on removal. `value` identifies the partition in both cases: on removal it
+   * is the old record. */
   changeProgress({ value, after }: FactChange<pb.ShareProgressRecord>): void {
     this.#change(value, (progress) => (progress.record = after));
   }
@@ -91,7 +92,7 @@ export const shareFacts: FactRows<State, "shareProgress" | "shareBlock" | "remov
   shareProgress: { key: progressKey, updateTables: (change, { shareProgress }) => shareProgress.changeProgress(change) },
   shareBlock: {
     key: blockKey,
-    // A block without unfinished records is removed.
+    // `starts` lists where each run of unfinished records begins. If there is none, return null, which removes the block.
     next: (_, block) => (block.starts.length === 0 ? null : block),
     updateTables: (change, { shareProgress }) => shareProgress.changeBlock(change),
   },

@@ -67,7 +67,7 @@ export class Reader {
       const { version } = core;
       const segment = core.segmentAt(from);
       const stored = await this.#readSegment(segment, from, written, options.maxBytes).catch((error: unknown) => {
-        // Retention may have deleted the file; then `version` has changed. Otherwise its records are damaged.
+        // A missing file counts as damage. If retention has deleted the file, `version` has changed, and the check below ignores this result.
         if (isMissing(error)) return "damaged" as const;
         throw error;
       });
@@ -76,6 +76,7 @@ export class Reader {
         continue;
       }
       if (stored !== "damaged") return stored;
+      // Scan the segment to add the damaged range to `core.damage`, then retry. If the read fails in the same way after the scan, give up.
       if (rescanned === segment) throw unexplainedDamageError(core, segment, from);
       this.#recentPositions = [];
       await rescanSegment(core, segment);
@@ -110,7 +111,7 @@ export class Reader {
       for (;;) {
         const bytes = Buffer.allocUnsafeSlow(length);
         const read = await open.file.read(bytes, place.position);
-        // The file may have become shorter. The batches that are left are still valid.
+        // If the file is shorter than expected (`read < length`), its whole batches are still served. It is damaged if the first wanted batch is cut off.
         const walk = this.#walk(bytes.subarray(0, read), place, { from, until, maxBytes });
         if (walk.kind === "damaged" || (walk.kind === "more" && read < length)) return "damaged";
         if (walk.kind === "found") {
@@ -121,6 +122,7 @@ export class Reader {
             nextOffset: walk.nextOffset,
           };
         }
+        // The buffer ends before the first wanted batch does. Read more, unless that would go past the valid bytes.
         if (place.position + walk.needed > end) return "damaged";
         length = Math.max(walk.needed, Math.min(length * 2, end - place.position));
       }
@@ -136,12 +138,14 @@ export class Reader {
   #walk(bytes: Uint8Array, place: BatchPosition, want: ReadOptions): Walk {
     let { offset } = place;
     let at = 0;
-    // The position of the first wanted batch; -1 until it is found. After it, an incomplete batch or a wrong offset, epoch or CRC only ends the result.
+    // The position of the first wanted batch; -1 until it is found. While it is -1, an invalid batch gives "damaged" and an incomplete one gives "more".
+    // Once there is a batch to return, an invalid or incomplete batch just ends the result.
     let start = -1;
     for (;;) {
       if (offset >= want.until && start < 0) return { kind: "found", start: at, end: at, nextOffset: want.from };
       const left = bytes.length - at;
       // The first 12 bytes of a batch are its base offset and its length. `size` is null if that length is impossible.
+      // If even the header is incomplete, the size of a header stands in for the size of the batch.
       const size = left >= BATCH_HEADER_BYTES ? claimedSize(bytes.subarray(at, at + 12)) : BATCH_HEADER_BYTES;
       if (size === null) return start < 0 ? { kind: "damaged" } : { kind: "found", start, end: at, nextOffset: offset };
       const full = start >= 0 && (at - start + size > want.maxBytes || offset >= want.until);

@@ -12,10 +12,12 @@ export class SegmentIndex {
 
   constructor(fromPosition: number, intervalBytes: number) {
     this.fromPosition = fromPosition;
+    // The batch at position 0 needs no entry, because a lookup without one starts there.
     this.#nextPosition = fromPosition === 0 ? intervalBytes : fromPosition;
     this.#interval = intervalBytes;
   }
 
+  /** Whether the entries cover the segment from its beginning. */
   get complete(): boolean {
     return this.fromPosition === 0;
   }

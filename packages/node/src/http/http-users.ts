@@ -36,7 +36,7 @@ export class HttpUsers {
     const broker = this.#readyBroker();
     // Credentials in the request itself override the session.
     const session = authorization === undefined ? this.#sessionOf(sender, broker) : null;
-    // `proof` is how the user has authenticated. A certificate is checked again on each request, even within a session, since it may no longer be accepted.
+    // `proof` is how the user logged in. After a login by certificate, authenticate each request again: the certificate may no longer be accepted.
     const trustsSession = session !== null && session.identity.proof !== "certificate";
     const identity = trustsSession ? session.identity : await this.#identify(broker.authentication, sender);
     const client = { identity, clientId: listener.toLowerCase(), peer };
@@ -58,6 +58,8 @@ export class HttpUsers {
     const broker = this.#readyBroker();
     const { authentication } = broker;
     const credentials = sent ?? sender.authorization;
+    // Without credentials, the client certificate identifies the user. `hasEnded` tells the session when the credentials are no longer valid.
+    // It is always false for a certificate, which `callerOf` checks on each request.
     const login =
       credentials === undefined
         ? { identity: await this.#identify(authentication, sender), hasEnded: () => false }
@@ -112,7 +114,8 @@ export class HttpUsers {
   #identify(authentication: Authentication, { authorization, certificate, peer, listener }: RequestSender): Promise<Identity | null> {
     return withClientErrors(async () => {
       const identity = await authentication.identify(authorization, certificate, { peer, host: hostOf(peer), listener });
-      // http.listeners may allow anonymous clients, for health probes and metrics. The API still requires credentials if grpc.listeners does.
+      // A null identity is an anonymous client. http.listeners may allow those, for health probes and metrics. Refuse them the API all the same if
+      // grpc.listeners requires authentication.
       if (identity === null && listener === "HTTP" && httpApiRequiresAuthentication(this.#environment.loaded.config))
         throw new AuthenticationFailed("missing", "it sends no credentials");
       return identity;

@@ -155,7 +155,8 @@ export class Reader {
     return tag;
   }
 
-  /** Starts reading a tagged field: reads its size and makes that the end of the input. Pass the result to {@link leave}. */
+  /** Starts reading a tagged field: reads its size and limits reading to that many bytes.
+   * @returns the previous end of the input, to pass to {@link leave} */
   enter(field: string): number {
     const outer = this.#end;
     const size = this.uvarint(field);
@@ -171,7 +172,7 @@ export class Reader {
   }
 
   /** Skips the current tagged field, whose tag is not known, and adds its bytes to `unknown` without copying them.
-   * @returns that list, or a new one if it is undefined */
+   * @returns `unknown`, or a new list if `unknown` is undefined */
   keep(unknown: UnknownTag[] | undefined, tag: number): UnknownTag[] {
     const kept = { tag, bytes: view(this.#bytes, this.#at, this.#end) };
     this.#at = this.#end;
@@ -186,7 +187,7 @@ export class Reader {
     let value = first & 127;
     for (let shift = 7; shift < 35; shift += 7) {
       const byte = this.#bytes[this.#advance(1, field)] as number;
-      // The fifth byte may add only three bits, so that the value fits into 31.
+      // The fifth byte may add only three bits, so that the value fits into 31 bits.
       if (shift === 28 && byte > 7) break;
       value |= (byte & 127) << shift;
       if (byte < 128) return value;

@@ -74,23 +74,26 @@ export class Retention {
  * @returns the number of deleted segments */
 export async function deleteExpiredSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { log, producers } = replica;
-  if (await mayHaveExpired(replica, nowMs)) await producers.save();
-  // A batch is deleted only when a producer snapshot covers it. Otherwise the sequence number of its producer would be lost at a restart.
+  // Only batches that a producer snapshot covers (those below `savedOffset`) may be deleted, or a restart would lose their producers' sequence numbers.
+  // So save a snapshot first, if there may be something to delete.
+  if (await needsProducerSnapshot(replica, nowMs)) await producers.save();
   const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.savedOffset));
   if (start <= log.startOffset) return 0;
+  // The followers delete first. Otherwise, after a failover, the new leader could return records that consumers already know to be deleted.
   await deletions.deleteAtFollowers(start);
   if (!isLeading()) return 0;
   const { deletedSegments } = await log.applyRetention(nowMs, start);
   return deletedSegments;
 }
 
-/** Whether a segment may have expired. True in case of doubt, which costs at most an unnecessary snapshot. */
-async function mayHaveExpired({ log, settings, producers, highWatermark }: Replica, nowMs: number): Promise<boolean> {
+/** Whether a segment may have expired while the producer snapshot is behind the high watermark. True in case of doubt, which costs at most an
+ * unnecessary snapshot. */
+async function needsProducerSnapshot({ log, settings, producers, highWatermark }: Replica, nowMs: number): Promise<boolean> {
   const { retentionMs, retentionBytes } = settings;
   if (log.endOffset === log.startOffset || producers.savedOffset >= highWatermark) return false;
   if (retentionBytes >= 0 && log.sizeBytes > retentionBytes) return true;
   if (retentionMs < 0) return false;
-  // The timestamps of a damaged segment cannot be read, but the segment may be deleted.
+  // Find the first batch that has not expired. Null means that all have expired, or that the search failed: a damaged segment may have expired too.
   const firstRetained = await log.offsetForTimestamp(nowMs - retentionMs, highWatermark).catch(() => null);
   return firstRetained === null || firstRetained.header.baseOffset > log.startOffset;
 }

@@ -15,8 +15,9 @@ interface Task {
 
 /** A member with the tasks assigned to it so far. */
 class Allocation {
+  /** `member.tasks` is what the member reports about its stream program: its stages and its copies of state. Null if it runs no stream program. */
   readonly member: Assignee;
-  readonly tasks = new Set<Task>();
+  readonly assigned = new Set<Task>();
   readonly #counts = new Map<Stage, number>();
 
   constructor(member: Assignee) {
@@ -24,7 +25,7 @@ class Allocation {
   }
 
   get size(): number {
-    return this.tasks.size;
+    return this.assigned.size;
   }
 
   countOf(stage: Stage): number {
@@ -32,20 +33,21 @@ class Allocation {
   }
 
   add(task: Task): void {
-    this.tasks.add(task);
+    this.assigned.add(task);
     this.#counts.set(task.stage, this.countOf(task.stage) + 1);
   }
 
   delete(task: Task): void {
-    this.tasks.delete(task);
+    this.assigned.delete(task);
     this.#counts.set(task.stage, this.countOf(task.stage) - 1);
   }
 }
 
-/** The assignor for stateful stream programs.
- * Gives all members the same number of tasks as far as possible, and some of each stage. Tasks stay with their owners while the counts are balanced. An
- * unowned task goes preferably to a member that is prepared for it, that is, has its state. A member with `keepsCopies` (standby copies of state) takes a task
- * from another member only once its copy is ready, because the task would stall until then. */
+/** The assignor for stateful stream programs. As far as possible, it gives all members the same number of tasks, and some of each stage.
+ * 1. Each task stays with its owner.
+ * 2. A task without an owner goes to the least loaded member, preferably one that is "prepared": it has a ready copy of the task's state.
+ * 3. Tasks move until the counts are balanced. A member that keeps standby copies of state (`keepsCopies`) takes over a task only once it is prepared
+ *    for it, because the task would stall until then. */
 export const assignByTasks: Assignor = (members, topics) => {
   const allocations = members.map((member) => new Allocation(member));
   const candidates = new Map(tasksOf(members, topics).map((task) => [task, mostSubscribed(allocations, task)]));
@@ -61,7 +63,7 @@ export const assignByTasks: Assignor = (members, topics) => {
     const fewest = Math.min(...allocations.map(({ size }) => size));
     moved = allocations.some((allocation) => allocation.size >= fewest + 2 && moveOneTask(allocation, receivers));
   }
-  return new Map(allocations.map(({ member, tasks }) => [member.id, partitionsOf(member, tasks)]));
+  return new Map(allocations.map(({ member, assigned }) => [member.id, partitionsOf(member, assigned)]));
 };
 
 /** Leaves each task with its current owner.
@@ -84,8 +86,8 @@ function isPrepared({ member }: Allocation, { topics: [first], partition }: Task
   );
 }
 
-/** Makes one task for each partition number of each stage. Stages that share a topic are merged; a member that is not a stream program
- * has no `tasks`, and all its topics form one stage. */
+/** Makes one task for each partition number of each stage. Stages that share a topic are merged. If a member runs no stream program, all
+ * the topics that it subscribes to form one stage. */
 function tasksOf(members: readonly Assignee[], topics: readonly TopicToAssign[]): Task[] {
   const stageByTopic = new Map<Uuid, Set<Uuid>>(topics.map(({ id }) => [id, new Set([id])]));
   for (const { topics: subscribed, tasks } of members)
@@ -93,10 +95,10 @@ function tasksOf(members: readonly Assignee[], topics: readonly TopicToAssign[])
       for (const other of others) mergeStages(stageByTopic, first, other);
   // `racks` has one entry for each partition.
   const partitionCounts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
-  return [...new Set(stageByTopic.values())].flatMap((group) =>
-    Array.from({ length: Math.max(...Array.from(group, (id) => partitionCounts.get(id) ?? 0)) }, (_, partition) => ({
-      stage: group,
-      topics: [...group].filter((id) => partition < (partitionCounts.get(id) ?? 0)),
+  return [...new Set(stageByTopic.values())].flatMap((stage) =>
+    Array.from({ length: Math.max(...Array.from(stage, (id) => partitionCounts.get(id) ?? 0)) }, (_, partition) => ({
+      stage,
+      topics: [...stage].filter((id) => partition < (partitionCounts.get(id) ?? 0)),
       partition,
     })),
   );
@@ -111,8 +113,8 @@ function mergeStages(stageByTopic: Map<Uuid, Set<Uuid>>, one: Uuid | undefined, 
   }
 }
 
-/** The members that subscribe to all topics of the task. While a program is being changed there may be none; then the members that subscribe to most of those
- * topics. */
+/** The members that subscribe to all topics of the task. While a new version of a program is rolled out, there may be no such member. Then it
+ * returns the members that subscribe to the largest number of those topics, at least one topic. */
 function mostSubscribed(allocations: readonly Allocation[], { topics }: Task): Allocation[] {
   const countOf = ({ member }: Allocation): number => topics.filter((id) => member.topics.has(id)).length;
   const most = Math.max(1, ...allocations.map(countOf));
@@ -129,11 +131,11 @@ function leastLoaded(allocations: readonly Allocation[], { stage }: Task): Alloc
   return best;
 }
 
-/** Moves one task from `from` to a member that has at least two fewer. It prefers the stage in which the receiver is furthest behind `from`.
+/** Moves one task from `from` to a member that has at least two fewer. It prefers the stage in which `from` has the most tasks compared with the receiver.
  * @returns false if no task can move */
 function moveOneTask(from: Allocation, receiversOf: (task: Task) => readonly Allocation[]): boolean {
   let best: { readonly task: Task; readonly to: Allocation; readonly gap: number } | undefined;
-  for (const task of from.tasks) {
+  for (const task of from.assigned) {
     const to = leastLoaded(receiversOf(task), task);
     if (to === undefined || to.size + 2 > from.size) continue;
     const gap = from.countOf(task.stage) - to.countOf(task.stage);

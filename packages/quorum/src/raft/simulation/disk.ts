@@ -1,7 +1,7 @@
 import type { Randomness } from "../core.ts";
 import type { Entry, LogPosition, Persist, Restored, Voter, VoterSet } from "../types.ts";
 
-/** A saved state after the entry `last`. */
+/** A Raft snapshot: the state after applying the log up to and including the entry `last`. */
 export interface Checkpoint {
   readonly last: LogPosition;
   readonly voters: VoterSet | null;
@@ -56,7 +56,7 @@ export class SimulatedDisk {
     save(this.#written, persist, persist.entries.length);
   }
 
-  /** Finishes the oldest write and returns its id. */
+  /** Syncs the oldest unsynced write and returns its id. */
   sync(): number {
     const write = this.#writes.shift();
     if (write === undefined) throw new Error("nothing is being written");
@@ -67,13 +67,13 @@ export class SimulatedDisk {
 
   /** Simulates a crash. Of the writes that are not synced yet, a random number is kept. The vote file and the log are written concurrently, so they
    * may keep different numbers. The log may also keep only part of one write.
-   * @param snapshot replaces the checkpoint unless it is null */
+   * @param snapshot a snapshot to install as the new checkpoint; null for a plain crash */
   crash(random: Randomness, snapshot: Checkpoint | null = null): void {
-    const votes = random.below(this.#writes.length + 1);
-    const logs = random.below(this.#writes.length + 1);
-    for (const write of this.#writes.slice(0, votes)) this.#saveVote(write);
-    for (const write of this.#writes.slice(0, logs)) this.#saveLog(write);
-    const torn = this.#writes[logs];
+    const keptVoteWrites = random.below(this.#writes.length + 1);
+    const keptLogWrites = random.below(this.#writes.length + 1);
+    for (const write of this.#writes.slice(0, keptVoteWrites)) this.#saveVote(write);
+    for (const write of this.#writes.slice(0, keptLogWrites)) this.#saveLog(write);
+    const torn = this.#writes[keptLogWrites];
     if (torn !== undefined && random.below(2) === 1) this.#saveTornWrite(torn, random);
     this.#writes = [];
     if (snapshot !== null) this.checkpoint = snapshot;
@@ -126,9 +126,10 @@ export class SimulatedDisk {
     return { term, votedFor, base, firstIndex, lastIndex, voterSets, terms, commitIndex: checkpoint.last.index };
   }
 
-  /** Removes the log if the checkpoint is a snapshot that replaces it, as a real node does when it starts. */
+  /** Empties the log if it ends before the checkpoint's last entry, or has another term at that index. A real node does the same when it starts. */
   #dropLogReplacedBySnapshot(): void {
     const { index, term } = this.checkpoint.last;
+    // Keep a log that begins after the checkpoint, or that contains its last entry.
     if (index < this.firstIndex || this.syncedEntryAt(index)?.term === term) return;
     this.#synced.firstIndex = index + 1;
     this.#synced.entries = [];

@@ -20,8 +20,8 @@ export interface DialledTls {
   answered(): void;
 }
 
-/** Creates channel credentials that do the TLS handshake themselves. Those of grpc-js do not tell why a handshake failed, and cause a warning when an IP
- * address is dialled.
+/** Creates channel credentials that do the TLS handshake themselves. The credentials built into grpc-js do not tell why a handshake failed, and
+ * cause a warning when an IP address is dialled.
  * @param peer the peer's host and port, for messages */
 export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = host, onCertified }: DialTls, keys: TlsKeys): DialledTls {
   let certificate: PeerCertificate | null = null;
@@ -49,13 +49,14 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
           return void secured.destroy();
         }
         secured.off("error", fail);
-        // `onCertified` gets the connection with its certificate chain, to close it if a certificate is revoked later. It must come first: on the client
-        // side getPeerX509Certificate removes the certificate from the chain.
+        // `onCertified` gets the connection with its certificate chain, to close the connection if a certificate is revoked later.
+        // Read the chain before calling getPeerX509Certificate, which on a client socket removes the peer's certificate from the chain.
         onCertified?.(certifiedConnection(secured, peer));
         const presented = secured.getPeerX509Certificate();
         certificate = presented === undefined ? null : peerCertificate(presented);
-        // Assume failure until `answered` is called. With TLS 1.3 the peer checks this side's certificate only now, and refuses it by closing the
-        // connection without a message. A Kafka listener closes it in the same way when it receives HTTP/2, which it has not negotiated.
+        // The peer may still close the connection without saying why. So store the likely reason now; `answered` clears it.
+        // - If HTTP/2 ("h2") was negotiated, the peer has refused this side's certificate. With TLS 1.3 it checks that only after this side's handshake.
+        // - If not, the peer does not speak HTTP/2. It may be a Kafka listener.
         failure = {
           kind: "unreachable",
           code: "TLS_FAILED",
