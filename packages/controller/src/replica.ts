@@ -13,8 +13,8 @@ import { Proposer } from "./commands/proposer.ts";
 import { logEvents, writeEvent } from "./cluster/events.ts";
 import { State } from "./state/state.ts";
 
-/** The replicated state of this controller. It replays the entries that Raft commits and writes checkpoints; while it leads, the {@link Proposer} makes new
- * decisions on the same state. */
+/** This controller's copy of the replicated state. It replays the entries that Raft commits, and writes checkpoints. While this controller leads, the
+ * {@link Proposer} applies its new entries to the same state at once, before they are committed. The state consists of facts: immutable key-value entries. */
 export class Replica {
   readonly state: State;
   readonly proposer: Proposer;
@@ -22,7 +22,7 @@ export class Replica {
   /** The directory of the checkpoint that the state was loaded from, null without one. */
   readonly restoredFrom: string | null;
   readonly #options: ReplicaOptions;
-  /** The two copies of the state on disk, from which a start continues. */
+  /** Two copies of the state on disk, which are updated in turn. A restart loads the newer one. */
   readonly #checkpoints: Checkpoints;
   /** Stores a snapshot that the leader sends, as a checkpoint. */
   readonly #received: ReceivedCheckpoint;
@@ -66,6 +66,7 @@ export class Replica {
     const restored = await checkpoints.restore(options.badCheckpoint);
     const state = restored?.state ?? new State();
     const applied = { index: restored?.appliedIndex ?? 0, term: restored?.appliedTerm ?? 0 };
+    // The quorum is opened first, but its callbacks need the replica, so they get it through `opened`.
     let replica: Replica | null = null;
     const opened = (): Replica => {
       assert(replica !== null, "the quorum reported an event before it was opened");
@@ -116,7 +117,7 @@ export class Replica {
     return this.#checkpoints.damaged.length;
   }
 
-  /** All committed facts (the key-value entries of the state), each after those it refers to. */
+  /** All committed facts. A fact comes after the facts that it refers to. */
   committedFacts(): [FactKey, Fact][] {
     return this.#inFlight.committedFacts();
   }
@@ -145,6 +146,7 @@ export class Replica {
     return { last, digest: this.committedDigest(), facts: encoded(facts) };
   }
 
+  /** The leader's snapshot has been stored as a checkpoint. This replica stops, and the listener restarts the controller from that checkpoint. */
   #snapshotReceived(index: number, listener: ReplicaListener): void {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -152,7 +154,8 @@ export class Replica {
     listener.snapshotReceived(index);
   }
 
-  /** Reports a voter that lacks entries which it had acknowledged. If it is this node, the replica stops; another voter restarts by itself. */
+  /** Called when a voter lacks entries that it had acknowledged. If the voter is this node, the replica stops, and the controller must restart with an empty
+   * directory. If it is another node, the problem is only reported, because that node restarts by itself. */
   #suspended(suspension: Suspension, listener: ReplicaListener): void {
     if (this.#stopped) return;
     const { nodeId, logger } = this.#options;
@@ -191,16 +194,17 @@ export class Replica {
     if (this.#checkpoints.due) void this.#checkpoint();
   }
 
-  /** Replays a committed entry. If this node wrote the entry as leader, it was already replayed at that time. */
+  /** Applies a committed entry to the state, and returns its records and the changes that they made. */
   #apply(entry: CommittedEntry): { records: readonly pb.MetadataRecord[]; changes: readonly Change[] } {
-    const appended = this.#inFlight.commit(entry.index);
-    if (appended) {
-      logEvents(this.#options.logger, appended.records);
-      return appended;
+    const ownEntry = this.#inFlight.commit(entry.index);
+    // An entry that this node proposed as leader was applied at that time. Only the leader logs the cluster events in it, such as the fencing of a broker.
+    if (ownEntry) {
+      logEvents(this.#options.logger, ownEntry.records);
+      return ownEntry;
     }
     if (entry.data.length === 0) return { records: [], changes: [] };
     const { digest, records } = pb.Entry.decode(entry.data);
-    // An entry carries the digest of the state on which the leader decided it, which must be the state here.
+    // An entry carries the digest of the leader's state just before that entry. A different digest here means that the two states have diverged.
     if (records.length > 0 && !sameDigest(digest, this.state.digest)) throw new DigestMismatch(entry.index, digest, this.state.digest);
     const changes: Change[] = [];
     for (const record of records) {
@@ -258,7 +262,7 @@ function* encoded(facts: readonly (readonly [FactKey, Fact])[]): Iterable<Uint8A
   for (const [, fact] of facts) yield encodeFact(fact);
 }
 
-/** Adds to the error of a damaged log why no checkpoint could be used instead. */
+/** If `error` reports a damaged controller directory, extends its message by the reason why no checkpoint could be loaded. */
 function withCheckpointProblems(error: unknown, { damaged, paths }: Checkpoints): unknown {
   if (!(error instanceof DamagedControllerError)) return error;
   const why = damaged.map(({ directory, reason }) => `${directory}: ${reason}`).join("; ");

@@ -17,7 +17,7 @@ const handlers: Readonly<Record<string, Handler>> = { [services.write]: write, [
 /** Answers one call of the gRPC service `ottla.v1.Records` (write or read records), and closes its session.
  * @param client the client of the cluster through which the gateway acts for the caller
  * @param closing aborts when the node stops
- * @throws unexpected errors, for the node's log; expected errors are only sent to the client */
+ * @throws unexpected errors, for the node's log; expected errors are only sent to the caller */
 export async function answerRecordCall(session: Session, client: ConnectedClient, closing: AbortSignal): Promise<void> {
   using _ = client; // releases the client when the call ends
   const disconnected = new AbortController();
@@ -34,6 +34,7 @@ export async function answerRecordCall(session: Session, client: ConnectedClient
     const failure = failureOf(error);
     const { error: code, message } = failure ?? unexpectedFailure;
     session.close({ code, message });
+    // An error after the caller has disconnected is not worth logging.
     if (failure === null && !disconnected.signal.aborted) throw error;
   }
 }
@@ -46,19 +47,20 @@ async function write({ producer }: ConnectedClient, bytes: Uint8Array, session: 
 
 async function read({ ottla }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
   const { topic, from, follow, partition, limit } = pb.ReadRequest.decode(bytes);
-  const reading = await planRead(
+  const plan = await planRead(
     ottla,
     { topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
     signal,
   );
-  for await (const { records } of readBatches(ottla, reading, signal))
-    for (const part of inParts(records)) await session.send([pb.ReadResponse.encode({ records: part.map(toRecordMessage) })]);
+  for await (const { records } of readBatches(ottla, plan, signal))
+    for (const part of splitBySize(records)) await session.send([pb.ReadResponse.encode({ records: part.map(toRecordMessage) })]);
 }
 
-/** Rethrows the error of a partly failed write with the outcome of each record, because a client that retried all of them would create duplicates.
+/** Rethrows the error of a partly failed write with the outcome of each record, because a caller that retried all of them would create duplicates.
  * @throws ProtocolError */
 function throwWithOutcomes(error: unknown): never {
   if (!(error instanceof SendAllError)) throw error;
+  // `results` has one item for each record: its metadata if it was written, or else an error, whose `outcome` says whether it may be in the log.
   const indexesOf = (outcome: string): number[] =>
     error.results.flatMap((result, at) => (("outcome" in result ? result.outcome : "written") === outcome ? [at] : []));
   const outcomes = [
@@ -81,8 +83,8 @@ function rangesOf(numbers: readonly number[]): string {
   return ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(", ");
 }
 
-/** Splits a batch into messages of at most MAX_MESSAGE_BYTES, because it can be large once decompressed. A larger record is sent alone. */
-function* inParts(records: readonly ConsumerRecord[]): Generator<ConsumerRecord[]> {
+/** Splits a batch, which can be large once decompressed, into parts of at most MAX_MESSAGE_BYTES. A record above that size is a part of its own. */
+function* splitBySize(records: readonly ConsumerRecord[]): Generator<ConsumerRecord[]> {
   let part: ConsumerRecord[] = [];
   let bytes = 0;
   for (const record of records) {
@@ -97,6 +99,7 @@ function* inParts(records: readonly ConsumerRecord[]): Generator<ConsumerRecord[
   if (part.length > 0) yield part;
 }
 
+/** An upper bound for the encoded size of a record. */
 function bytesOf({ key, value, headers }: ConsumerRecord): number {
   // A header's key is a string, and a UTF-16 code unit takes at most 3 bytes in UTF-8.
   const ofHeaders = headers.reduce((sum, header) => sum + 3 * header.key.length + (header.value?.length ?? 0) + FIELD_BYTES, 0);

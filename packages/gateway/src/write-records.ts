@@ -62,6 +62,7 @@ export async function writeRecords(
   // Tracks which input lines were not stored, so that an error can say how to resume. `format.lines` are the lines that the client chose to write.
   const unsent = new UnsentLines(format.lines);
   const inFlight = new InFlight();
+  // Aborts with the first error, whether from the input or from a send. That stops the reading; records that are in flight are still awaited.
   const failed = new AbortController();
   try {
     for await (const { line, record } of inputRecords([source], format, AbortSignal.any([signal, failed.signal]), (text) => {
@@ -84,7 +85,7 @@ export async function writeRecords(
         )
         .finally(() => inFlight.settle(size));
     }
-    // An aborted input ends like a complete one, without an error.
+    // The loop also ends without an error when the request is aborted, which must not count as success.
     signal.throwIfAborted();
   } catch (error) {
     failed.abort(error);
@@ -93,6 +94,7 @@ export async function writeRecords(
   const result = { ...written.result, ...(hints.length === 0 ? {} : { hints }) };
   if (!failed.signal.aborted) return { written: result, failure: null };
   const failure = failureOf(failed.signal.reason);
+  // An unexpected error has no `Failure`, and is rethrown.
   if (failure === null) throw failed.signal.reason;
   return { written: result, failure: { ...failure, message: `${failure.message}${adviceOn(failed.signal.reason)}` } };
 
@@ -101,7 +103,8 @@ export async function writeRecords(
     if (result.written > 0) return `. ${unsent.advice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
     const isForm = request.headers["content-type"]?.startsWith("application/x-www-form-urlencoded") === true;
     if (!isForm || !(reason instanceof InputError) || !reason.message.includes("is not valid JSON")) return "";
-    // A shell that was given {"id":1} without quotes around it leaves {id:1}; the Windows shell also passes single quotes through.
+    // Invalid JSON in a form has most likely come from `curl -d`. Two errors of JSON.parse point to wrong quoting: a shell turns an unquoted {"id":1} into
+    // {id:1} ("Expected property name"), and the Windows shell leaves single quotes in the body ("Unexpected token"). Otherwise curl may have joined lines.
     return `. ${/Expected property name|Unexpected token '?'/.test(reason.message) ? QUOTE_JSON_ADVICE : SEND_FILE_ADVICE}`;
   }
 }
@@ -109,6 +112,7 @@ export async function writeRecords(
 /** Buffers the body if its format cannot be read line by line. */
 async function sourceBytesOf(body: Readable, { format, csv }: InputFormat): Promise<Pick<SourceBytes, "bytes" | "reopen">> {
   if (format === "json" || format === "json-values") return { bytes: await wrapMultilineObject(body) };
+  // `csv.numbers` is true if the numeric columns have to be detected, which takes the whole table.
   if (format !== "csv" || csv.numbers !== true) return { bytes: body };
   const chunks: Buffer[] = [];
   let length = 0;
@@ -125,7 +129,8 @@ async function sourceBytesOf(body: Readable, { format, csv }: InputFormat): Prom
   return { bytes: reopen(), reopen };
 }
 
-/** Wraps a single pretty-printed JSON object in an array, because the reader would otherwise parse each of its lines as a value. */
+/** Wraps a single pretty-printed JSON object in an array, because `inputRecords` would otherwise parse each of its lines as a value. Any other body,
+ * and one above MAX_WHOLE_BYTES, is passed on unchanged. */
 async function wrapMultilineObject(request: Readable): Promise<Readable> {
   const chunks: Buffer[] = [];
   let length = 0;
@@ -184,7 +189,7 @@ function formatOf(query: URLSearchParams, type: string): InputFormat {
   if (format === undefined)
     throw new UsageError(`format is ${JSON.stringify(given.text("format"))}; it must be one of ${formats.join(", ")}`);
   const [separator, delimiter, lines] = [given.text("key-separator"), given.text("delimiter"), given.text("lines")];
-  // `charset=utf-8` is ignored: without an explicit encoding, the body may also contain bytes that are not valid text.
+  // The charset of a text/* type serves as the encoding, unless it is UTF-8. With no encoding set, the body may also contain bytes that are not valid text.
   const charset = /^text\/.*;\s*charset="?(?!utf-?8\b)([^\s;"]+)/.exec(type)?.[1];
   const encoding = given.text("encoding") ?? charset;
   return {

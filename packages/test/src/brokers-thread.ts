@@ -53,13 +53,13 @@ export class BrokersThread {
   /** Calls a method of {@link Calls} in the brokers' thread.
    * @throws Error with the message from the brokers' thread and the stack of the caller */
   call<N extends CallName>(name: N, ...args: Args<N>): Promise<Result<N>> {
+    // The error is created now, while the caller is still on the stack. Test runners show the top frame, so the frames of this package are removed.
     const failure = new Error();
-    // Test runners show the top frame of the stack, so the frames of this package are removed.
-    const callers = (failure.stack ?? "").split("\n").filter((line) => /^ +at (?!.*(BrokersThread|Cluster|TestBroker)\.)/.test(line));
+    const callerFrames = (failure.stack ?? "").split("\n").filter((line) => /^ +at (?!.*(BrokersThread|Cluster|TestBroker)\.)/.test(line));
     return new Promise((resolve, reject) => {
       const fail = (message: string): void => {
         failure.message = message;
-        failure.stack = [`Error: ${message}`, ...callers].join("\n");
+        failure.stack = [`Error: ${message}`, ...callerFrames].join("\n");
         reject(failure);
       };
       if (this.#endReason !== null) return fail(this.#endReason);
@@ -74,8 +74,9 @@ export class BrokersThread {
 
   /** Lets the cluster close once all clients have disconnected. Does not wait for that. */
   async release(): Promise<void> {
-    // true: the cluster is already closed. Otherwise the thread ends by itself later.
-    if (await this.call("release")) await this.#worker.terminate();
+    const isClosed = await this.call("release");
+    // If clients are still connected, the thread ends by itself after the last one has left.
+    if (isClosed) await this.#worker.terminate();
   }
 
   async close(): Promise<void> {

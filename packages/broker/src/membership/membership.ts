@@ -17,8 +17,8 @@ import { checkReachability } from "./reachability.ts";
 
 const CONFIRM_TIMEOUT_MS = 10_000;
 const FIND_OUTCOMES_TIMEOUT_MS = 10_000;
-/** How long a broker that shuts down waits for the controllers to move its partition leaderships away. If its own node was one of the controllers, no
- * controller may be left to answer. */
+/** How long a broker that shuts down waits for the controllers to move its partition leaderships away. The wait is short because an answer
+ * may never come: this node may itself be a controller that the quorum needs. */
 const ANNOUNCE_MAX_MS = 3000;
 /** Limit on the stray logs (logs that belong to no topic) that are named in the warning. */
 const STRAY_LOGS_LISTED_MAX = 20;
@@ -98,6 +98,7 @@ export class Membership {
         return low ? { freeBytes, limitBytes } : undefined;
       },
       onRegistered: (epoch) => this.#onRegistered(epoch),
+      // If the image does not reach the committed index in time, the follower switches to another controller.
       onCommitted: (index) => this.#metadataFollower.committed(index),
       onTransactionsEnded: (producerIds) => this.markers.ended(producerIds),
     });
@@ -110,15 +111,15 @@ export class Membership {
         this.markers.controllerElected(term);
       },
     });
-    const confirm = (topicIds: Uint8Array[]): Promise<unknown> =>
+    const confirmDeletion = (topicIds: Uint8Array[]): Promise<unknown> =>
       this.controllerLink.command("confirmDeletion", { topicIds }, CONFIRM_TIMEOUT_MS);
-    // `tellsNextLeader` promises that this broker repeats its confirmations if another controller is elected.
     this.markers = new MarkerWriter({
       clock,
       logger,
       nodeId,
       image,
       partitions,
+      // `tellsNextLeader` promises that this broker repeats its confirmations if another controller is elected.
       confirm: (markers) => this.controllerLink.command("confirmMarkers", { markers, tellsNextLeader: true }, CONFIRM_TIMEOUT_MS),
     });
     this.lostMarkers = new LostMarkers({
@@ -127,7 +128,8 @@ export class Membership {
       partitions,
       ask: (value) => this.controllerLink.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
     });
-    this.#deletions = new TopicDeletions({ clock, logger, image, partitions, nodeId, directoryId: directory.directoryId, confirm });
+    const { directoryId } = directory;
+    this.#deletions = new TopicDeletions({ clock, logger, image, partitions, nodeId, directoryId, confirm: confirmDeletion });
   }
 
   /** The attributes with which this broker identifies itself to the nodes that it dials. */
@@ -139,7 +141,7 @@ export class Membership {
     return this.#isReady;
   }
 
-  /** Whether this broker is ready and not fenced. It may have been fenced since it was ready. */
+  /** Whether this broker is ready and not fenced now. `isReady` alone stays true when the broker is fenced later. */
   get isServing(): boolean {
     return this.#isReady && this.#self?.fenced === false;
   }
@@ -184,6 +186,7 @@ export class Membership {
    * @param damaged the damaged logs that were found at startup */
   async join(damaged: pb.DamagedReplica[]): Promise<void> {
     this.#identity.damaged = damaged;
+    // Records this run of the process (its incarnation) on disk, which must happen before the registration.
     await this.#identity.begin();
     this.controllerLink.start();
     this.#metadataFollower.start();
@@ -217,6 +220,7 @@ export class Membership {
   /** Called when more of the controllers' log is applied, and after the registration. Reports the applied index to the controllers, and makes the broker ready
    * once the metadata shows it as unfenced. */
   #onApplied(): void {
+    // The index goes out on both connections: to the active controller, and to the controller that sends the metadata, which may be another one.
     this.controllerLink.reportApplied();
     this.#metadataFollower.acknowledge();
     const { nodeId, image, onFatal } = this.#options;

@@ -6,11 +6,11 @@ import type { ClusterOptions } from "../invocation.ts";
 import { openSocket, tlsOptions } from "../open-socket.ts";
 import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress } from "./check-advice.ts";
 
-/** The settings of the listeners for Kafka's clients have no prefix, unlike grpc.listeners, for example. */
+/** The advice names settings such as `grpc.advertised.listeners`. For Kafka's listeners these settings have no prefix: `advertised.listeners`. */
 const KAFKA_SETTINGS_PREFIX = "";
 
-/** Checks the listeners for Kafka's clients. Some listeners may be meant only for clients elsewhere, such as inside a container network. So if one listener
- * name works on every broker, the names that fail on some broker are not reported. */
+/** Checks the listeners for Kafka's clients. A listener that is unreachable from here may be meant for clients elsewhere, such as inside a container
+ * network. So if some listener names work on every broker, only those are reported. If no name does, all results are reported. */
 export async function checkKafka(
   brokers: readonly AdvertisedBroker[],
   bootstrapAddress: string,
@@ -19,7 +19,7 @@ export async function checkKafka(
 ): Promise<CheckedAddress[]> {
   const kafkaListeners = brokers
     .filter(({ fenced }) => !fenced)
-    .flatMap(({ nodeId, listeners }) => listeners.filter(({ name }) => !ottlaListeners.has(name)).map((each) => ({ nodeId, ...each })));
+    .flatMap(({ nodeId, listeners }) => listeners.filter(({ name }) => !nonKafkaNames.has(name)).map((each) => ({ nodeId, ...each })));
   const rows = await Promise.all(
     kafkaListeners.map(async ({ nodeId, name, address }) => {
       const problem = await kafkaProblem(address, security, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
@@ -28,15 +28,17 @@ export async function checkKafka(
       return { name, checked: { address, what: `listener ${name} of broker ${nodeId} for Kafka's clients`, problem, fix } };
     }),
   );
-  const failing = new Set(rows.filter(({ checked }) => checked.problem !== null).map(({ name }) => name));
-  const answering = rows.filter(({ name }) => !failing.has(name));
-  return (answering.length > 0 ? answering : rows).map(({ checked }) => checked);
+  const failingNames = new Set(rows.filter(({ checked }) => checked.problem !== null).map(({ name }) => name));
+  const workingEverywhere = rows.filter(({ name }) => !failingNames.has(name));
+  return (workingEverywhere.length > 0 ? workingEverywhere : rows).map(({ checked }) => checked);
 }
 
-const ottlaListeners = new Set(["GRPC", "NODE", "HTTP"]);
+/** The names of the listeners that speak other protocols than Kafka's. */
+const nonKafkaNames = new Set(["GRPC", "NODE", "HTTP"]);
 
-/** Checks that a listener for Kafka's clients responds: with TLS if the command has TLS options, then without, because a broker may have both kinds.
- * @returns why that failed, else null */
+/** Checks that a listener for Kafka's clients responds. If the command has TLS options, it tries TLS first and then plaintext, because a broker may have
+ * listeners of both kinds.
+ * @returns null if either attempt succeeds; otherwise why the first one failed */
 export async function kafkaProblem(address: string, security: SecurityOptions, signal: AbortSignal): Promise<string | null> {
   const tls = tlsOptions(security, address);
   const problem = await apiVersionsProblem(address, tls, signal);

@@ -92,6 +92,7 @@ function parseTls(tls: unknown): DialTls {
   const options: TlsOptions = tls;
   const ca = pem("tls.ca", options.ca, "CERTIFICATE");
   const cert = pem("tls.cert", options.cert, "CERTIFICATE");
+  // Without tls.key, the private key may be in the same PEM text as the certificate.
   const key = pem("tls.key", options.key ?? (cert?.includes("PRIVATE KEY-----") === true ? cert : undefined), "PRIVATE KEY");
   if ((cert === undefined) !== (key === undefined))
     throw new OptionError(
@@ -128,7 +129,7 @@ function withRevocationLists(keys: TlsKeys, crl: string): TlsKeys {
     readRevocationLists(checked);
     return checked;
   } catch (error) {
-    // The message of the error is a sentence without its subject.
+    // The messages of `readRevocationLists` begin with a verb, so "it" is put before them.
     throw new OptionError("tls", `Cannot use tls.crl: it ${messageOf(error)}`);
   }
 }
@@ -153,8 +154,7 @@ const opensslCommandByLabel: Readonly<Record<string, string>> = { CERTIFICATE: "
 function explainMissingPem(text: unknown, label: string): string {
   const other = typeof text === "string" ? /-----BEGIN ([A-Z ]+)-----/.exec(text)?.[1] : undefined;
   if (other !== undefined) return `it contains a "${other}", so perhaps two files are swapped`;
-  // DER begins with a sequence, whose length takes two more bytes. The byte that announces such a length (0x82) is not valid UTF-8.
-  // As text, DER therefore begins with "0" (the sequence tag 0x30) and the replacement character.
+  // A DER file usually begins with the bytes 0x30 0x82. Decoded as UTF-8, these become "0" and the replacement character.
   if (typeof text === "string" && text.startsWith("0\ufffd"))
     return `it looks like DER; convert it with: openssl ${opensslCommandByLabel[label] ?? "pkey"} -inform DER -in FILE -out FILE.pem`;
   return "give the content of the file, not its path";

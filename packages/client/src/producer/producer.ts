@@ -25,7 +25,7 @@ import { Transactions } from "./transactions/transactions.ts";
 
 const MAX_WAITING_CALLS = 1_000_000;
 const CLOSE_TIMEOUT_MS = 30_000;
-/** `rejectWaitingCalls` rejects the calls that began before a given time. This time includes all calls. */
+/** `rejectWaitingCalls` rejects the calls that began before a given time. With this value it rejects all of them. */
 const ALL_CALLS = Number.POSITIVE_INFINITY;
 /** If an acknowledgement takes longer, the metadata is refreshed, because another broker may lead by now. */
 const OVERDUE_MS = 1_000;
@@ -192,7 +192,7 @@ export class Producer implements AsyncDisposable {
     if (this.#waitingCalls >= MAX_WAITING_CALLS) throw tooManySends(topic, this.#waitingCalls, this.#settings.maxBufferedBytes);
     const topicQueue = this.#topicQueues.getOrCreate(topic);
     this.#timeoutCheck ??= this.#scheduleTimeoutCheck();
-    // `add` returns false if the call has to wait. `call.admitted` then runs when the wait ends, whatever the result.
+    // `add` returns false if the call has to wait, for metadata or for room in the buffer.
     if (topicQueue.add(call)) return;
     this.#waitingCalls++;
     const abort = (): void => {
@@ -206,7 +206,8 @@ export class Producer implements AsyncDisposable {
       this.#waitingCalls--;
       stopListening?.();
     };
-    // `info` is null while the topic is unknown. The topic may have been created since the last refresh. If not, the next refresh rejects the waiting calls.
+    // `info` is null while the topic is not in the cached metadata. Refresh that, because the topic may be new. If the topic is still unknown afterwards,
+    // the waiting calls are rejected.
     if (topicQueue.info === null) this.#cluster.metadata.requestRefresh();
   }
 
@@ -227,7 +228,7 @@ export class Producer implements AsyncDisposable {
     };
   }
 
-  /** Checks the delivery timeout regularly while any record is pending. */
+  /** Schedules a check that fails the waiting calls and the batches that are older than `deliveryTimeoutMs`. It repeats while any record is pending. */
   #scheduleTimeoutCheck(): Timer {
     const { clock } = this.#cluster.host;
     const { deliveryTimeoutMs } = this.#settings;
@@ -237,6 +238,7 @@ export class Producer implements AsyncDisposable {
       const { metadata } = this.#cluster;
       for (const topicQueue of this.#topicQueues) {
         topicQueue.rejectWaitingCalls(timedOutBeforeMs, () => {
+          // The call waited either for metadata (the topic is unknown, or is being refreshed) or for room in the buffer.
           const why =
             topicQueue.info === null || topicQueue.refreshing
               ? unknownTopicReason(this.#cluster)
@@ -244,6 +246,7 @@ export class Producer implements AsyncDisposable {
           return sendTimeout(topicQueue.name, deliveryTimeoutMs, why, metadata.failure);
         });
       }
+      // `expireBatches` also returns whether a batch has been in flight for OVERDUE_MS.
       const overdue = this.#pipeline.expireBatches(this.#topicQueues.partitionQueues(), timedOutBeforeMs, nowMs - OVERDUE_MS);
       const waitsForMetadata = [...this.#topicQueues].some((topicQueue) => topicQueue.info === null && topicQueue.calls.length > 0);
       if (overdue || waitsForMetadata) metadata.requestRefresh();

@@ -16,12 +16,13 @@ interface Machines {
  * `send` takes one frame, as a list of parts that are joined. Attributes are the headers that the two sides exchange when a session opens.
  * @param open returns the networks of two machines; the second one listens */
 export function networkContract(name: string, open: () => Machines): void {
-  /** Starts a listener. The result's `dial` opens a session to it; `pair` does so too, and returns both ends: the dialling one, then the accepting one. */
-  async function connect(
+  /** Starts a listener. In the fixture that is returned, `dial` opens a session to the listener and returns the dialling end. `pair` opens one and returns
+   * both ends. */
+  async function startListener(
     options: { accept?: (session: Session) => Attributes; maxFrameBytes?: number; maxSessions?: number } = {},
   ): Promise<{
     dial: (attributes?: Attributes, maxFrameBytes?: number, service?: string) => Promise<Session>;
-    pair: (attributes?: Attributes) => Promise<[Session, Session]>;
+    pair: (attributes?: Attributes) => Promise<[dialled: Session, accepted: Session]>;
     listener: Listener;
     networks: Machines;
     [Symbol.asyncDispose]: () => Promise<void>;
@@ -69,7 +70,7 @@ export function networkContract(name: string, open: () => Machines): void {
 
   describe(`a network (${name})`, () => {
     test("on the accepting side send copies the parts before it returns", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const part = new Uint8Array(100_000).fill(1);
       const sent = accepted.send([text("a"), part]);
@@ -82,7 +83,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("carries frames in order both ways, parts joined", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       await dialled.send([text("a"), text("bc")]);
       await dialled.send([new Uint8Array()]);
@@ -94,7 +95,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("passes attributes both ways, whatever characters they contain", async () => {
-      await using fixture = await connect({ accept: () => ({ "ottla-cluster-id": "ü 100% 🙂" }) });
+      await using fixture = await startListener({ accept: () => ({ "ottla-cluster-id": "ü 100% 🙂" }) });
       const [dialled, accepted] = await fixture.pair({ "ottla-client-id": "a%20b\nc", authorization: "Basic YTpi" });
       expect(dialled.attributes).toEqual({ "ottla-cluster-id": "ü 100% 🙂" });
       expect(accepted.attributes).toMatchObject({ "ottla-client-id": "a%20b\nc", authorization: "Basic YTpi" });
@@ -103,7 +104,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("never shares a buffer between the two sides", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const frame = text("before");
       await dialled.send([frame]);
@@ -112,7 +113,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("slice copies a received frame, so that a few bytes do not keep the whole message in memory", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       for (const [from, to] of [
         [dialled, accepted],
@@ -125,7 +126,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test.each(["dialling", "accepting"])("an orderly close by the %s side delivers what was sent", async (side) => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const [closer, other] = side === "dialling" ? [dialled, accepted] : [accepted, dialled];
       for (let frame = 0; frame < 50; frame += 1) void closer.send([new Uint8Array(50_000).fill(frame)]);
@@ -141,7 +142,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test.each(["dialling", "accepting"])("a close with a reason by the %s side reaches the other with code and text", async (side) => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const [closer, other] = side === "dialling" ? [dialled, accepted] : [accepted, dialled];
       closer.close({ code: "NOT_CONTROLLER", message: "node 3 leads: ü 50%" });
@@ -151,7 +152,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("a service that refuses a session says why", async () => {
-      await using fixture = await connect({
+      await using fixture = await startListener({
         accept: () => {
           throw new NetworkError({ kind: "rejected", code: "WRONG_NODE", message: "this is node 7" });
         },
@@ -160,14 +161,14 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("the error for an unknown service names it", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       await expect(fixture.dial({}, MIB, "test.v1.Test/Other")).rejects.toMatchObject({
         reason: { kind: "rejected", code: "UNIMPLEMENTED", message: expect.stringContaining("test.v1.Test/Other") },
       });
     });
 
     test.each(["dialling", "accepting"])("send waits until the other side reads, on the %s side", async (side) => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const [sender, reader] = side === "dialling" ? [dialled, accepted] : [accepted, dialled];
       let sent = 0;
@@ -177,6 +178,7 @@ export function networkContract(name: string, open: () => Machines): void {
         sender.close();
       })();
       await settled();
+      // Nothing has been read yet, so the sender must be blocked, long before its 64 frames are out.
       expect(sent).toBeLessThan(32);
       for await (const frame of reader.frames) {
         read += 1;
@@ -188,7 +190,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("a send that waits for a reader is rejected when the session ends", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const sends: Promise<void>[] = [];
       for (let frame = 0; frame < 32; frame += 1) sends.push(accepted.send([new Uint8Array(MIB)]));
@@ -199,7 +201,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("a frame above the listener's limit ends the session, not the listener", async () => {
-      await using fixture = await connect({ maxFrameBytes: 1000 });
+      await using fixture = await startListener({ maxFrameBytes: 1000 });
       const [dialled, accepted] = await fixture.pair();
       await dialled.send([new Uint8Array(1001)]);
       const reason = await dialled.closed;
@@ -212,7 +214,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("each dial's own frame limit is honoured", async () => {
-      await using fixture = await connect({
+      await using fixture = await startListener({
         accept: (session) => {
           void session.send([new Uint8Array(2000)]);
           return {};
@@ -226,7 +228,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("sessions beyond the limit are refused until another one ends", async () => {
-      await using fixture = await connect({ maxSessions: 2 });
+      await using fixture = await startListener({ maxSessions: 2 });
       const [first, firstAccepted] = await fixture.pair();
       await fixture.dial();
       await expect(fixture.dial()).rejects.toMatchObject({
@@ -261,7 +263,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("dial rejects when its signal aborts", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const controller = new AbortController();
       const dialling = fixture.networks.dialling.dial(fixture.listener.address, SERVICE, {
         attributes: {},
@@ -274,7 +276,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("the error for an address in use names it", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const { host, port } = fixture.listener.address;
       const again = fixture.networks.listening.listen({ host, port }, [], { maxFrameBytes: MIB, maxSessions: 1 });
       await expect(again).rejects.toThrow(`${host}:${port}`);
@@ -282,7 +284,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("closing a listener breaks the sessions that do not end by themselves", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       await fixture.listener.close(0);
       expect((await dialled.closed).kind).toBe("reset");
@@ -291,7 +293,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("closing a listener with a grace period lets sessions close cleanly", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       const closing = fixture.listener.close(5000);
       await dialled.send([text("last")]);
@@ -302,7 +304,7 @@ export function networkContract(name: string, open: () => Machines): void {
     });
 
     test("closing the dialling network closes its sessions cleanly", async () => {
-      await using fixture = await connect();
+      await using fixture = await startListener();
       const [dialled, accepted] = await fixture.pair();
       await dialled.send([text("last")]);
       const closing = fixture.networks.dialling.close();
@@ -326,7 +328,7 @@ function text(value: string): Uint8Array {
   return new TextEncoder().encode(value);
 }
 
-/** Up to `count` frames, as text. */
+/** Reads `count` frames, as text; fewer if the session ends first. */
 async function take(session: Session, count: number): Promise<string[]> {
   const frames: string[] = [];
   for await (const frame of session.frames) {
@@ -336,7 +338,7 @@ async function take(session: Session, count: number): Promise<string[]> {
   return frames;
 }
 
-/** Waits until nothing more can happen in this process without outside input. */
+/** Waits for 50 turns of the event loop, so that work that is not blocked can finish. */
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -6,8 +6,8 @@ import { FileNode } from "./disk/file-node.ts";
 import { StoreContent } from "./store-content.ts";
 
 /** Simulated LevelDB stores, each in a directory of a {@link MemoryDisk}. The disk's faults, latency and power failures apply to them.
- * `disk.content` is the disk's tree of files; a `StoreContent` holds the entries of one store. To commit a file, or the names in a directory, makes them
- * durable, as fsync does. `disk.perform` calls its first function at once, and the second after the simulated latency. */
+ * `disk.content` is the disk's tree of files; a `StoreContent` holds the entries of one store. `commit` is the fsync of a file, and `commitNames` that of a
+ * directory. `disk.perform` calls its first function at once, and the second after the simulated latency. */
 export class MemoryStores implements StoreFactory {
   readonly #disk: MemoryDisk;
   readonly #open = new Set<StoreContent>();
@@ -44,24 +44,25 @@ export class MemoryStores implements StoreFactory {
 
   remove(directory: string): Promise<void> {
     return this.#disk.perform("store remove", directory, () => {
-      const { content } = this.#disk;
-      if (content.find(directory) === null) return;
-      const entry = content.entryLocation("remove store", directory);
-      content.unlink(entry);
-      if (!this.#disk.ignoreSyncs) content.commitNames(entry.parent);
+      const tree = this.#disk.content;
+      if (tree.find(directory) === null) return;
+      const entry = tree.entryLocation("remove store", directory);
+      tree.unlink(entry);
+      if (!this.#disk.ignoreSyncs) tree.commitNames(entry.parent);
     });
   }
 
   rename(from: string, to: string): Promise<void> {
     return this.#disk.perform("store rename", from, () => {
-      const { content } = this.#disk;
-      const source = content.entryLocation("rename store", from);
-      const target = content.entryLocation("rename store", to);
-      const node = content.directory("rename store", from);
-      if ((content.find(to)?.kind ?? "directory") !== "directory" || content.find(`${to}/CURRENT`) !== null)
+      const tree = this.#disk.content;
+      const source = tree.entryLocation("rename store", from);
+      const target = tree.entryLocation("rename store", to);
+      const node = tree.directory("rename store", from);
+      // The target must not be a file or another store. It may be missing, or a directory without a store.
+      if ((tree.find(to)?.kind ?? "directory") !== "directory" || tree.find(`${to}/CURRENT`) !== null)
         throw new DiskError("rename store", from, "EEXIST");
-      content.move(source, target, node);
-      if (!this.#disk.ignoreSyncs) content.commitNames(target.parent);
+      tree.move(source, target, node);
+      if (!this.#disk.ignoreSyncs) tree.commitNames(target.parent);
     });
   }
 
@@ -98,39 +99,40 @@ export class MemoryStores implements StoreFactory {
   }
 
   #find(directory: string): StoreContent | null {
-    const { content } = this.#disk;
-    const node = content.find(directory);
+    const node = this.#disk.content.find(directory);
+    // `cached` has the names that programs see in the directory, whether or not they are synced.
     if (node?.kind !== "directory" || !node.cached.has("CURRENT")) return null;
     return node.store;
   }
 
-  /** Whether the directory has data of a store. A store with entries but no file CURRENT is damaged; a store with neither is left over from an interrupted
-   * creation. */
+  /** Whether the directory holds a store with at least one entry, even if the file CURRENT is missing. Such a store is damaged, and must not be overwritten.
+   * One with neither entries nor CURRENT is left over from an interrupted creation, and may be created again. */
   #holdsData(directory: string): boolean {
     const node = this.#disk.content.find(directory);
     return node?.kind === "directory" && node.store !== null && !node.store.scan().next().done;
   }
 
   #create(directory: string): StoreContent {
-    const { content } = this.#disk;
-    const node = content.makeDirectory(directory);
+    const tree = this.#disk.content;
+    const node = tree.makeDirectory(directory);
     const store = new StoreContent();
     node.store = store;
     // The file CURRENT marks the directory as a store. Its 16 bytes have no meaning here.
     const current = new FileNode();
     current.write(new Uint8Array(16), 0);
-    content.usedBytes += 16;
-    content.link({ parent: node, name: "CURRENT" }, current);
+    tree.usedBytes += 16;
+    tree.link({ parent: node, name: "CURRENT" }, current);
     return store;
   }
 
+  /** Makes a new store durable: syncs its file CURRENT, its directory, and the parent directory. */
   #commitCreation(directory: string): void {
-    const { content } = this.#disk;
-    const current = content.find(`${directory}/CURRENT`);
+    const tree = this.#disk.content;
+    const current = tree.find(`${directory}/CURRENT`);
     if (this.#disk.ignoreSyncs || current?.kind !== "file") return;
     current.commit(current.changeCount);
-    content.commitNames(content.directory("create store", directory));
-    content.commitNames(content.entryLocation("create store", directory).parent);
+    tree.commitNames(tree.directory("create store", directory));
+    tree.commitNames(tree.entryLocation("create store", directory).parent);
   }
 }
 
@@ -150,6 +152,7 @@ class MemoryStore implements Store {
   readonly #syncs: boolean;
   readonly #release: () => void;
   #closed = false;
+  /** The error of a failed batch. All later reads and writes fail with it. */
   #failure: unknown = null;
 
   constructor({ directory, disk, content, syncs, release }: MemoryStoreOptions) {
@@ -195,8 +198,10 @@ class MemoryStore implements Store {
         () => this.#content.finish(copies, this.#syncs && !this.#disk.ignoreSyncs),
       );
     } catch (error) {
-      // After a rejection the batch may be stored or not.
-      if (this.#failure === null && !this.#disk.dead && this.#disk.content.random.below(2) === 0) this.#content.finish(copies, true);
+      // A real store may have written a batch that it reports as failed, so half of the time the batch is stored anyway. That does not apply after an earlier
+      // failure, which ends all writes, or after a crash or kill (`dead`), which itself decides what becomes of unfinished batches.
+      const durably = true;
+      if (this.#failure === null && !this.#disk.dead && this.#disk.content.random.below(2) === 0) this.#content.finish(copies, durably);
       this.#failure = error;
       throw error;
     }

@@ -7,7 +7,7 @@ import { ReplicaLog, type WrittenBatch } from "./replica-log.ts";
 const SEGMENT = /\/log\/([0-9a-f]{32}-\d+)\/\d{20}\.log$/;
 const LOG_DIRECTORY = /\/log\/([0-9a-f]{32}-\d+)$/;
 
-/** How batches were removed: from the end of a log, with the whole log, or because their write failed. */
+/** How batches were removed: from the end of a log (`tail`), with the whole log (`directory`), or because their write failed. */
 export type Removal = "tail" | "directory" | "failed write";
 
 /** Observes changes in the logs of one machine. `log` is the topic id in hexadecimal digits, a dash and the partition. */
@@ -17,7 +17,7 @@ export interface LogObserver {
   removed(log: string, removed: readonly WrittenBatch[], how: Removal): void;
   /** The directory of a log was removed. */
   dropped(log: string): void;
-  /** A compacted segment with the records of these offsets was written, or has replaced the former segments. */
+  /** Called twice for a compacted segment that covers these offsets: when it is synced, and when it replaces the segments that it was made from. */
   compacted(log: string, fromOffset: number, untilOffset: number): void;
   /** Batches were synced. */
   durable(log: string): void;
@@ -31,7 +31,7 @@ export class ReplicaLogs implements DiskObserver {
   readonly #observer: LogObserver;
   /** The `.cleaned` files that compaction writes, until each is renamed to replace the segments that it was made from. */
   readonly #compacted = new CompactedFiles();
-  /** For each file, the batches that each running sync will make durable. */
+  /** For each file, its syncs in progress, the oldest first. Each is the list of batches that it will make durable. */
   readonly #syncing = new Map<string, WrittenBatch[][]>();
   readonly #failedSyncs = new Set<string>();
 
@@ -81,13 +81,15 @@ export class ReplicaLogs implements DiskObserver {
   }
 
   removed(path: string): void {
-    // Compaction removes the former segments before it renames the compacted one. Until then their batches count as present.
-    if (logOf(path) === null || !this.#isCompacted(path)) this.#remove(path);
+    // Compaction removes the old segments before it renames the `.cleaned` file. Their records are in that file, so their removal is ignored here.
+    const isReplaced = logOf(path) !== null && this.#isInCleanedFile(path);
+    if (!isReplaced) this.#remove(path);
   }
 
   renamed(from: string, to: string): void {
     const name = logOf(to);
     const compacted = name === null ? null : this.#compacted.take(from);
+    // Unless a `.cleaned` file becomes a segment, a rename counts as the removal of `from`.
     if (name === null || compacted === null) return this.#remove(from);
     this.#log(name).replace(compacted);
     this.#reportCompacted(compacted);
@@ -99,8 +101,8 @@ export class ReplicaLogs implements DiskObserver {
     this.#failedSyncs.clear();
   }
 
-  /** Reads the logs on a disk after a power failure. Everything that survived is durable. Batches that were durable before count as present even if their
-   * bits have flipped.
+  /** Reads the logs on a disk after a power failure. Everything that survived is durable. A batch that was durable before the failure counts as present
+   * even if the simulator has corrupted it since.
    * @param former the logs before the power failure */
   async read(disk: Disk, directory: string, former: ReadonlyMap<string, ReplicaLog> = new Map(this.logs)): Promise<void> {
     this.clear();
@@ -109,19 +111,21 @@ export class ReplicaLogs implements DiskObserver {
       if (!/^[0-9a-f]{32}-\d+$/.test(name)) continue;
       const log = this.#log(name);
       const files = await disk.list(`${directory}/${name}`);
+      // First, tracks each `.cleaned` file as if it had just been written and synced. `synced` ignores all other files.
       for (const file of files) {
         const path = `${directory}/${name}/${file}`;
         if (file.endsWith(".cleaned")) this.#compacted.wrote(path, 0, [await contentOf(disk, path)]);
         this.#compacted.synced(path);
       }
+      // Then reads the segments in order, up to the first gap in the offsets.
       for (const file of files) {
         if (!file.endsWith(".log")) continue;
         const path = `${directory}/${name}/${file}`;
         const continuesLog = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
-        // The power may have failed after former segments were removed, and before the compacted one was renamed.
+        // Compaction leaves a gap if the power fails after it has removed old segments but before it has renamed the `.cleaned` file. That file fills the gap.
         if (!continuesLog()) for (const batches of this.#compacted.batchesIn(`${directory}/${name}`)) log.replace(batches);
         if (!continuesLog()) break;
-        // A failed write may have left bytes at the end of a segment. They do not end the log if the next segment continues it.
+        // `read` stops at invalid bytes, which a failed write may have left at the end of a segment. The next segment can still continue the log.
         log.read(path, await contentOf(disk, path), former.get(name));
       }
     }
@@ -149,8 +153,8 @@ export class ReplicaLogs implements DiskObserver {
     else this.#truncate(path, 0);
   }
 
-  /** Whether the records of the segment at `path` are in a compacted segment that begins before it. */
-  #isCompacted(path: string): boolean {
+  /** Whether a synced `.cleaned` file begins before the base offset of the segment at `path`, and reaches that offset. */
+  #isInCleanedFile(path: string): boolean {
     const base = baseOf(path);
     return this.#compacted
       .batchesIn(path.slice(0, path.lastIndexOf("/")))
@@ -166,7 +170,7 @@ export class ReplicaLogs implements DiskObserver {
   #truncate(path: string, size: number, how: Removal = "tail"): void {
     const name = logOf(path);
     const removed = name === null ? [] : this.#log(name).truncate(path, size);
-    // Removing a synced batch counts as a truncation of the log's tail, even after a failed write.
+    // A failed write explains only the loss of unsynced batches. If a durable one is removed too, the removal is reported as "tail".
     if (name !== null && removed.length > 0) this.#observer.removed(name, removed, removed.some(({ durable }) => durable) ? "tail" : how);
   }
 

@@ -41,7 +41,7 @@ export interface Input {
 }
 
 const USERS = 12;
-/** Users without events. They may be deleted. */
+/** The number of further users, who have no events. Only these are ever deleted. */
 const IDLE_USERS = 4;
 const MAX_BURST = 6;
 const BURST_EVERY_MS = 400;
@@ -105,19 +105,18 @@ export class InputWriter {
   async #writeReadings(): Promise<void> {
     const [clock, random] = [this.#clock, this.#random];
     const producer = this.#ottla.producer({ lingerMs: 0, deliveryTimeoutMs: 120_000 });
-    /** The readings that were written only once so far. */
-    const once: { readonly value: Event; readonly timestamp: number }[] = [];
+    /** The readings that were written only once so far, the oldest first. */
+    const toRepeat: { readonly value: Event; readonly timestamp: number }[] = [];
     let timestamp = clock.wallMs();
     for (let count = 0; !this.#stop.signal.aborted;) {
       timestamp += 1 + random.below(2 * BURST_EVERY_MS);
-      // Takes the readings out of `once` that are due to be written a second time.
-      const values = once
-        .splice(0, once.filter((each) => each.timestamp + REPEATED_AFTER_MS <= timestamp).length)
-        .map(({ value }) => value);
+      // Each round writes the readings that are due for their repetition, and a few new ones.
+      const dueCount = toRepeat.filter((each) => each.timestamp + REPEATED_AFTER_MS <= timestamp).length;
+      const values = toRepeat.splice(0, dueCount).map(({ value }) => value);
       for (let left = random.below(MAX_BURST); left > 0; left -= 1) {
         const value = { id: `r${(count += 1)}`, user: `u${random.below(USERS)}`, amount: random.below(100) };
         values.push(value);
-        once.push({ value, timestamp });
+        toRepeat.push({ value, timestamp });
       }
       try {
         await producer.sendAll(
@@ -126,7 +125,8 @@ export class InputWriter {
         );
       } catch (error) {
         this.#countError(error);
-        break; // the records may still be stored, so later ones could come before them
+        // Stops writing. The failed records may yet be stored, after newer ones, which would break the timestamp order.
+        break;
       }
       await delay(clock, (BURST_EVERY_MS * (50 + random.below(100))) / 100);
     }

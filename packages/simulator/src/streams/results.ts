@@ -28,10 +28,10 @@ export interface Result {
 
 /** A kind of computation. */
 interface Kind {
-  /** What the computation needs of its source, which limits the random steps that may come before it. `any key`: nothing. `users`: the key is still
-   * the user. `order`: the records are still in their original order. */
-  readonly from: keyof typeof stepsFor;
-  /** Whether the input is the topic `readings`, whose records are in timestamp order; otherwise it is `clicks`. */
+  /** Random steps (filter, map, join and so on) come before the computation. This says what they must preserve: nothing (`any key`), the user as the
+   * key (`users`), or the order of the records (`order`). */
+  readonly needs: keyof typeof stepsFor;
+  /** Whether the input is the topic `readings` instead of `clicks`. Readings are in timestamp order, so none is late even without a grace period. */
   readonly usesReadings?: true;
   readonly comparesAllValues: boolean;
   /** Builds the computation. `source.stream` is its input in the streams program, and `source.rows` gives the same records to the plain loop. */
@@ -50,19 +50,20 @@ const totalOf = (rows: readonly Row<Event>[]): Total => rows.reduce((total, { va
 const emptyEvent: Event = { id: "", user: "", amount: 0 };
 const maxTimestampOf = (rows: readonly Row<unknown>[]): number => rows.reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
 
-/** The event with the greater id. It does not depend on the order of the events. */
+/** Picks the event with the greater id, so that the result does not depend on the order in which events arrive. */
 const laterEvent = (one: Event, other: Event): Event => (one.id > other.id ? one : other);
 const lastEventByKey = (rows: readonly Row<Event>[]): (readonly [key: string, event: Event])[] =>
-  Array.from(byKey(rows), ([key, own]) => [key, own.map(({ value }) => value).reduce(laterEvent)]);
+  Array.from(byKey(rows), ([key, ofKey]) => [key, ofKey.map(({ value }) => value).reduce(laterEvent)]);
 
-/** Longer than a run, so that no record is late even if one partition is read much earlier than another. */
+/** A grace period that is longer than a simulation, so that no record is late even if one partition is read much earlier than another. */
 const grace = "1h";
 
 /** The computations that a random program is made of. Each is written twice: as a streams program, and as a plain loop for the expected result.
- * `keyedInOrder` gives the records a new key; they pass through a repartition topic, which is read in timestamp order. */
+ * `keyedInOrder` gives the records a new key; they pass through a repartition topic, which is read in timestamp order. After that, all partitions end
+ * at the same stream time, the timestamp of the newest reading. The third argument of `windowsOf` is that time, which decides which windows are closed. */
 const kinds: readonly [Kind, ...Kind[]] = [
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: true,
     make: ({ stream, rows }, topic) => ({
       text: "each",
@@ -71,26 +72,26 @@ const kinds: readonly [Kind, ...Kind[]] = [
     }),
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: true,
     make: ({ stream, rows }, topic) => ({
       text: "count",
       part: stream.group().count({ name: topic }).to(topic),
       // Each record emits an update, so a key with n records has the values 1 to n.
-      expected: (input) => valuesOf([...byKey(rows(input))].flatMap(([key, own]) => own.map((_, at) => [key, at + 1] as const))),
+      expected: (input) => valuesOf([...byKey(rows(input))].flatMap(([key, ofKey]) => ofKey.map((_, at) => [key, at + 1] as const))),
     }),
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: false,
     make: ({ stream, rows }, topic) => ({
       text: "total",
       part: stream.group().aggregate(emptyTotal, add, { name: topic }).to(topic),
-      expected: (input) => valuesOf([...byKey(rows(input))].map(([key, own]) => [key, totalOf(own)])),
+      expected: (input) => valuesOf([...byKey(rows(input))].map(([key, ofKey]) => [key, totalOf(ofKey)])),
     }),
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: false,
     make({ stream, rows }, topic, random) {
       const windows = drawWindows(random, { grace });
@@ -102,7 +103,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "order",
+    needs: "order",
     comparesAllValues: true,
     make({ stream, rows }, topic, random) {
       const windows = drawWindows(random, { grace: random.below(3_000), emit: "on-close" });
@@ -117,7 +118,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: false,
     make({ stream, rows }, topic, random) {
       const gapMs = 200 + random.below(2_000);
@@ -129,7 +130,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "users",
+    needs: "users",
     comparesAllValues: true,
     make({ stream, rows }, topic, random, { purchases }) {
       const within = 100 + random.below(1_000);
@@ -147,7 +148,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "users",
+    needs: "users",
     comparesAllValues: false,
     make({ stream, rows }, topic, _, { users }) {
       const pair = (count: number | null, user: User | null) => ({ count, visits: user?.visits ?? null });
@@ -169,7 +170,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: false,
     make({ stream, rows }, topic, random) {
       const sizeMs = 100 + random.below(1_500);
@@ -181,7 +182,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: false,
     make({ stream, rows }, topic, _, { users }) {
       const pair = ({ id }: Event, user: User | null) => ({ id, visits: user?.visits ?? null });
@@ -200,7 +201,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "any key",
+    needs: "any key",
     comparesAllValues: false,
     make({ stream, rows }, topic) {
       const subtract = (total: Total, { amount }: Event): Total => ({ count: total.count - 1, sum: total.sum - amount });
@@ -213,13 +214,13 @@ const kinds: readonly [Kind, ...Kind[]] = [
         part: groups.aggregate(emptyTotal, add, subtract, { name: `${topic}-users` }).to(topic),
         expected(input) {
           const events = lastEventByKey(rows(input)).map(([, value]) => ({ key: value.user, value, timestamp: 0, partition: 0 }));
-          return valuesOf([...byKey(events)].map(([key, own]) => [key, totalOf(own)]));
+          return valuesOf([...byKey(events)].map(([key, ofKey]) => [key, totalOf(ofKey)]));
         },
       };
     },
   },
   {
-    from: "order",
+    needs: "order",
     usesReadings: true,
     comparesAllValues: false,
     make(source, topic, random) {
@@ -233,7 +234,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "order",
+    needs: "order",
     usesReadings: true,
     comparesAllValues: true,
     make(source, topic, random) {
@@ -250,37 +251,38 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "order",
+    needs: "order",
     usesReadings: true,
     comparesAllValues: false,
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
-      const [windows, later] = [drawWindows(random, { emit: "on-close" }), drawWindows(random, {})];
-      const keyOf = (count: number): string => `${count % 2}`;
+      // Counts twice. The first count is per user and window. The second counts how many of those results are even, and how many are odd.
+      const [firstWindows, secondWindows] = [drawWindows(random, { emit: "on-close" }), drawWindows(random, {})];
+      const parityOf = (count: number): string => `${count % 2}`;
       const counts = stream
         .group()
-        .window(windows)
+        .window(firstWindows)
         .count({ name: `${topic}-first` });
       return {
-        text: `${text}: closed ${describeWindows(windows)}, these counted by their counts in ${describeWindows(later)}, none late`,
-        part: streamOf(counts).groupBy(keyOf).window(later).count({ name: topic }).to(topic),
+        text: `${text}: closed ${describeWindows(firstWindows)}, these counted by their counts in ${describeWindows(secondWindows)}, none late`,
+        part: streamOf(counts).groupBy(parityOf).window(secondWindows).count({ name: topic }).to(topic),
         expected(input) {
-          const closed = windowsOf(rows(input), windows, maxTimestampOf(input.readings)).filter(({ isClosed }) => isClosed);
+          const closed = windowsOf(rows(input), firstWindows, maxTimestampOf(input.readings)).filter(({ isClosed }) => isClosed);
           // The results of the closed windows, as records for the second count. Each has its window's last millisecond as timestamp.
           const emitted = closed.map(({ rows: { length }, end }) => ({
-            key: keyOf(length),
+            key: parityOf(length),
             value: emptyEvent,
             timestamp: end - 1,
             partition: 0,
           }));
           const inOrder = emitted.sort((one, other) => one.timestamp - other.timestamp);
-          return valuesOf(windowsOf(inOrder, later).map((window) => [window.key, window.rows.length]));
+          return valuesOf(windowsOf(inOrder, secondWindows).map((window) => [window.key, window.rows.length]));
         },
       };
     },
   },
   {
-    from: "order",
+    needs: "order",
     usesReadings: true,
     comparesAllValues: true,
     make(source, topic, random) {
@@ -293,9 +295,9 @@ const kinds: readonly [Kind, ...Kind[]] = [
         text: `${text}: pairs within ${within} ms, none late`,
         part: stream.filter(isEven).join(odd, pair, { within, name: topic }).to(topic),
         expected(input) {
-          const own = byKey(rows(input));
+          const rowsByKey = byKey(rows(input));
           const near = ({ key, timestamp }: Row<Event>) =>
-            (own.get(key) ?? []).filter(({ value, timestamp: at }) => !isEven(value) && Math.abs(at - timestamp) <= within);
+            (rowsByKey.get(key) ?? []).filter(({ value, timestamp: at }) => !isEven(value) && Math.abs(at - timestamp) <= within);
           const even = rows(input).filter(({ value }) => isEven(value));
           return valuesOf(even.flatMap((row) => near(row).map((other) => [row.key, pair(row.value, other.value)] as const)));
         },
@@ -303,12 +305,13 @@ const kinds: readonly [Kind, ...Kind[]] = [
     },
   },
   {
-    from: "order",
+    needs: "order",
     usesReadings: true,
     comparesAllValues: true,
     make(source, topic) {
       const { stream, rows, text } = keyedInOrder(source, "id", ({ id }) => id);
       // Removes duplicates: the input repeats each reading after about REPEATED_AFTER_MS. `moment` has the state and the timer of the current key.
+      // The state is true while the id is remembered. `wakeAt` sets the timer, and `wake` forgets the id when the timer fires.
       const once = stream.process<true, string>({
         name: topic,
         each({ id }, moment) {
@@ -336,8 +339,8 @@ const MAX_RESULTS = 3;
 export function drawResults(sources: Sources, random: Random): Result[] {
   return Array.from({ length: 1 + random.below(MAX_RESULTS) }, (_, at) => {
     const topic = `result-${at + 1}`;
-    const { from, usesReadings = false, comparesAllValues, make } = kinds[random.below(kinds.length)] ?? kinds[0];
-    const source = drawSource(usesReadings ? sources.readings : sources.clicks, sources, random, stepsFor[from]);
+    const { needs, usesReadings = false, comparesAllValues, make } = kinds[random.below(kinds.length)] ?? kinds[0];
+    const source = drawSource(usesReadings ? sources.readings : sources.clicks, sources, random, stepsFor[needs]);
     const { text, ...rest } = make(source, topic, random, sources);
     return { topic, comparesAllValues, text: `${source.text}: ${text}`, ...rest };
   });

@@ -6,7 +6,7 @@ import type { HandlerParts } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 
 const NO_BYTES = new Uint8Array(0);
-/** Protobuf tags of FetchResponse.partitions and FetchedPartition.records; both fields have a length (wire type 2). */
+/** Protobuf tags of FetchResponse.partitions and FetchedPartition.records; both fields are length-delimited (wire type 2). */
 const PARTITION_TAG = (2 << 3) | 2;
 const RECORDS_TAG = (10 << 3) | 2;
 
@@ -21,7 +21,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
       maxWaitMs,
       minBytes,
       maxBytes,
-      // Reading starts at a random partition of the request.
+      // Reading starts at a random partition, so that the first one of the request does not always get most of `maxBytes`.
       begin: "any",
       rack,
       // A fetch that only waits for records no longer counts against the limit on concurrent requests.
@@ -39,8 +39,8 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
   return fetchFrame(correlationId, partitions, answer.partitions);
 }
 
-/** Encodes a FetchResponse without copying the records: their buffers are sent between the encoded fields, as the log returned them. This works
- * because a protobuf decoder accepts the fields of a partition in any order. */
+/** Encodes a FetchResponse without copying the records: their buffers are sent between the encoded fields, as the log returned them. So the records
+ * come last in each partition, which is allowed because a protobuf decoder accepts fields in any order. */
 function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition[], fetched: readonly FetchedPartition[]): Uint8Array[] {
   const frame = [pb.FetchResponse.encode({ correlationId, partitions: [], errorCode: 0, errorMessage: "" })];
   for (let i = 0; i < fetched.length; i++) {
@@ -50,7 +50,7 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
       result !== undefined && topicId !== undefined && partition !== undefined,
       `${fetched.length} answers for ${requested.length} partitions`,
     );
-    // All fields of the partition except its records.
+    // All fields of the partition except its records. An empty `records` is not encoded.
     const head = pb.FetchedPartition.encode({
       topicId,
       partition,
@@ -71,11 +71,12 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
   return frame;
 }
 
-/** The bytes of a partition's field in the response that come before its records. */
+/** Encodes everything of one partition that precedes its records: PARTITION_TAG, the partition's total length, `head`, and then, if there are records,
+ * RECORDS_TAG and their length. */
 function partitionPrefix(head: Uint8Array, recordBytes: number): Uint8Array {
-  const recordsPrefix = recordBytes > 0 ? 1 + varintLength(recordBytes) : 0;
-  const length = head.length + recordsPrefix + recordBytes;
-  const bytes = new Uint8Array(1 + varintLength(length) + head.length + recordsPrefix);
+  const recordsPrefixBytes = recordBytes > 0 ? 1 + varintLength(recordBytes) : 0;
+  const length = head.length + recordsPrefixBytes + recordBytes;
+  const bytes = new Uint8Array(1 + varintLength(length) + head.length + recordsPrefixBytes);
   bytes[0] = PARTITION_TAG;
   let at = writeVarint(bytes, 1, length);
   bytes.set(head, at);

@@ -5,8 +5,8 @@ import type { Quota, RequestContext } from "../../operations/context.ts";
 import type { Budget } from "../budget.ts";
 import type { Rates } from "./rates.ts";
 
-/** A single pause is no longer than this, because otherwise the client would consider the broker dead. The rest is added to the pause of its next
- * request. */
+/** The longest single pause. During a longer one the client would consider the broker dead. Any excess usage that remains after the pause still counts, so
+ * the client's next request is paused again. */
 const PAUSE_MAX_MS = 10_000;
 
 /** One percent of a second in milliseconds. Kafka's quota `request_percentage` is given in this unit. */
@@ -17,20 +17,20 @@ export interface ClientQuotaOptions {
   readonly answerBytes: Budget;
   readonly clock: Clock;
   readonly image: ClusterImage;
-  /** Measures the usage of each quota, across all connections that share it. */
+  /** Measures the usage of each quota, across all connections that share it. `rates.use` charges an amount, and returns how long to pause, in ms. */
   readonly rates: Rates;
   /** Returns the client's current identity. The client id may change with each request.
    * `alias` is a second name of a user with a certificate: the principal name that Kafka would give that user. */
   client(): Pick<RequestContext, "principal" | "alias" | "clientId">;
 }
 
-/** Enforces the quotas of one connection, which other connections may share. A connection that exceeds a quota is throttled: its next requests wait, and
- * its answers tell the client for how long. */
+/** Enforces quotas on one connection. Several connections may count against the same quota. A connection that exceeds a quota is paused (throttled, in
+ * Kafka's words): its next requests wait, and its answers tell the client for how long. */
 export class ClientQuota implements Quota {
   readonly answerBytes: Budget;
   readonly #options: ClientQuotaOptions;
   #pausedUntilMs = 0;
-  /** Cache of this client's limits. The three fields below record for which quotas, which revision of them and which client id it was filled. */
+  /** Caches this client's limit of each kind; null if it has none. It is cleared when the quotas or the client id differ from the three fields below. */
   readonly #limits = new Map<QuotaKind, QuotaLimit | null>();
   #quotas: Quotas | null = null;
   #quotasRevision = -1;
@@ -53,13 +53,13 @@ export class ClientQuota implements Quota {
     return this.#limitOf(kind) !== null;
   }
 
-  /** Charges the amount to the client's quota, and throttles the connection if the quota is exceeded. */
+  /** Charges the amount to the client's quota, and pauses the connection if the quota is exceeded. */
   use(kind: QuotaKind, amount: number): void {
     const limit = this.#limitOf(kind);
     if (limit !== null) this.#pause(kind, this.#options.rates.use(limit, amount));
   }
 
-  /** Like {@link use}, but if the quota is already exceeded it only throttles, charges nothing and returns false. The request is then rejected. */
+  /** Like {@link use}, but if the quota is already exceeded it only pauses, charges nothing and returns false. The caller then rejects the request. */
   useIfAllowed(kind: QuotaKind, amount: number): boolean {
     const limit = this.#limitOf(kind);
     if (limit === null) return true;
@@ -69,7 +69,7 @@ export class ClientQuota implements Quota {
     return pauseMs === 0;
   }
 
-  /** The throttle time that is left; 0 if the connection is not throttled. */
+  /** What is left of the current pause; 0 if the connection is not paused. */
   get pauseMs(): number {
     if (this.#pausedUntilMs === 0) return 0;
     const leftMs = this.#pausedUntilMs - this.#options.clock.monotonicMs();

@@ -39,15 +39,17 @@ export class Handshakes {
   readonly #tls: ListenTls;
   readonly #admit: Admit;
   readonly #limits: HandshakeLimits;
+  /** Never listens. It performs the handshake on the sockets that are passed to it as "connection" events. */
   readonly #server: tls.Server;
   readonly #isHttp: boolean;
-  /** The connections whose handshake is in progress, by peer; the oldest come first. */
+  /** The connections whose handshake is in progress, by the client's `address:port`; the oldest come first. */
   readonly #pending = new Map<string, PendingHandshake>();
+  /** The keys that `#server` has now; null before the first handshake. The listener's keys can be replaced at any time, so each handshake compares them. */
   #keys: TlsKeys | null = null;
 
   /** @param protocol the protocol inside TLS, by its ALPN name; null for a protocol that has no ALPN name
-   * @param admit called with each connection that may be served: encrypted, or plaintext if `options.plainToo` accepts that too. Its first bytes may have
-   * been read and put back. */
+   * @param admit called with each connection that may be served: an encrypted one, or a plaintext one if `options.plainToo` is set. The first bytes of a
+   * plaintext connection have been read and put back. */
   constructor(options: ListenTls, protocol: "h2" | "http/1.1" | null, admit: Admit, limits = HANDSHAKE_LIMITS) {
     this.#tls = options;
     this.#admit = admit;
@@ -69,7 +71,8 @@ export class Handshakes {
     });
   }
 
-  /** @param socket a connection from which nothing has been read */
+  /** Takes over a new connection: starts its timeout, and waits for its first byte, which shows whether the client speaks TLS.
+   * @param socket a connection from which nothing has been read */
   begin(socket: net.Socket): void {
     const peer = peerOf(socket);
     const { timeoutMs, connections } = this.#limits;
@@ -80,19 +83,21 @@ export class Handshakes {
     this.#pending.set(peer, { socket, timer: setTimeout(() => this.#refuse(peer, timeoutReason), timeoutMs) });
     socket.on("error", () => {});
     socket.once("close", () => {
+      // A newer connection may have the same address and port by now; its entry must stay.
       if (this.#pending.get(peer)?.socket === socket) this.#removePending(peer);
     });
     socket.once("readable", () => {
       const head: unknown = socket.read();
-      // The client has closed the connection without sending anything, as a probe does. A server of node:http would leave the socket half-open.
+      // The client has closed the connection without sending anything, as a health probe does. Close this side too: a socket that a server of
+      // node:http has accepted would stay half-open.
       if (!(head instanceof Uint8Array)) return void socket.destroy();
       socket.unshift(head);
       this.#closeOnError(socket, () => this.#handleFirstByte(peer, socket, head[0] === HANDSHAKE_RECORD));
     });
   }
 
-  /** An unexpected error, such as one about an odd certificate, ends only the connection that caused it. Thrown in an event handler, it would end the
-   * process. */
+  /** Runs `proceed`, and closes the connection if that throws, for example because of an odd certificate. Uncaught in an event handler, the error would end
+   * the process. */
   #closeOnError(socket: net.Socket, proceed: () => void): void {
     const peer = peerOf(socket);
     try {
@@ -126,6 +131,7 @@ export class Handshakes {
     } else this.#refuse(peer, "it does not speak TLS, which this listener requires", this.#isHttp ? NEEDS_HTTPS : "");
   }
 
+  /** Called when a handshake has succeeded. Checks the client's certificate, and admits or refuses the connection. */
   #secured(socket: tls.TLSSocket): void {
     const peer = peerOf(socket);
     const certificate = socket.getPeerX509Certificate();
@@ -135,6 +141,7 @@ export class Handshakes {
     // OpenSSL also trusts the CAs in this side's own PKCS#12 file, so `isTrusted` checks that the certificate chains to a configured CA.
     if (certificate !== undefined && this.#keys !== null && !isTrusted(socket, this.#keys))
       return this.#refuse(peer, whyHandshakeFailed("UNABLE_TO_GET_ISSUER_CERT"));
+    // The connection is no longer pending if it was closed or refused meanwhile.
     if (this.#removePending(peer) === null) return;
     if (certificate === undefined) return this.#admit(socket, null);
     // The listener keeps track of the connection, to close it if its certificate is revoked later.

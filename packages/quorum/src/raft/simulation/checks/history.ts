@@ -22,11 +22,11 @@ export interface Committed {
 export class History {
   /** The committed entries; entry 1 is at position 0. */
   readonly committed: Committed[] = [];
-  /** For each index and term, the hash of the log up to that entry and the directory id of the leader that wrote it. */
-  readonly #prefixes = new Map<number, { readonly hash: number; readonly by: string }>();
-  /** For each directory id, the newest term in which its node was the first to write an entry. */
+  /** For each entry that was ever written, by `keyOf`: the hash of the log up to that entry and the directory id of the leader that wrote it. */
+  readonly #prefixes = new Map<number, { readonly hash: number; readonly writtenBy: string }>();
+  /** For each directory id, the last term in which its node created an entry, that is, wrote it before any other node did. */
   readonly #newestTerms = new Map<string, number>();
-  /** The hashes of each node's log up to each index, as written to its disk. */
+  /** For each node id, the hashes of the log on its disk. Position i has the hash of entries 1 to i; position 0 stands for the empty log. */
   readonly #hashes = new Map<number, number[]>();
 
   hashes(nodeId: number): number[] {
@@ -40,7 +40,7 @@ export class History {
     return index === 0 ? 0 : (this.committed[index - 1]?.hash ?? Number.NaN);
   }
 
-  /** The hash of the log up to this entry on the node that wrote it. */
+  /** The hash of the log up to this entry on the leader that created it; undefined if no node has written the entry. */
   prefixHash(entry: Entry): number | undefined {
     return this.#prefixes.get(keyOf(entry))?.hash;
   }
@@ -67,7 +67,7 @@ export class History {
         () => `node ${nodeId} has a log up to entry ${entry.index} of term ${entry.term} that differs from one written earlier`,
       );
       if (known === undefined) {
-        this.#prefixes.set(key, { hash, by: directoryId });
+        this.#prefixes.set(key, { hash, writtenBy: directoryId });
         this.#newestTerms.set(directoryId, entry.term);
       }
       hashes.push(hash);
@@ -78,13 +78,15 @@ export class History {
   started(voter: SimulatedVoter): void {
     const { nodeId, directoryId } = voter.self;
     const { lastIndex, term } = voter.raft;
-    // A leader that is the only voter may lose a term in a crash and use it again, as long as it has sent no message in it, which R9 checks.
+    // A leader that is the only voter may restart with a lower term than it had, provided that it sent no message in the lost terms (R9 checks that).
+    // It will use those terms again, for different entries. Forget the entries that it created in them, or the new ones would seem to violate R3.
     if ((this.#newestTerms.get(directoryId) ?? 0) > term)
-      for (const [key, { by }] of this.#prefixes) if (by === directoryId && key % TERM_LIMIT > term) this.#prefixes.delete(key);
+      for (const [key, { writtenBy }] of this.#prefixes)
+        if (writtenBy === directoryId && key % TERM_LIMIT > term) this.#prefixes.delete(key);
     const hashes = [0];
     for (let index = 1; index <= lastIndex; index++) {
       const entry = voter.disk.syncedEntryAt(index);
-      // A trimmed entry was committed, so the history has its hash.
+      // An entry that is not on the disk must have been trimmed. Only committed entries are trimmed, so the history must have its hash.
       const hash = entry === undefined ? this.committed[index - 1]?.hash : chainHash(hashes[index - 1] ?? Number.NaN, entry);
       rule(hash !== undefined, "R12 NoHoleNoGhost", () => `node ${nodeId} restarts without entry ${index}, which was not committed`);
       hashes.push(hash);
