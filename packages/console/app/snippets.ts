@@ -60,7 +60,7 @@ function loginFlags({ grpcSecurityProtocol, user, proof }: Login): string {
 
 /** Appends the flags for this cluster's address and login to each line that runs `npx ottla`. */
 export function withConnectionFlags(command: string, { address, login }: Connection): string {
-  // A line that ends in a pipe or a backslash contains record data, which may happen to include `npx ottla`.
+  // Skip lines that end in a pipe or a backslash. They hold the records that are piped into the command, and a record may contain the text `npx ottla`.
   const isCommand = (line: string): boolean => /\bnpx ottla /.test(line) && !/[|\\]$/.test(line);
   const lines = command.split("\n");
   return lines.map((line) => (isCommand(line) ? `${line}${addressFlag(address)}${loginFlags(login)}` : line)).join("\n");

@@ -93,7 +93,8 @@ export async function startBroker(
       ...(http ? [http.endpoint(host.network.hostName)] : []),
     ],
     ownController: controller && (async (service, attributes) => connectToLocalController(controller, config.nodeId, service, attributes)),
-    // Says why this process's controller has not caught up with the quorum, up to log entry `index`; null once it has.
+    // The broker is not ready until this process's controller has caught up with the quorum, at least to log entry `index`.
+    // Returns the reason to keep waiting, or null.
     controllerBehind: (index) => controller?.whyBehind(index) ?? null,
     dialNode: (address, nodeId, service, attributes, signal) => dialNode(dialler, address, nodeId, service, attributes, signal),
   });

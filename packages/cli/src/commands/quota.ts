@@ -61,9 +61,10 @@ function removeCommand(context: CommandContext): Command {
     .argument("<target and names...>")
     .addHelpText("after", `\n${notes}`)
     .action(async (words: string[], flags: ClusterFlags) => {
-      const named = words.filter((word) => !word.includes(":"));
+      const limitNames = words.filter((word) => !word.includes(":"));
       const target = parseTarget(words.filter((word) => word.includes(":")));
-      const removed = named.length > 0 ? named.map(parseKind) : "ip" in target ? addressQuotaKinds : clientQuotaKinds;
+      const allKindsOfTarget = "ip" in target ? addressQuotaKinds : clientQuotaKinds;
+      const removed = limitNames.length > 0 ? limitNames.map(parseKind) : allKindsOfTarget;
       await alter(context, flags, target, Object.fromEntries(removed.map((kind) => [kind, null])));
     });
 }

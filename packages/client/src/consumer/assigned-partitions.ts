@@ -6,8 +6,8 @@ import type { Cursor, Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
 import { Partitions } from "./partitions.ts";
 
-/** A topic that does not exist yet is looked up again after this time. */
-const MISSING_TOPIC_RETRY_MS = 1_000;
+/** The pause before the start is tried again, for example because a topic does not exist yet. */
+const START_RETRY_MS = 1_000;
 
 /** The partitions of a consumer with the option `assign` (manual assignment). Finds them and their start offsets, and picks up partitions added later. */
 export class AssignedPartitions implements PartitionSource {
@@ -50,9 +50,9 @@ export class AssignedPartitions implements PartitionSource {
       } catch (error) {
         if (closing.aborted) break;
         if (settings.untilEnd) throw error;
-        // The loop waits for a missing topic, or for an open transaction that commits the group's offsets. Every other error is rethrown.
+        // Retry in two cases: an open transaction has pending offsets for the group (they are unstable), or a topic is missing. Rethrow other errors.
         if (!isUnstableOffsetError(error)) this.#missing.logOrRethrow(error);
-        await this.partitions.waitForWake(MISSING_TOPIC_RETRY_MS);
+        await this.partitions.waitForWake(START_RETRY_MS);
       }
     }
     return await this.partitions.next(signal);
@@ -68,6 +68,7 @@ export class AssignedPartitions implements PartitionSource {
     this.#topics.watch();
     let found: readonly Partition[] = [];
     try {
+      // A topic that was missing at an earlier attempt is newer than this consumer, so `offsetReset` counts as "earliest" for it.
       const { topics, partitions } = await findAssigned(this.#options, (name) => this.#missing.wasMissing(name));
       this.#options.signal.throwIfAborted();
       found = partitions;
@@ -96,6 +97,7 @@ export class AssignedPartitions implements PartitionSource {
       await setStartOfAddedPartitions(this.#options, added);
       this.partitions.start(added);
     } catch (error) {
+      // A ConsumeError keeps its own code; any other error is reported as REQUEST_TIMED_OUT.
       for (const partition of added) this.partitions.failPartition(partition, "REQUEST_TIMED_OUT", error);
     }
   }

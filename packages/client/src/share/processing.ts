@@ -49,19 +49,20 @@ export class RecordProcessor {
     await this.#deadLetters?.close();
   }
 
-  /** Whether the record may be a poison pill. A delivery count above `attempts` means that workers crashed while holding it, because an ordinary failure of
-   * the last attempt would have rejected it. Any of the records that those workers held may be the cause. */
+  /** Whether the record may be one that crashes its workers. A record whose callback throws is rejected after `attempts` deliveries, so a higher delivery
+   * count suggests that a worker crashed while holding it. This is only a suspicion: another record of that worker may have caused the crash. */
   mayBePoisonPill({ attempt }: HeldRecord): boolean {
     return attempt > this.#work.attempts;
   }
 
-  /** Runs the program's callback, and acknowledges the record with the outcome.
+  /** Runs the application's callback, and acknowledges the record with the outcome.
    * @param held a record whose lock this consumer holds. `attempt` is its delivery count, and `isLast` says that this count has reached the group's limit. */
   async process(held: HeldRecord): Promise<void> {
     const { record, attempt } = held;
     try {
       const codecs = this.#subscription.codecs.get(record.topic) ?? null;
-      // The last delivery of a suspected poison pill skips the callback. After another crash, the broker would discard the record without a dead letter.
+      // Fail a suspected poison pill on its last delivery without running the callback. If the callback crashed this worker too, the broker would
+      // discard the record without a dead letter.
       if (this.mayBePoisonPill(held) && held.isLast)
         throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       await this.#work.callback(decodeRecord({ codecs }, record), held);
@@ -109,7 +110,7 @@ export class RecordProcessor {
         `the first record of this worker, of ${topic}-${partition} at offset ${offset}, failed: ${messageOf(error)}. Later failures are logged as warnings; give the client a logger to see them`,
       );
     }
-    // A record that its codec cannot decode fails in the same way each time.
+    // Retry if both `attempts` and the group's delivery limit allow it. A decode error is not retried, because it would happen each time.
     if (attempt < attempts && !held.isLast && !(error instanceof RecordDecodeError)) {
       const pauseMs = Math.min(backoffMs * 2 ** Math.min(attempt - 1, 30), Math.max(backoffMs, MAX_BACKOFF_MS));
       logger.warn(

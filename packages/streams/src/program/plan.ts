@@ -24,16 +24,17 @@ export interface Stage {
   /** The source steps of the stage, by the name of the topic that they read. */
   readonly reads: ReadonlyMap<string, readonly Step[]>;
   readonly stores: readonly StoreDefinition[];
-  /** The loops (from a topic back to the same topic) whose steps only convert records, by their first step. See {@link Loops.convertingLoops}. */
+  /** A loop is a path of steps from a topic back to the same topic. These are the loops whose steps are all stateless and one-to-one, like `map`, keyed by
+   * their first step. A task checks at run time that records can leave them. */
   readonly convertingLoops: Loops["convertingLoops"];
 }
 
 export interface Plan {
   readonly stages: readonly Stage[];
-  /** The names of all topics. Names of internal topics are not yet prefixed with the program's id. */
+  /** The name of each topic that a step reads or writes. Names of internal topics are not yet prefixed with the program's id. */
   readonly topicNames: ReadonlyMap<TopicUse, string>;
   readonly globalTables: ReadonlySet<GlobalTable<unknown, unknown>>;
-  /** The topics of the other loops that may be endless. The program logs a warning for each. */
+  /** The topics of loops that may be endless and cannot be checked, unlike {@link Stage.convertingLoops}. The program logs a warning for each. */
   readonly loopTopics: readonly string[];
 }
 
@@ -68,6 +69,7 @@ function connectedSteps(ends: readonly Step[]): Step[] {
   const found = new Set(ends);
   // `topicPeer` is the step at the other end of an internal topic. The loop also visits the steps that it adds.
   for (const step of found) for (const other of [...step.inputs, ...step.outputs, step.topicPeer]) if (other !== null) found.add(other);
+  // `order` numbers the steps as they are created, and a step is created after its inputs.
   return [...found].sort((one, other) => one.order - other.order);
 }
 
@@ -77,8 +79,8 @@ function sameStage(first: Step, all: readonly Step[], names: Plan["topicNames"])
   for (const step of found) {
     const topic = step.reads && names.get(step.reads);
     for (const other of all) {
-      const isShared = topic !== null && other.reads !== null && names.get(other.reads) === topic;
-      if (isShared || step.inputs.includes(other) || other.inputs.includes(step)) found.add(other);
+      const readsSameTopic = topic !== null && other.reads !== null && names.get(other.reads) === topic;
+      if (readsSameTopic || step.inputs.includes(other) || other.inputs.includes(step)) found.add(other);
     }
   }
   return found;

@@ -11,7 +11,7 @@ import { readDate } from "../program/dates.ts";
 
 const DEFAULT_LIMIT = 1_000;
 const MAX_LIMIT = 10_000;
-/** The size limit of a response: it ends before the result that would exceed this. The first result is always included. */
+/** The maximum total length of the results in one response. The first result is always included, even if it is longer. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
 export interface PublicQueryOptions {
@@ -95,8 +95,8 @@ function keyOf({ keys, topicKeys = keys, groupKeys }: AnyTable["parts"], paramet
     throw new OptionError("keyBase64", `Cannot use keyBase64: ${JSON.stringify(base64)}: it must be bytes in base64`);
   // In a URL, a + that is not escaped means a space.
   const bytes = text === null ? Buffer.from((base64 ?? "").replaceAll(" ", "+"), "base64") : Buffer.from(text);
-  // `keys` is the codec of keys in the store, `topicKeys` that of keys in topics.
-  // A windowed table also has `groupKeys`, the codec of a key without its window, by which its results are found.
+  // The request gives the key as it is written to topics (codec `topicKeys`), and the lookup needs it as it is stored (codec `keys`).
+  // A windowed table is instead queried by the key without its window. Only such a table has `groupKeys`, the codec for that.
   const [requestCodec, storeCodec] = groupKeys === undefined ? [topicKeys, keys] : [groupKeys, groupKeys];
   try {
     // Decode and re-encode, so that a JSON key gets its stored bytes regardless of the spaces and escapes in the request.
@@ -119,6 +119,7 @@ function parseTime(name: string, text: string | null): When | null {
 
 /** The key fields of a result in the response: the key as it is written to topics, plus `start` and `end` for a windowed result. */
 function keyFields({ parts: { keys, topicKeys = keys } }: AnyTable, key: unknown): object {
+  // Only windowed keys have a separate codec for topics. It writes the JSON object `{ key, start, end }`.
   return topicKeys === keys
     ? { key: textOrBase64(keys.encode(key)) }
     : (JSON.parse(Buffer.from(topicKeys.encode(key)).toString()) as object);
@@ -126,7 +127,8 @@ function keyFields({ parts: { keys, topicKeys = keys } }: AnyTable, key: unknown
 
 /** A replacer for `JSON.stringify` that writes bytes as base64 and a bigint as a string. */
 function asJson(this: unknown, name: string, value: unknown): unknown {
-  const given = (this as Readonly<Record<string, unknown>>)[name];
-  if (given instanceof Uint8Array) return { base64: Buffer.from(given).toString("base64") };
+  // A Buffer has already been converted by its `toJSON` when it arrives as `value`, so read the original from the parent object.
+  const original = (this as Readonly<Record<string, unknown>>)[name];
+  if (original instanceof Uint8Array) return { base64: Buffer.from(original).toString("base64") };
   return typeof value === "bigint" ? String(value) : value;
 }

@@ -12,21 +12,21 @@ const MAX_PROCESSES = 100;
 const CLEAR_BATCH_SIZE = 1_000;
 /** The key under which the name of the process is stored. */
 const NAME_KEY = Buffer.from("@name");
-/** A restored partition gets a separate file for its large values if its changelog's end offset is at least this. */
+/** A restore uses a value file (see {@link LevelState}) only if the changelog's end offset is at least this. */
 const MIN_END_OFFSET_FOR_VALUE_FILE = 1_000;
 /** Size from which a write is split into several batches. */
 const BATCH_BYTES = 1 << 20;
-/** While a partition is being restored, its file is synced each time it has grown by this much, which bounds the work that a crash loses. */
+/** During a restore, the value file is synced each time it has grown by this much, which bounds the work that a crash loses. */
 const SYNC_EVERY_BYTES = 64 << 20;
-/** Marks a partition whose entries must be deleted before it is restored: no changelog has this id. */
+/** A position that matches no changelog, because its topic id is empty. A partition with this position is cleared and then restored from the start. */
 const UNUSABLE: Position = { changelog: "", offset: 0, writtenMs: 0 };
 
 /** A changelog position as it is stored in LevelDB, in JSON. */
 interface StoredPosition extends Position {
-  /** Set if the partition has a file of large values with checksums: describes that file and holds the real position. The outer position is then
-   * {@link UNUSABLE}, so that earlier versions, which cannot read the file, restore the partition again. */
+  /** Set if the partition has a value file with checksums. Holds the file's description and the real position. The fields inherited from `Position` are
+   * then {@link UNUSABLE}, so that older versions of Ottla, which cannot read the file, restore the partition again. */
   readonly checked?: RestoredPartition;
-  /** Like `checked`, but for a file without checksums, which an earlier version wrote. */
+  /** Like `checked`, but for a value file without checksums, which an older version of Ottla wrote. */
   readonly restored?: RestoredPartition;
 }
 
@@ -37,16 +37,20 @@ interface RestoredPartition {
 
 type StateHost = StateDirectoryHost & Pick<Host, "random">;
 
-/** Keeps the state of a process in LevelDB, in the first numbered directory of the program that no other process uses, so that a restarted process finds its
- * state again. LevelDB is never synced: data lost in a power failure is restored from the changelogs. On opening, LevelDB silently skips corrupt batches in
- * its log, so batches are numbered to detect gaps. If a batch is missing or a file is corrupt, the whole state is deleted and restored.
- * During a restore, values of 256 bytes or more may go to a separate file for each partition, and LevelDB holds pointers to them. */
+/** Keeps the state stores of one process of a streams program in LevelDB. The program's directory has the subdirectories 1, 2, 3 and so on. A process takes
+ * the first one that is not in use, so that it finds its state again after a restart.
+ *
+ * LevelDB is never synced: data lost in a power failure is restored from the changelogs. On opening, LevelDB silently skips corrupt batches in its log, so
+ * batches are numbered to detect gaps. If a batch is missing or a file is corrupt, the whole state is deleted and restored.
+ *
+ * During a restore, a partition's values of 256 bytes or more may go to its "value file", and LevelDB holds only pointers to them. That saves LevelDB's
+ * compactions from rewriting the values. */
 export class LevelState implements State {
   #name: string;
   readonly #host: StateHost;
   #directory: StateDirectory;
   readonly #positions = new Map<string, Position>();
-  /** The files with large values of restored partitions. */
+  /** The value files, by the id of their store partition. */
   readonly #valueFiles = new Map<string, RestoredValues>();
   #reportDamage: (error: DamagedStateError) => void = () => {};
   #damaged: Promise<never> = this.#newDamagePromise();
@@ -166,7 +170,7 @@ export class LevelState implements State {
         if (stored === null) operations.push({ type: "delete", key: keyIn(prefix, key) });
         else operations.push({ type: "put", key: keyIn(prefix, key), value: stored });
       }
-      // While the file of large values has unsynced data, the position is not stored here: `#syncIfDue` stores it after the sync.
+      // The stored position must not cover values that a power failure could lose. So if the value file has unsynced data, `#syncIfDue` stores it later.
       if (valueFile?.isSynced !== false) operations.push(this.#positionWrite(id, position));
     }
     await this.#explainFailure(Promise.all([...splitIntoBatches(operations).map((batch) => this.#batch(batch)), ...written]));
@@ -178,7 +182,7 @@ export class LevelState implements State {
     }
   }
 
-  /** Syncs the file of a partition that is being restored, once it has grown enough or is complete. The partition's position is stored only after that. */
+  /** Syncs the value file if it has grown enough or the restore is complete, and then stores the partition's position. */
   async #syncIfDue(id: string, valueFile: RestoredValues, position: Position): Promise<void> {
     const isComplete = position.offset >= valueFile.until;
     // The restored partition has no large values, so its file is not needed.
@@ -188,6 +192,7 @@ export class LevelState implements State {
       await this.#removeValueFile(valueFile);
     }
     if (valueFile.isSynced || (valueFile.bytesSinceSync < SYNC_EVERY_BYTES && !isComplete)) return;
+    // `positionSaved` covers one sync and the write of its position. Only one runs at a time, in the background unless the restore is complete.
     await valueFile.positionSaved;
     valueFile.positionSaved = this.#explainFailure(valueFile.sync().then(() => this.#batch([this.#positionWrite(id, position)])));
     if (isComplete) await valueFile.positionSaved;
@@ -198,9 +203,9 @@ export class LevelState implements State {
     const prefix = prefixOf(part);
     const valueFile = this.#valueFiles.get(idOf(part));
     this.#valueFiles.delete(idOf(part));
-    // A sync in the background would store the former position again, after the one below.
+    // Wait for a background sync, which could otherwise overwrite the UNUSABLE position below with the old one.
     await valueFile?.positionSaved.catch(() => {});
-    // If the process dies before all entries are deleted, the next one finds this position and clears the partition again.
+    // If the process dies before all entries are deleted, the next process finds this position and clears the partition again.
     await this.write([{ ...part, writes: [], position: UNUSABLE }]);
     if (valueFile !== undefined) await this.#removeValueFile(valueFile);
     let old: StoreOperation[] = [];
@@ -224,7 +229,7 @@ export class LevelState implements State {
     await store.close();
     await this.#host.stores.remove(directory);
     this.#directory = { ...this.#directory, store: await this.#host.stores.openCache(directory) };
-    // Batch numbers start here, so that the number of the oldest marker, which `#batch` deletes, is never negative.
+    // `#batch` deletes the marker key of batch `number - RETAINED_BATCH_MARKERS`. Start high enough that this is never negative.
     this.#nextBatch = RETAINED_BATCH_MARKERS;
     this.#damaged = this.#newDamagePromise();
     await this.rename(this.#name);
@@ -260,7 +265,7 @@ export class LevelState implements State {
     await this.#host.disk.remove(valueFile.path);
   }
 
-  /** Loads the positions and opens the files of large values. Deletes files that no position refers to. */
+  /** Loads the positions and opens the value files. Deletes value files that no position refers to. */
   async #load(onDamaged: (what: string) => void): Promise<void> {
     const { disk } = this.#host;
     const { path: directory, store } = this.#directory;
@@ -268,17 +273,18 @@ export class LevelState implements State {
       const id = Buffer.from(key).toString().slice(POSITION_PREFIX.length);
       const { restored: unchecked, checked, ...position } = JSON.parse(Buffer.from(value).toString()) as StoredPosition;
       const restored = checked ?? unchecked;
-      const values = restored && (await RestoredValues.open(disk, directory, restored.file, checked !== undefined));
-      if (values) this.#valueFiles.set(id, values);
+      const valueFile = restored && (await RestoredValues.open(disk, directory, restored.file, checked !== undefined));
+      if (valueFile) this.#valueFiles.set(id, valueFile);
       else if (restored) onDamaged(`the file ${RESTORED_FILE_PREFIX}${restored.file.id} is missing or truncated`);
-      this.#positions.set(id, restored && values ? restored.position : position);
+      // If the value file is lost, `position` applies. It is UNUSABLE then, so the partition is restored again.
+      this.#positions.set(id, restored && valueFile ? restored.position : position);
     }
-    const referencedFiles = new Set(Array.from(this.#valueFiles.values(), (values) => path.basename(values.path)));
+    const referencedFiles = new Set(Array.from(this.#valueFiles.values(), (valueFile) => path.basename(valueFile.path)));
     for (const name of await disk.list(directory))
       if (name.startsWith(RESTORED_FILE_PREFIX) && !referencedFiles.has(name)) await disk.remove(path.join(directory, name));
   }
 
-  /** The file of large values, if the partition is still being restored. */
+  /** The partition's value file, if the partition is still being restored. */
   #valueFileWhileRestoring(id: string): RestoredValues | undefined {
     const valueFile = this.#valueFiles.get(id);
     return valueFile !== undefined && (this.#positions.get(id)?.offset ?? 0) < valueFile.until ? valueFile : undefined;

@@ -77,15 +77,15 @@ export class Compactor {
   async #round(): Promise<void> {
     // Compaction requires the same metadata.version as transactions.
     if (this.#options.image.metadataVersion < LEVEL_OF_TRANSACTIONS) return;
-    const failed = new Set<Partition>();
+    const skipped = new Set<Partition>();
     for (;;) {
-      const dirty = await this.#dirtyPartitions(failed);
+      const dirty = await this.#dirtyPartitions(skipped);
       if (dirty.length === 0) return;
       for (const partition of dirty) {
         if (this.#stopped) return;
-        // The ratio is null if the log needs no compaction. That may have changed while the logs before it were compacted.
+        // Check again, because compacting the earlier logs took time. A null ratio means that this log no longer needs compaction.
         if (partition.dirtyRatio(this.#options.clock.wallMs()) === null) continue;
-        if (!(await this.#compact(partition))) failed.add(partition);
+        if (!(await this.#compact(partition))) skipped.add(partition);
       }
     }
   }
@@ -105,7 +105,7 @@ export class Compactor {
     return found.map(({ partition }) => partition);
   }
 
-  /** @returns false if the log must not be compacted again in this round */
+  /** @returns false if there was nothing to compact, or the compaction failed or was stopped. The log is then skipped for the rest of the round. */
   async #compact(partition: Partition): Promise<boolean> {
     const { clock, random, codecs, logger } = this.#options;
     const { logCleanerDedupeBufferSize: mapBytes } = this.#settings;

@@ -3,12 +3,12 @@ import { Producers, type ProducedBatch, type ProducerState } from "./producers.t
 import type { Transactions } from "./transactions.ts";
 
 const MAGIC = 0x4f505253; // "OPRS"
-/** Format version 1 has no transactions. It is still written for a state without transactions, so that brokers of earlier versions can read the snapshot. */
+/** The latest format version, which adds transactions. A state without transactions is still written as version 1, so that older brokers can read it. */
 const VERSION = 2;
 const HEADER_BYTES = 20;
 const PRODUCER_BYTES = 20;
 const BATCH_BYTES = 24;
-/** A producer's last ended transaction: its number (a producer numbers its transactions within each epoch), and the offset of its end marker. */
+/** A producer's last ended transaction (`state.ended`): its serial number within the producer epoch, and the offset of its end marker. -1 if it has none. */
 const ENDED_BYTES = 12;
 /** A transaction whose end marker is missing or not yet committed. */
 const UNDECIDED_BYTES = 24;
@@ -61,9 +61,9 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
 }
 
 /** Reads a snapshot.
- * @param limit the maximum number of producers that the state keeps
+ * @param maxProducers the maximum number of producers that the state keeps
  * @throws Error that says what is wrong with the snapshot: the caller then uses an older one, or reads the log from its start */
-export function decodeProducerSnapshot(bytes: Uint8Array, limit: number): { offset: number; producers: Producers } {
+export function decodeProducerSnapshot(bytes: Uint8Array, maxProducers: number): { offset: number; producers: Producers } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = bytes.length - CRC_BYTES;
   if (end < HEADER_BYTES) throw new Error(`${bytes.length} bytes are too few for a producer snapshot`);
@@ -71,7 +71,7 @@ export function decodeProducerSnapshot(bytes: Uint8Array, limit: number): { offs
   const version = view.getUint16(4);
   if (version < 1 || version > VERSION) throw new Error(`its version is ${version}, but this broker reads only versions 1 to ${VERSION}`);
   if (view.getUint32(end) !== crc32c(bytes.subarray(0, end))) throw new Error("its checksum does not match");
-  const producers = new Producers(limit);
+  const producers = new Producers(maxProducers);
   let at = HEADER_BYTES;
   for (let count = view.getUint32(16); count > 0; count--) {
     const batchCount = view.getUint8(at + 18);

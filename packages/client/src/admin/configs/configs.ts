@@ -28,8 +28,8 @@ export async function describeConfigs(
   names: readonly string[],
   limits: CallLimits,
 ): Promise<DescribedConfigs[]> {
-  const value = { resources: resources.map((resource) => ({ ...target(resource), keys: [...names] })) };
-  const answer = await requestFromEachNode(cluster, resources, value, limits);
+  const call = { resources: resources.map((resource) => ({ ...target(resource), keys: [...names] })) };
+  const answer = await requestFromEachNode(cluster, resources, call, limits);
   return requireSuccess("describe", answer, label).map(({ type, name, configs }) => ({
     resource: resourceOf(type, name),
     configs: configs.map(toConfigEntry),
@@ -55,21 +55,23 @@ export async function alterConfigs(
   requireSuccess("alter the settings of", answer.resources, label);
 }
 
-/** Sends the request for the settings of a node to that node, because no other node knows them. */
+/** Splits the call by node and sends the parts. Only a broker itself knows its settings, while any broker can describe topics and the brokers' defaults.
+ * @param call has one entry for each of `resources`, in the same order */
 async function requestFromEachNode(
   cluster: Cluster,
   resources: readonly ConfigResource[],
-  value: pb.DescribeConfigsCall,
+  call: pb.DescribeConfigsCall,
   limits: CallLimits,
 ): Promise<pb.DescribedResource[]> {
-  const nodes = new Map<number | undefined, pb.ConfigResource[]>();
-  value.resources.forEach((request, index) => {
+  // The key `undefined` collects the requests that any broker can answer.
+  const requestsByNode = new Map<number | undefined, pb.ConfigResource[]>();
+  call.resources.forEach((request, index) => {
     const resource = resources[index];
     const node = resource !== undefined && "broker" in resource && resource.broker !== "default" ? resource.broker : undefined;
-    nodes.set(node, [...(nodes.get(node) ?? []), request]);
+    requestsByNode.set(node, [...(requestsByNode.get(node) ?? []), request]);
   });
   const answers = await Promise.all(
-    [...nodes].map(([node, requests]) =>
+    [...requestsByNode].map(([node, requests]) =>
       cluster.call(
         "describeConfigs",
         { case: "describeConfigs", value: { resources: requests } },

@@ -32,6 +32,7 @@ export async function createTopics(
   const leftMs = Math.max(1, untilMs - cluster.host.clock.monotonicMs());
   const names = existed.map(({ name }) => name);
   const existing = await existingTopics(cluster, names, { ...limits, timeoutMs: leftMs });
+  // Merge the two lists in the order of the response.
   return answer.topics.flatMap(({ name }) => [...created, ...existing].filter((topic) => topic.name === name));
 }
 

@@ -6,8 +6,8 @@ import type { PartitionSource } from "../partition-source.ts";
 import type { RunSettings } from "./settings.ts";
 import { tasksOf, type Task } from "./task.ts";
 
-/** The lookahead is the limit of unfinished tasks per partition. With `order: "key"` it must be large, so that records can overtake those with other
- * keys. This is its minimum then. */
+/** The minimum lookahead with `order: "key"`. The lookahead is how many tasks a partition may have from its first unfinished one on. It must be large,
+ * so that a slow record does not hold up the records with other keys. */
 const MIN_KEY_LOOKAHEAD = 100;
 
 /** Tasks that run one after the other: those of one partition, or of one key. */
@@ -38,7 +38,7 @@ export class ParallelRun {
   readonly #ready = new Set<Lane>();
   /** The tasks of each partition in the order of their offsets, from the first unfinished one on. */
   readonly #unfinished = new Map<Partition, Fifo<Task>>();
-  /** Partitions with an abandoned task: their later records are left to the next loop or `run`. */
+  /** Partitions with a task that was given up. Their later records are left to the application's next `for await` loop or `run`. */
   readonly #givenUp = new Set<Partition>();
   #running = 0;
   #failure: { readonly error: unknown } | null = null;
@@ -70,7 +70,7 @@ export class ParallelRun {
   async #takeRecords(): Promise<void> {
     const { source, settings, budget } = this.#options;
     for (;;) {
-      // Every task that could run has been started: while fewer callbacks run than allowed, more records are needed.
+      // Wait for a free slot. A free slot means that no queued task can run, so take more records.
       await this.#waitUntil(() => this.#running < settings.concurrency || this.#ending.signal.aborted);
       if (this.#ending.signal.aborted || budget.left <= 0) return;
       const cursor = await source.next(this.#ending.signal);
@@ -84,7 +84,7 @@ export class ParallelRun {
     const { source, settings, budget } = this.#options;
     const { partition, generation } = cursor;
     const unfinished = this.#unfinishedOf(partition, generation);
-    // The limit matters after a crash: records that were processed ahead of the first unfinished one are then delivered again.
+    // Records that were processed ahead of the first unfinished one are redelivered after a crash. The lookahead limits their number.
     const maxRecords = settings.order === "key" ? Math.min(budget.left, this.#lookahead - unfinished.length) : budget.left;
     for (const task of tasksOf(cursor, settings, maxRecords)) {
       budget.left -= task.records.length;
@@ -111,7 +111,7 @@ export class ParallelRun {
     return tasks;
   }
 
-  /** How many unfinished tasks a partition may have before no more of its records are taken. */
+  /** No more records of a partition are taken while it has this many tasks in `#unfinished`. */
   get #lookahead(): number {
     const { order, concurrency } = this.#options.settings;
     return order === "key" ? Math.max(MIN_KEY_LOOKAHEAD, 10 * concurrency) : 1;
@@ -132,9 +132,10 @@ export class ParallelRun {
   /** Whether a waiting task is dropped instead of started. */
   #isObsolete({ partition, generation, records }: Task): boolean {
     if (this.#failure !== null || generation !== partition.generation || this.#givenUp.has(partition)) return true;
-    // When the run ends or the partition is revoked (`suspended`), a waiting record is dropped, unless a later record has already been started.
-    // `position` is the offset after the highest started record. Dropping a record below it would stop the commit there and deliver the later one again.
+    // When the run ends or the partition is revoked (`suspended`), drop the waiting tasks, but still run those before a record that has started.
+    // Otherwise the committed offset would stay behind that record, and it would be redelivered. A paused partition cannot run tasks, so it drops them all.
     const isEnding = this.#ending.signal.aborted || partition.suspended;
+    // `position` is the offset after the highest record that has started.
     return isEnding && (partition.paused || records[0].offset >= partition.position);
   }
 
@@ -169,7 +170,8 @@ export class ParallelRun {
     this.#wake();
   }
 
-  /** Notes whether delivery has moved past the first unfinished record. If so, a rebalance does not take the partition away until that record is processed. */
+  /** Sets `overtaken` if the partition's first unfinished task is not obsolete, and that task or a later one has started. While the flag is set, a rebalance
+   * waits before it takes the partition away. */
   #noteOvertaken(partition: Partition): void {
     const first = this.#unfinished.get(partition)?.first;
     partition.processing.overtaken = first !== undefined && !this.#isObsolete(first) && first.records[0].offset < partition.position;
@@ -185,7 +187,7 @@ export class ParallelRun {
       unfinished.shift();
     }
     if (unfinished.length === 0) this.#unfinished.delete(partition);
-    // Records are taken again when half of the lookahead is processed, because each refill costs a turn of the event loop.
+    // Refill a held-back partition only once half of its lookahead is free, because each refill costs a turn of the event loop.
     if (!partition.heldBack || unfinished.length > this.#lookahead / 2) return;
     partition.heldBack = false;
     this.#options.source.partitions.markReady(partition);

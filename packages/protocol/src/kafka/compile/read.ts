@@ -17,7 +17,7 @@ function structReader(fields: Fields, path: string, code: CodeBuilder): string {
   const all = versionFields(fields, code).map((field) => ({ ...field, local: code.name("f") }));
   const lines: string[] = [];
   for (const field of all) {
-    // In this version a field is an ordinary one (`plain`), a tagged one (`inTags`), or absent. The last two start with their default.
+    // In this version a field is untagged (`plain`), tagged (`inTags`) or absent. Untagged fields are read here; the others start with their default.
     const value = field.plain ? expression(field.type, path + field.name, lines, code) : code.constant(defaultOf(field));
     lines.push(`let ${field.local} = ${value};`);
   }
@@ -29,6 +29,7 @@ function structReader(fields: Fields, path: string, code: CodeBuilder): string {
       const value = expression(field.type, path + field.name, body, code);
       cases.push(`case ${field.tag}: { ${body.join(" ")} ${field.local} = ${value}; break; }`);
     }
+    // The loop reads the tagged fields. `r.tag` reads the next tag, and checks that it is greater than the previous one.
     // `r.enter` limits the reader to the bytes of one tagged field until `r.leave`. `r.keep` collects a field with an unknown tag.
     lines.push(
       "let unknown;",
@@ -49,20 +50,20 @@ function structReader(fields: Fields, path: string, code: CodeBuilder): string {
 
 /** Returns the source text of an expression that reads the value. Statements that must run before it are added to `lines`. */
 function expression(type: Type<unknown>, path: string, lines: string[], code: CodeBuilder): string {
-  const field = JSON.stringify(path);
+  const quotedPath = JSON.stringify(path);
   switch (type.kind) {
     case "struct": {
       const read = structReader(type.fields as Fields, `${path}.`, code);
-      return code.version >= type.nullableFrom ? `r.present(${field}) ? ${read}(r) : null` : `${read}(r)`;
+      return code.version >= type.nullableFrom ? `r.present(${quotedPath}) ? ${read}(r) : null` : `${read}(r)`;
     }
     case "array":
       return arrayExpression(type as ArrayType, path, lines, code);
     case "string":
     case "bytes":
     case "records":
-      return `r.${lengthPrefixedMethod(type as ArrayType, code)}(${field})`;
+      return `r.${lengthPrefixedMethod(type as ArrayType, code)}(${quotedPath})`;
     default:
-      return `r.${type.kind}(${field})`;
+      return `r.${type.kind}(${quotedPath})`;
   }
 }
 
@@ -93,8 +94,8 @@ export function minEncodedBytes(type: Type<unknown>, code: CodeBuilder): number 
     case "array":
       return code.flexible ? 1 : 4;
     case "struct": {
-      if (code.version >= type.nullableFrom) return 1;
-      let sum = code.flexible ? 1 : 0;
+      if (code.version >= type.nullableFrom) return 1; // only the null marker
+      let sum = code.flexible ? 1 : 0; // the count of tagged fields
       for (const field of versionFields(type.fields as Fields, code)) if (field.plain) sum += minEncodedBytes(field.type, code);
       return sum;
     }
