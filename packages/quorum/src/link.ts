@@ -6,7 +6,7 @@ import { UNKNOWN_NODE, type Peer } from "./options.ts";
 const DIAL_TIMEOUT_MS = 2000;
 const RETRY_MIN_MS = 20;
 const RETRY_MAX_MS = 500;
-/** A stream that was opened within this time is not replaced, because it cannot be left over from an earlier process or network. */
+/** `peerStreamChanged` keeps a stream that is younger than this: such a stream has just worked, so it is unlikely to be half-open. */
 const NEW_STREAM_MS = 1000;
 /** While more than this many bytes are queued for a peer, further messages are dropped; Raft resends what it needs. The limit is above what Raft keeps in
  * flight to one follower. */
@@ -40,7 +40,7 @@ export class Link {
   #connectedAtMs = 0;
   /** Cuts short the current pause between two attempts to connect; null outside of a pause. */
   #endPause: (() => void) | null = null;
-  /** Set when the peer is known to be running. The next attempt then follows without a pause, and the backoff starts again. */
+  /** Set by `peerStreamChanged`. If the attempt to connect that is in progress fails, the next one follows without a pause, and the backoff is reset. */
   #skipBackoff = false;
   #handshake: Handshake | null = null;
   #queuedBytes = 0;
@@ -94,8 +94,9 @@ export class Link {
     return true;
   }
 
-  /** Called when the peer's own stream to this node was opened or closed. A new stream shows that the peer is running, so this link connects at once. An
-   * older connection of this link is closed and opened again, because it may be half-open: the peer or the network may have dropped it unnoticed. */
+  /** Called when the peer's own stream to this node was opened or closed. Either can mean that the peer has restarted or the network has changed.
+   * If this link is not connected, it tries again at once. If it is connected, its stream may be half-open (dropped at the other end without notice), so it
+   * closes the stream and reconnects. */
   peerStreamChanged(): void {
     this.#skipBackoff = true;
     this.#endPause?.();
@@ -119,6 +120,7 @@ export class Link {
       const session = await this.#dial(failures);
       if (session === null) {
         if (signal.aborted) return;
+        // `peerStreamChanged` may have set the flag during the dial.
         if (this.#skipBackoff) failures = 0;
         if (wasConnected) {
           logger.info({ controller: nodeId, reason: this.#failure }, `Lost the connection to controller ${nodeId}: ${this.#failure}`);
@@ -166,7 +168,7 @@ export class Link {
     try {
       const session = await this.#options.dial({ nodeId, address }, services.raft, this.#attributes(), limit.signal);
       if (this.#stop.signal.aborted) session.close();
-      else return this.#checkPeer(session, address);
+      else return this.#adoptSession(session, address);
     } catch (error) {
       this.#failure = error instanceof Error ? error.message : String(error);
       this.#duplicateIdError = error instanceof NetworkError && error.reason.code === "INVALID_REGISTRATION" ? error.message : null;
@@ -182,8 +184,9 @@ export class Link {
     return nodeId === UNKNOWN_NODE ? this.#options.handshake() : { ...this.#options.handshake(), "ottla-expected-node-id": String(nodeId) };
   }
 
-  /** @throws NetworkError */
-  #checkPeer(session: Session, address: Address): Session {
+  /** Checks the peer's handshake and makes the session this link's stream.
+   * @throws if the peer is the wrong node or does not belong to this cluster; the session is then closed */
+  #adoptSession(session: Session, address: Address): Session {
     const { nodeId, logger } = this.#options;
     try {
       const theirs = readHandshake(session.attributes);

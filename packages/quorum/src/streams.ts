@@ -54,6 +54,7 @@ export class Streams {
       handshake: () => handshakeAttributes(this.#handshake()),
       dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
       onHandshake: (theirs) => {
+        // No expected node id is passed: only the controller that accepts a stream checks that it is the one that was dialled.
         checkHandshake(theirs, this.#handshake(), undefined);
         listener.changed();
       },
@@ -76,7 +77,7 @@ export class Streams {
     return this.outbound.links.get(nodeId)?.connected === true;
   }
 
-  /** The voters and learners. Only the leader knows which entries the others have. */
+  /** Describes the voters and learners. The replication progress of the other members is known only if this controller is the leader. */
   members(): pb.QuorumMember[] {
     const { nodeId, listed } = this.#options;
     const handshakes = new Map<number, Handshake>();

@@ -26,9 +26,9 @@ export class LostBrokers {
   readonly #diedAtMs = new Map<number, number>();
   /** When a broker last did not answer a probe. */
   readonly #probeTimedOutAtMs = new Map<number, number>();
-  readonly #live = new Set<number>();
-  /** When each broker was fenced. Only for brokers that this broker has seen unfenced: for the others the time is unknown. */
-  readonly #fencedMs = new Map<number, number>();
+  readonly #unfenced = new Set<number>();
+  /** When each broker was fenced. A broker that was already fenced when it first appeared in the image has no entry, because the time is unknown. */
+  readonly #fencedAtMs = new Map<number, number>();
   /** Aborted when the image changes, to wake the requests that wait for that. */
   #imageChanged: AbortController | null = null;
 
@@ -40,14 +40,15 @@ export class LostBrokers {
   changed(brokers: Iterable<number>): void {
     const { host, image } = this.#options;
     for (const nodeId of brokers) {
-      const wasLive = this.#live.delete(nodeId);
+      const wasUnfenced = this.#unfenced.delete(nodeId);
       const broker = image.brokers.get(nodeId);
       if (broker?.fenced === true) {
-        if (wasLive) this.#fencedMs.set(nodeId, host.clock.monotonicMs());
+        if (wasUnfenced) this.#fencedAtMs.set(nodeId, host.clock.monotonicMs());
         continue;
       }
-      if (broker !== undefined) this.#live.add(nodeId);
-      for (const times of [this.#fencedMs, this.#diedAtMs, this.#probeTimedOutAtMs]) times.delete(nodeId);
+      // The broker is unfenced, or has been removed from the cluster. In both cases, forget its earlier failures.
+      if (broker !== undefined) this.#unfenced.add(nodeId);
+      for (const times of [this.#fencedAtMs, this.#diedAtMs, this.#probeTimedOutAtMs]) times.delete(nodeId);
     }
     this.#imageChanged?.abort();
     this.#imageChanged = null;
@@ -55,11 +56,12 @@ export class LostBrokers {
 
   /** Whether a broker was fenced so recently that clients may still need its address. */
   wasJustFenced(nodeId: number): boolean {
-    const sinceMs = this.#fencedMs.get(nodeId);
+    const sinceMs = this.#fencedAtMs.get(nodeId);
     return sinceMs !== undefined && this.#options.host.clock.monotonicMs() - sinceMs < KEEP_ADDRESS_MS;
   }
 
-  /** Waits until the metadata image no longer has a dead broker as one of these leaders, for two seconds at most.
+  /** Probes the leaders. If one has died, waits until the metadata image shows its successors, but at most {@link ELECTION_WAIT_MS} after its death was
+   * first noticed.
    * @param leaders returns the current leaders of the requested partitions; called again after each change of the image */
   async waitForNewLeaders(leaders: () => ReadonlySet<number>): Promise<void> {
     const { host, nodeId } = this.#options;
@@ -81,7 +83,7 @@ export class LostBrokers {
     return Math.ceil(Math.max(0, ...left));
   }
 
-  /** Probes a broker. Concurrent callers share one probe: the next one that starts. */
+  /** Probes a broker. Callers that arrive during a probe share the next one, because the running probe may have reached the broker just before it died. */
   #sharedProbe(nodeId: number): Promise<boolean> {
     let probe = this.#probes.get(nodeId);
     if (probe === undefined) this.#probes.set(nodeId, (probe = new SharedQuery(() => this.#probe(nodeId))));

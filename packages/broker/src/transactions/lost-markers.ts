@@ -6,8 +6,8 @@ import type { OpenTransaction } from "../partition/producers/producers.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
 const ASK_AGAIN_MS = 1_000;
-/** The timeout for replicating a marker. Its value does not matter, because no caller waits for these markers. If one is not committed, the next
- * leader finds it missing. */
+/** The timeout for replicating a marker. Its value does not matter, because no caller waits for these markers. If a marker is lost before it is replicated,
+ * the next leader writes it again. */
 const COMMIT_WITHIN_MS = 10_000;
 
 export interface LostMarkersOptions {
@@ -28,8 +28,8 @@ export class LostMarkers {
     this.#options = options;
   }
 
-  /** Writes the missing end markers of a new leader's log. Until the controllers have answered, producers whose transactions are open in the log must wait.
-   * `inheritedTransactions.asked()` begins that wait, and `answered()` ends it: see {@link InheritedTransactions}. */
+  /** Writes the missing end markers of a new leader's log. Until the controllers have answered, producers with an open transaction in the log are blocked.
+   * Their next batch may belong to a new transaction, so it must not be appended before the missing marker. */
   async writeMissing(leader: Leader): Promise<void> {
     if (this.#openTransactions(leader).length === 0) return;
     leader.inheritedTransactions.asked();
@@ -74,7 +74,8 @@ export class LostMarkers {
   }
 
   /** Writes the end markers of the transactions that have ended.
-   * @returns false if the controllers must be asked again, because a producer has written meanwhile: its batch may belong to the next transaction
+   * @param outcomes the state of each transaction in `asked`, in the same order
+   * @returns false if the controllers must be asked again
    * @throws ProtocolError as {@link Partition.requireLeader} and {@link Leader.endTransaction} */
   #write(leader: Leader, asked: readonly OpenTransaction[], outcomes: readonly pb.TransactionState[]): boolean {
     const { partitions, clock, logger } = this.#options;
@@ -83,9 +84,11 @@ export class LostMarkers {
     const open = new Map(producers.openBefore(leader.startOffset).map((transaction) => [transaction.producerId, transaction]));
     let isComplete = true;
     for (const [at, { producerId, producerEpoch, lastEnded, lastOffset }] of asked.entries()) {
-      const found = open.get(producerId);
-      if (found === undefined || outcomes[at] === pb.TransactionState.ONGOING) continue;
-      if (found.lastOffset !== lastOffset) {
+      const stillOpen = open.get(producerId);
+      // No marker is missing if one was written meanwhile, or if the transaction has not ended.
+      if (stillOpen === undefined || outcomes[at] === pb.TransactionState.ONGOING) continue;
+      // The producer has appended a batch since the controllers were asked. That batch may belong to its next transaction, so ask again.
+      if (stillOpen.lastOffset !== lastOffset) {
         isComplete = false;
         continue;
       }

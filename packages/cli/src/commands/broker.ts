@@ -85,6 +85,7 @@ function drainCommand(context: CommandContext): Command {
             : await admin.drainBroker(nodeId, request);
         if (cluster.json) await showJson(context.terminal, { nodeId, cancelled: options.cancel, ...progress });
         else await context.terminal.write(describeProgress(nodeId, options.cancel, progress));
+        // The wait ends early if none of the remaining replicas can be moved.
         if (!options.cancel && options.wait && progress.replicasLeft > 0)
           throw new Error(`Broker ${nodeId} keeps ${progress.replicasLeft} replicas that no other broker can take: start or add a broker`);
       });
@@ -122,9 +123,9 @@ async function waitUntilDrained(
     // stuck: replicas that cannot move. hindered: moves in progress whose new replicas cannot catch up at present.
     const [stuck] = progress.stuck;
     const [hindered] = progress.hindered;
-    const why = stuck ? `; ${progress.stuck.length} cannot move: ${stuck.message}` : "";
-    const slow = hindered ? `; ${progress.hindered.length} held up: ${hindered.item}, ${hindered.message}` : "";
-    if (progress.replicasLeft > 0) line.show(`Draining broker ${nodeId}: ${progress.replicasLeft} replicas left${why}${slow}`);
+    const stuckText = stuck ? `; ${progress.stuck.length} cannot move: ${stuck.message}` : "";
+    const hinderedText = hindered ? `; ${progress.hindered.length} held up: ${hindered.item}, ${hindered.message}` : "";
+    if (progress.replicasLeft > 0) line.show(`Draining broker ${nodeId}: ${progress.replicasLeft} replicas left${stuckText}${hinderedText}`);
   }
   return last;
 }

@@ -56,14 +56,15 @@ export interface Summary {
 const SILENT_VOTER_MS = 3_000;
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 const LONG_OPEN_MS = 60_000;
-/** Partitions get the marker of a decided transaction within milliseconds, unless they have no leader. */
+/** A transaction that is committing or aborting for this long is reported. Normally its markers are written within milliseconds, unless a partition has
+ * no leader. */
 const LONG_ENDING_MS = 10_000;
 
 /** Computes the health of a cluster, for `ottla cluster status` and `ottla cluster rolling-restart`. */
 export function summarizeCluster({ cluster, topics, quorum, directories, transactions, hidden, seesNodes, ...view }: ClusterView): Summary {
   const silent = seesNodes ? view.silent : [];
   const partitions = topics.flatMap((topic) => topic.partitions);
-  const troubles = countTroubles(partitions);
+  const troubleCounts = countTroubles(partitions);
   const damaged = directories.flatMap((directory) => directory.partitions).filter((one) => one.damaged.length > 0).length;
   const lowOnSpace = directories.filter((disk) => disk.freeBytes < disk.leastFreeBytes).map(({ nodeId }) => nodeId);
   const fenced = cluster.nodes.filter((node) => node.broker && node.fenced).map(({ nodeId }) => nodeId);
@@ -72,9 +73,9 @@ export function summarizeCluster({ cluster, topics, quorum, directories, transac
   const silentVoters = (quorum?.members ?? [])
     .filter(({ voter, nodeId, silentMs }) => voter && nodeId !== quorum?.leaderId && (silentMs < 0 || silentMs > SILENT_VOTER_MS))
     .map(({ nodeId }) => nodeId);
-  const texts = [
+  const troubles = [
     ...(quorum === null && seesNodes ? ["no controller leads, or none answers"] : []),
-    ...troubleTexts(troubles),
+    ...troubleTexts(troubleCounts),
     ...partitionCountTexts(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
     ...(lowOnSpace.length > 0 ? [`${nodesAre("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
     ...(fenced.length > 0 ? [`${nodesAre("broker", fenced)} fenced`] : []),
@@ -83,12 +84,12 @@ export function summarizeCluster({ cluster, topics, quorum, directories, transac
   ];
   const notOnPreferred = partitions.filter(needsPreferredElection).length;
   return {
-    healthy: texts.length > 0 ? false : hidden.length > 0 ? null : true,
+    healthy: troubles.length > 0 ? false : hidden.length > 0 ? null : true,
     topics: topics.length,
     partitions: partitions.length,
-    offline: troubles.offline,
-    belowMinIsr: troubles["below-min-isr"],
-    underReplicated: troubles["under-replicated"],
+    offline: troubleCounts.offline,
+    belowMinIsr: troubleCounts["below-min-isr"],
+    underReplicated: troubleCounts["under-replicated"],
     reassigning: partitions.filter(({ adding, removing }) => adding.length + removing.length > 0).length,
     damaged,
     fenced,
@@ -101,7 +102,7 @@ export function summarizeCluster({ cluster, topics, quorum, directories, transac
     silentVoters,
     longTransactions: transactions.filter(isLong),
     imbalancePercent: partitions.length === 0 ? 0 : Math.round((notOnPreferred * 1000) / partitions.length) / 10,
-    troubles: texts,
+    troubles,
   };
 }
 

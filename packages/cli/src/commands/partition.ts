@@ -117,8 +117,8 @@ async function waitUntilMoved(admin: Admin, { topic, partition }: TopicPartition
     if (reassignment === undefined) return;
     // `waitingFor` lists new replicas whose brokers are not live; `hindered` lists those on live brokers that cannot catch up, for example with a full disk.
     const notLive = reassignment.waitingFor.length > 0 ? `; not live: ${reassignment.waitingFor.join(",")}` : "";
-    const stuck = [notLive, ...reassignment.hindered.map(({ nodeId, why }) => `; broker ${nodeId} is held up: ${why}`)].join("");
-    line.show(`Moving ${topic}-${partition}: waiting for ${reassignment.adding.join(",") || "the former replicas to go"}${stuck}`);
+    const obstacles = [notLive, ...reassignment.hindered.map(({ nodeId, why }) => `; broker ${nodeId} is held up: ${why}`)].join("");
+    line.show(`Moving ${topic}-${partition}: waiting for ${reassignment.adding.join(",") || "the former replicas to go"}${obstacles}`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }
 }

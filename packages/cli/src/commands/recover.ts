@@ -89,6 +89,7 @@ async function scan(log: Log, signal: AbortSignal, onRead: (records: number, byt
       break;
     } catch (error) {
       if (!(error instanceof LogDamagedError)) throw error;
+      // The log has recorded the damaged range in `log.unreadableRanges`. Continue after that range.
       from = error.until;
     }
   }

@@ -59,7 +59,7 @@ export class Reader<R> {
     return this.#running;
   }
 
-  /** The partition of the record in progress, if the group has reassigned it meanwhile; else null. */
+  /** The partition of the record in progress, if the group has meanwhile taken that partition from this consumer; else null. */
   get lostPartition(): Partition | null {
     return this.#delivery.lostPartition;
   }
@@ -80,6 +80,7 @@ export class Reader<R> {
   async run(options: RunOptions<R>): Promise<void> {
     const settings = runSettings(options);
     const { signal } = options;
+    // Only ParallelRun implements retries and dead letters, so they need it even with a concurrency of 1.
     const isSequential = settings.concurrency === 1 && settings.attempts === 1 && settings.deadLetterTopic === null;
     await this.#run(() => (isSequential ? this.#runSequentially(settings, signal) : this.#runInParallel(settings, signal)));
   }
@@ -115,6 +116,7 @@ export class Reader<R> {
   async #runSequentially({ each, callback }: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { closing, source } = this.#options;
     const take = each === "record" ? () => this.#delivery.nextRecord() : () => this.#delivery.nextBatch();
+    // When the signal aborts, interrupt the wait for records, so that the loop ends.
     const stopListening = signal === undefined ? null : onAbort(signal, () => source.partitions.wake());
     try {
       while (signal?.aborted !== true && !closing.aborted) {
@@ -167,8 +169,8 @@ export class Reader<R> {
   }
 
   #begin(): void {
-    // If the signal aborted before reading began, reading ends at once without an error.
     const { closing, signal } = this.#options;
+    // Reading from a closed consumer is an error, unless the caller's signal has closed it. In that case the loop or run just ends at once.
     if (closing.aborted && signal?.aborted !== true) throw new ClosedError("read", "this consumer");
     if (this.#reading) throw new ClosedError("read", "this consumer", "already being read by another loop or run");
     this.#reading = true;

@@ -36,7 +36,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
     setOutcome(null);
     setSearch(next);
   };
-  const isNewest = !isLive && search.from === FROM_NEWEST && search.text === "" && hasMore(records);
+  const isOnlyNewest = !isLive && search.from === FROM_NEWEST && search.text === "" && hasMore(records);
   // The CSS class `changes` marks buttons that change data. They are hidden when the console is read-only.
   return (
     <>
@@ -48,7 +48,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
         </p>
       )}
       <div class="toolbar">
-        <Progress result={result} isLive={isLive} isNewest={isNewest} stop={stop} />
+        <Progress result={result} isLive={isLive} isOnlyNewest={isOnlyNewest} stop={stop} />
         {deadLetters.length === 0 ? null : (
           <button type="button" class="changes" onClick={() => setDialog("sendBack")}>
             Send {plural(deadLetters.length, "dead letter")} back…
@@ -97,19 +97,20 @@ function downloadLines(name: string, lines: string[]): void {
 function Progress({
   result,
   isLive,
-  isNewest,
+  isOnlyNewest,
   stop,
 }: {
   result: SearchResult;
   isLive: boolean;
   /** Whether these are only the newest records, and the topic may have more. */
-  isNewest: boolean;
+  isOnlyNewest: boolean;
   stop(): void;
 }): JSX.Element {
   const { records, found, progress, isRunning, isStopped } = result;
-  const all = `${isNewest ? "the newest " : ""}${plural(found, "record")}`;
-  const summary = found > records.length ? `${count(found)} records, the newest ${count(records.length)} are shown` : all;
+  const foundText = `${isOnlyNewest ? "the newest " : ""}${plural(found, "record")}`;
+  const summary = found > records.length ? `${count(found)} records, the newest ${count(records.length)} are shown` : foundText;
   const searched = progress === null ? "" : ` ${count(progress.searched)} of ${count(progress.of)}`;
+  // A finished search and the live view get only a line of text. A running search also gets a progress bar and a Stop button.
   if (!isRunning || isLive)
     return (
       // With `aria-busy`, screen readers wait for the final count instead of reading out each update.
@@ -135,6 +136,7 @@ function liveStatusText({ found, isDisconnected, isSampling }: SearchResult, sum
 }
 
 function NothingFound({ topic, search: { from, text } }: { topic: string; search: Search }): JSX.Element {
+  // A search that starts at the newest records goes backwards, so it covers the whole topic too.
   const scopeText =
     from === FROM_NEWEST || from === "beginning" ? "in the whole topic" : "in this range; choose an earlier start under “From”";
   return (

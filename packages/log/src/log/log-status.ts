@@ -66,8 +66,8 @@ export class LogStatus {
     return this.#core.durable.offset;
   }
 
-  /** Whether unsynced batches of this log count as replicated. The flush policies `interval` and `os` allow that, once a flag that says so is recorded on
-   * disk. See {@link RelaxedDurability}. */
+  /** Whether batches count as replicated before they are synced, as the flush policies `interval` and `os` allow. This becomes true only after the log has
+   * saved a flag on disk, which tells it after a crash that it may lack acknowledged records. See {@link RelaxedDurability}. */
   get relaxedDurability(): boolean {
     return this.#core.relaxedDurability.isRecorded;
   }
@@ -109,7 +109,7 @@ export class LogStatus {
     return { from: offset, until: range.until, epochs: inside, accepted: range.status === "accepted" };
   }
 
-  /** The unreadable range that contains an offset, and its size in the segment file; null if the offset can be read. */
+  /** The range of `damage`, of any status, that contains an offset, and its size in the segment file; null if the offset can be read. */
   damageAt(offset: number): { readonly from: number; readonly until: number; readonly bytes: number } | null {
     const range = this.#core.damage.find(({ from, until }) => from <= offset && offset < until);
     return range === undefined ? null : { from: range.from, until: range.until, bytes: range.endPosition - range.startPosition };
@@ -120,8 +120,8 @@ export class LogStatus {
     return this.#core.damage.some(({ from, until, status }) => status !== "damaged" && from <= offset && offset < until);
   }
 
-  /** Below this offset compaction has removed tombstones and transaction markers. A replica whose log ends below this offset may still hold records that
-   * those tombstones deleted, so it must not catch up from this log without first discarding its own. */
+  /** Below this offset compaction has removed tombstones and transaction markers, or is removing them now. A follower whose log ends below this offset would
+   * never get those tombstones, and would keep the records that they delete. It must therefore discard its log before it catches up from this one. */
   get tombstonesRemovedTo(): number {
     return Math.max(this.#core.compaction.tombstonesRemovedTo, this.#core.compacting?.tombstonesRemovedTo ?? 0);
   }

@@ -39,7 +39,7 @@ export class Acls {
   #version = 0;
 
   set(acl: pb.Acl): void {
-    // Removes an identical rule, if there is one. `delete` also raises the version in either case.
+    // Removes an identical rule, if there is one. `delete` always increments `#version`, so this method need not.
     this.delete(acl);
     this.#rules.set(aclKey(acl), acl);
     this.#counts.set(acl.principal, (this.#counts.get(acl.principal) ?? 0) + 1);
@@ -99,7 +99,7 @@ export class Acls {
   }
 
   /** The rule that decides: a matching deny rule if there is one, else a matching allow rule.
-   * @returns undefined if no rule for this client and operation exists; null if there is no rule about the resource at all */
+   * @returns null if the resource has no rules at all; undefined if it has rules, but none for this client and operation */
   find(request: AuthorizationRequest): pb.Acl | undefined | null {
     const { host, operation, resourceType, resource } = request;
     const matching = this.#index.get(resourceType)?.matching(resource) ?? [];

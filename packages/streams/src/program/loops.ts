@@ -20,7 +20,12 @@ export interface Loops {
   readonly topics: readonly string[];
 }
 
-/** Finds loops: a program may write to a topic that it reads. A step has a `convert` function if it is stateless and has exactly one output for each record.
+/** Finds the loops of a program that writes to a topic that it also reads. What happens to a loop depends on its steps:
+ * 1. No step drops a record or changes its value. No record can leave the loop, so the program is rejected.
+ * 2. All steps only convert records, and one is a `map`. A record leaves the loop if `map` returns null, so this is checked at run time.
+ * 3. Any other loop gets a warning, unless it counts as intended: see {@link DROPPING_KINDS}.
+ *
+ * A step "only converts" if it is stateless and has exactly one output for each record. Only such a step has a `convert` function.
  * @throws OptionError for a loop that no record can leave */
 export function findLoops(steps: readonly Step[]): Loops {
   const convertingLoops = new Map<Step, Loop[]>();
@@ -28,19 +33,20 @@ export function findLoops(steps: readonly Step[]): Loops {
   for (const writer of steps) {
     const { writes } = writer;
     if (writes === null || writes.isInternal) continue;
-    // A step of kind `late` stands for the topic to which a window step writes its late records.
+    // A step of kind `late` only declares the topic for the late records of a window step. That window step is its input and does the writing, so the loop
+    // ends there.
     const isLate = writer.kind === "late";
-    // The last step of the loop. A `late` step only declares the topic: its input, the window step, does the writing.
-    const end = isLate ? writer.inputs[0] : writer;
+    const lastStep = isLate ? writer.inputs[0] : writer;
     for (const reader of readersOf(writes.name, steps)) {
-      if (end === undefined) continue;
-      // If every step on a path passes each record on with its value unchanged, no record can leave the loop.
-      if (findPath(reader, end, steps, (step) => step.convert !== null && step.kind !== "map") !== null)
+      if (lastStep === undefined) continue;
+      // Case 1. Of the converting steps, only `map` changes values.
+      if (findPath(reader, lastStep, steps, (step) => step.convert !== null && step.kind !== "map") !== null)
         throwEndlessLoop(writes.name, isLate);
-      // A loop with `map` can end: the function may return null, and streams leave out records with that value.
-      const loop = isLate ? null : findPath(reader, end, steps, (step) => step.convert !== null);
+      // Case 2. A loop of late records cannot be simulated, because its window step has state.
+      const loop = isLate ? null : findPath(reader, lastStep, steps, (step) => step.convert !== null);
       if (loop !== null) convertingLoops.set(reader, [...(convertingLoops.get(reader) ?? []), loop]);
-      else if (findPath(reader, end, steps, (step) => isLate || !DROPPING_KINDS.test(step.kind)) !== null) topics.add(writes.name);
+      // Case 3. A loop of late records gets the warning even if one of its steps can drop records.
+      else if (findPath(reader, lastStep, steps, (step) => isLate || !DROPPING_KINDS.test(step.kind)) !== null) topics.add(writes.name);
     }
   }
   return { convertingLoops, topics: [...topics] };
@@ -84,9 +90,10 @@ function nextOf(step: Step, all: readonly Step[]): Step[] {
   const { writes } = step;
   // For an internal topic, `topicPeer` is the step that reads it.
   if (writes !== null) return writes.isInternal ? [step.topicPeer].filter((beyond) => beyond !== null) : readersOf(writes.name, all);
-  // When a stream is joined with a table, only records of the stream give output, and not changes of the table.
-  const isTableLookup = ({ inputs, table }: Step): boolean => table === null && (inputs[1]?.table ?? null) !== null;
-  return all.filter((next) => (isTableLookup(next) ? next.inputs[0] === step : next.inputs.includes(step)));
+  // `table` is null for a step that emits a stream. Such a step is a stream-table join if its second input emits a table. Only the records of its first
+  // input, the stream, give output, so a path does not continue from the table into the join.
+  const isStreamTableJoin = ({ inputs, table }: Step): boolean => table === null && (inputs[1]?.table ?? null) !== null;
+  return all.filter((next) => (isStreamTableJoin(next) ? next.inputs[0] === step : next.inputs.includes(step)));
 }
 
 /** Wraps the worker (the running instance) of the step at which `loops` begin, so that it throws for a record that would never leave one of them.

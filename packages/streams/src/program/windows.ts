@@ -14,7 +14,7 @@ export interface WindowOptions {
 
 export interface TimeWindowOptions extends WindowOptions {
   /** How long results are kept for queries after their window has closed. One day by default.
-   * Joined tables with `emit: "on-close"` also wait this long for each other. */
+   * In a join of two tables with `emit: "on-close"`, this is also how long the result of one table waits for that of the other. */
   readonly retention?: Duration;
 }
 
@@ -55,8 +55,8 @@ export interface SessionWindows extends AnyWindows {
   readonly gapMs: number;
 }
 
-/** Windows that do not begin at fixed times: there is one for each set of records of a key that are no further apart than the size. Each record changes all windows that it is in,
- * so this is for keys with few records at a time. */
+/** Windows that do not begin at fixed times: there is one for each set of records of a key that are no further apart than `size`. Each record updates all
+ * windows that contain it, so use these only if a key has few records within `size`. */
 export function sliding(size: Duration, options: TimeWindowOptions = {}): SlidingWindows {
   return { kind: "sliding", sizeMs: toMs("size", size, 1), ...settingsWithRetentionOf(options) };
 }

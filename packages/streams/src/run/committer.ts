@@ -18,8 +18,8 @@ const SLICE_RECORDS = 1_000;
 const RECHECK_MS = 2;
 /** How many calls to send output may be in flight. */
 const MAX_SENDS_IN_FLIGHT = 16;
-/** No records are processed during a commit. To amortize that pause, a transaction with a backlog processes records for this multiple of the last commit's
- * duration. */
+/** No records are processed during a commit. So that slow commits do not take up most of the time, a transaction may go on processing records for this many
+ * times as long as the last commit took, even beyond the commit interval. */
 const WORK_PER_COMMIT = 16;
 /** A transaction ends early once its state changes reach this size, because they stay in memory until its end and are then sent at once. */
 const MAX_CHANGED_BYTES = 8 << 20;
@@ -87,7 +87,8 @@ export class Committer {
     let workedUntilMs = 0;
     await delivery.commit(async (send, sendChanges) => {
       const advanced = await this.#work(send, tasks, waitsForInputs);
-      // The result of a closed window is emitted only once, so the broker must acknowledge it before the state records it as emitted.
+      // With at-least-once delivery, wait until the output is acknowledged before sending the state changes. Those changes may mark the result of a closed
+      // window as emitted, so if its send failed afterwards, the result would be lost.
       if (!delivery.isAtomic) await Promise.all(this.#sending);
       for (const { task } of tasks) logged.push(...this.#sendToChangelogs(sendChanges, task));
       offsets = await this.#offsetsOf(tasks, advanced);
@@ -95,6 +96,7 @@ export class Committer {
       workedUntilMs = clock.monotonicMs();
       return offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
     });
+    // The transaction is committed. Only now write its changes to the local stores, with the changelog offset that each store has reached.
     const writtenMs = clock.wallMs();
     await state.write(
       await Promise.all(
@@ -114,7 +116,7 @@ export class Committer {
     const { clock, commitMs } = this.#options;
     const untilMs = clock.monotonicMs() + Math.max(commitMs, this.#workMs);
     const isFull = (): boolean => tasks.reduce((sum, { task }) => sum + task.changedBytes, 0) >= MAX_CHANGED_BYTES;
-    // `count` is the number of records that the last round has processed or, if there were none, of inputs that it has waited for.
+    // `count` is 0, and the loop ends, after a round that has neither processed a record nor waited for an input that is behind.
     for (let count = 1; count > 0 && !this.shouldCommitSoon && !isFull() && clock.monotonicMs() < untilMs;) {
       this.#options.oldRecords.update(tasks);
       count = processInTimeOrder(tasks, SLICE_RECORDS, waitsForInputs);
@@ -124,9 +126,9 @@ export class Committer {
       await new Promise<void>((resolve) => clock.soon(resolve));
       if (count === 0 && waitsForInputs) count = await this.#waitForInputsBehind(tasks);
     }
-    const idle = this.#options.idle.advance(tasks);
+    const advancedIdleTasks = this.#options.idle.advance(tasks);
     this.#options.time.advance(tasks);
-    const advanced = new Set(tasks.filter((task) => task.task.hasTimeAdvanced || idle.has(task)));
+    const advanced = new Set(tasks.filter((task) => task.task.hasTimeAdvanced || advancedIdleTasks.has(task)));
     for (const { task } of tasks) await task.runDueWork(); // such as emitting the results of windows that have closed
     await this.#send(send);
     return advanced;
@@ -141,9 +143,9 @@ export class Committer {
     return behind.length;
   }
 
-  /** The offsets to commit.
-   * @param advanced tasks whose offsets are committed even if they are unchanged, so that the group rejects the transaction if it has reassigned their
-   * partitions to another process */
+  /** The offsets to commit: those that have changed, and all offsets of the `advanced` tasks.
+   * @param advanced the tasks whose stream time has advanced. Such a task can emit results without having read a record. Committing its unchanged offsets
+   * makes the group reject the transaction if another process now owns the task's partitions */
   async #offsetsOf(
     tasks: readonly RunningTask[],
     advanced: ReadonlySet<RunningTask>,
@@ -157,6 +159,7 @@ export class Committer {
 
   /** Sends the output of the tasks. Waits if too many calls are in flight. */
   async #send(send: Send): Promise<void> {
+    // At-least-once output cannot be aborted, so first check that this process still owns its partitions. With exactly-once this does nothing.
     if (this.#options.outbox.length > 0) await this.#options.delivery.confirmMembership();
     if (this.failure !== null) throw this.failure.error;
     const [internal, external] = [new Map<string, Output[]>(), new Map<string, Output[]>()];
@@ -168,7 +171,7 @@ export class Committer {
     }
     const sendAll = (byTopic: ReadonlyMap<string, Output[]>, isInternal: boolean): Promise<unknown>[] =>
       Array.from(byTopic, ([topic, records]) => send(this.#options.layout.fullName({ topic, isInternal }), records));
-    const sent = Promise.all([...sendAll(internal, true), ...sendAll(external, false)]).then(() => {}); // releases the record metadata, which is not needed
+    const sent = Promise.all([...sendAll(internal, true), ...sendAll(external, false)]).then(() => {}); // drops the results, to free their memory
     sent.catch(() => {}); // the commit reports the error
     this.#sending.push(sent);
     if (this.#sending.length > MAX_SENDS_IN_FLIGHT) await this.#sending.shift();
@@ -191,8 +194,9 @@ export class Committer {
   }
 }
 
-/** Processes up to `maxRecords` records of all tasks in timestamp order. Partitions are fetched at different speeds. Without this order, the faster
- * partitions would advance the stream time of later stages, which would then drop records of the slower ones as late.
+/** Processes up to `maxRecords` records of all tasks in timestamp order. Partitions are fetched at different speeds. Without this order, the records
+ * of fast partitions would reach the steps after a repartition topic first and advance their stream time. Those steps would then drop the records of slow
+ * partitions as late.
  * @returns how many records it has processed */
 function processInTimeOrder(tasks: readonly RunningTask[], maxRecords: number, waitsForInputs: boolean): number {
   if (waitsForInputs && tasks.some(({ isBehind }) => isBehind)) return 0;

@@ -11,7 +11,7 @@ import { identify } from "./identify.ts";
 import { produce } from "./produce.ts";
 import { relayedClient, transportOf } from "./relayed-client.ts";
 
-/** The functions through which the gRPC services reach the owner of all client connections. */
+/** What the gRPC services need from the part of the broker that manages client connections. A session is one gRPC stream of a client. */
 export interface SessionHandling {
   /** The cluster id, or in `notYet` why the broker cannot serve clients: "is starting" or "is stopping". */
   clusterId(): string | { readonly notYet: string };
@@ -36,7 +36,7 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
   const protocolWith = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
     requestsMax,
     inOrder: false,
-    arrivingBytes: null,
+    arrivingBytes: null, // no memory budget for requests that are being received: the gRPC transport limits that memory itself
     answer(frame, request) {
       if (request.connection.authSession?.hasEnded(request.arrivedMs))
         throw new ProtocolError(
@@ -70,8 +70,10 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     transport: Transport,
     { clientId, dialled }: Pick<ClientIdentity, "clientId" | "dialled">,
   ): void => {
+    // Only authentication by password or token can expire. Without an `authSession`, the client never has to authenticate again.
     const authSession =
       identity === null || identity.proof === "certificate" ? null : authSessionOf(identity, authentication, clock, reauthMs);
+    // `alias` is a second name of the principal in ACLs and quotas. `dialled` is the address under which the client reached this node.
     const { principal = null, alias } = identity ?? {};
     serve(protocol, transport, { principal, alias, authSession, listener: "GRPC", clientId, dialled });
   };
