@@ -22,6 +22,7 @@ export async function createTopics(
   const created = requireSuccess("create", others, ({ name }) => `topic "${name}"`).map(
     ({ name, topicId, partitions, replicationFactor }) => ({
       name,
+      // With `validateOnly` no topic is created, so it has no id.
       id: topicId.length === 0 ? "" : uuidToText(uuidFromBytes(topicId)),
       partitions,
       replicationFactor,
