@@ -28,7 +28,7 @@ export class ClusterImage {
   #index = 0;
   #term = 0;
   #controllerId = -1;
-  /** A snapshot that is arriving in several parts. It replaces the current content when it is complete. */
+  /** A snapshot that is arriving in several parts. It replaces the current content when it is complete. `parts` counts those received so far. */
   #incoming: { readonly index: number; readonly content: Content; parts: number } | null = null;
 
   /** The last entry of the controllers' log that the image includes, 0 before the first delta. */
@@ -131,7 +131,7 @@ export class ClusterImage {
   apply(delta: pb.MetadataDelta): ImageChange {
     assert(delta.index >= this.#index, `a delta ends at index ${delta.index}, but the image is already at ${this.#index}`);
     if (delta.snapshot) return this.#applySnapshot(delta);
-    this.#incoming = null;
+    this.#incoming = null; // An ordinary delta cancels an incomplete snapshot.
     const change = new ChangeCollector(/* snapshot */ false);
     this.#content.replay(delta.records, change);
     this.#advance(delta);
@@ -152,8 +152,9 @@ export class ClusterImage {
     this.#incoming = incoming;
     incoming.parts++;
     const { content } = incoming;
-    // The changes of a single part are discarded. Callers see no change until the last part, and then the whole image as replaced.
+    // Discard the changes that this part collects: the last part reports the whole image as changed.
     content.replay(delta.records, new ChangeCollector(/* snapshot */ true));
+    // Until the last part, the visible content stays the same, so return an empty change.
     if (!delta.complete) return new ChangeCollector(/* snapshot */ false);
     const former = this.#content;
     this.#content = content;

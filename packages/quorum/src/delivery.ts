@@ -17,8 +17,11 @@ export class Delivery {
   readonly #log: EntryLog;
   readonly #listener: QuorumListener;
   readonly #onFatal: (error: Error) => void;
+  /** The events to deliver. The first one stays in the queue until its delivery is complete. */
   #events: Event[] = [];
-  #running: Promise<void> | null = null;
+  /** The delivery of entries that have to be read from the log, while one is in progress. */
+  #deliveryFromLog: Promise<void> | null = null;
+  /** Whether the first event is being delivered, from memory or from the log. */
   #delivering = false;
   #stopped = false;
   #deliveredIndex: number;
@@ -44,8 +47,9 @@ export class Delivery {
   /** Adds an event. Committed entries that follow each other are delivered together. */
   push(event: Event): void {
     const last = this.#events.at(-1);
-    // The event that is being delivered must not be extended, because it is removed as soon as its original range is delivered.
-    if (event.kind === "committed" && last?.kind === "committed" && !(this.#delivering && this.#events.length === 1)) {
+    // Do not extend an event that is being delivered. It is removed once its original range is delivered, so the added entries would be left out.
+    const isLastBeingDelivered = this.#delivering && this.#events.length === 1;
+    if (event.kind === "committed" && last?.kind === "committed" && !isLastBeingDelivered) {
       this.#events[this.#events.length - 1] = { kind: "committed", from: last.from, to: event.to };
     } else this.#events.push(event);
     this.#run();
@@ -54,7 +58,7 @@ export class Delivery {
   /** Stops the delivery. After it has resolved, the listener is not called any more. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    await this.#running;
+    await this.#deliveryFromLog;
   }
 
   #run(): void {
@@ -63,7 +67,8 @@ export class Delivery {
     try {
       for (let event = this.#events[0]; event !== undefined && !this.#stopped; event = this.#events[0]) {
         if (event.kind === "committed" && !this.#deliverFromMemory(event.to)) {
-          this.#running = this.#deliverFromLog(event.to);
+          // `#deliverFromLog` removes the event when it is done, and calls `#run` again.
+          this.#deliveryFromLog = this.#deliverFromLog(event.to);
           return;
         }
         if (event.kind !== "committed") this.#reportLeadership(event);
@@ -81,7 +86,8 @@ export class Delivery {
     else this.#listener.lost(event.term);
   }
 
-  /** @returns false if the entries are no longer in memory */
+  /** Delivers the entries after `#deliveredIndex`, up to and including `to`.
+   * @returns false, without delivering any, if they are no longer all in memory */
   #deliverFromMemory(to: number): boolean {
     const entries = this.#raft.entries(this.#deliveredIndex + 1, to + 1, Number.MAX_SAFE_INTEGER);
     if (entries !== null) this.#deliverEntries(entries);
@@ -98,7 +104,7 @@ export class Delivery {
     } catch (error) {
       return this.#fail(error);
     } finally {
-      this.#running = null;
+      this.#deliveryFromLog = null;
     }
     this.#run();
   }

@@ -25,14 +25,14 @@ export interface BrokerActions {
 
 export type BrokerAction = keyof BrokerActions;
 
-/** The methods that a test calls, by message, in the thread in which its brokers run. */
+/** What a test can ask of its brokers. These methods run in the brokers' thread; the test calls them by sending a message to that thread. */
 export class Calls {
   readonly #cluster: BrokerCluster;
   readonly #passedTime: PassedTime;
   readonly #loader: Loader;
   readonly #onClosed: () => void;
 
-  /** @param onClosed called when the cluster has closed some time after {@link release} */
+  /** @param onClosed called when the cluster finally closes, if {@link release} has returned false */
   constructor(cluster: BrokerCluster, onClosed: () => void) {
     this.#onClosed = onClosed;
     this.#cluster = cluster;
@@ -90,7 +90,8 @@ export class Calls {
     await act.call(broker, argument);
   }
 
-  /** Injects a fault into the next requests of clients. */
+  /** Injects a fault, such as an error response, into the next requests that clients send to one Kafka API.
+   * @param topic limits the fault to requests that name this topic; null for no limit */
   async answer({ topic, ...requests }: Omit<FaultyRequests, "topic"> & { readonly topic: string | null }): Promise<void> {
     const { api, fault } = requests;
     const names = Object.values(kafka.apis).map(({ name }) => name);
@@ -109,7 +110,7 @@ export class Calls {
     return this.#passedTime.pass(ms);
   }
 
-  /** Empties the cluster for the next test. Topics stay, and those whose retention {@link load} turned off get it back. */
+  /** Empties the cluster for the next test. Topics are not deleted. Where {@link load} has turned a topic's retention off, it is restored. */
   async reset(): Promise<void> {
     this.#passedTime.clear();
     await reset(this.#cluster);

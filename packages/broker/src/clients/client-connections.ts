@@ -57,6 +57,7 @@ export class ClientConnections {
   readonly relayedServices: readonly Service[];
   readonly #shared: SharedByClients;
   readonly #acceptor: KafkaAcceptor;
+  /** What the handlers of Kafka's requests need. Its `parts` are the components of the broker. */
   readonly #broker: KafkaParts;
   readonly #kafka: ClientProtocol;
   /** Connections of Kafka clients that have not finished their authentication. */
@@ -66,7 +67,7 @@ export class ClientConnections {
   #closed = false;
 
   /** @param brokerParts the components of the broker; the memory budget for responses (`answerBytes`) is created here and added to them
-   * @param clusterId returns the cluster id; or why the broker cannot serve clients yet, such as "is starting" */
+   * @param clusterId returns the cluster id, or in `notYet` why the broker cannot serve clients, such as "is starting" */
   constructor(
     brokerParts: Omit<BrokerParts, "answerBytes">,
     acceptor: KafkaAcceptor,
@@ -99,12 +100,12 @@ export class ClientConnections {
     return { sessions: all - kafkaConnections, kafkaConnections, requestBytes: requestBytes.used, answerBytes: answerBytes.used };
   }
 
-  /** Counts processor time that was spent for a client outside of its requests.
+  /** Charges a client's quota for processor time that was spent for it outside of its requests, for example to search records.
    * @returns for how many milliseconds the client should pause */
   countWork(client: Pick<ClientIdentity, "principal" | "alias" | "clientId">, ms: number): number {
     const { clock, image, rates, answerBytes } = this.#shared;
     const quota = new ClientQuota({ answerBytes, clock, image, rates, client: () => client });
-    // Kafka's quota counts in percent of a second; PERCENT_MS is one such percent in milliseconds.
+    // The unit of this quota is one percent of a second, which is PERCENT_MS (10 ms).
     quota.use("request_percentage", ms / PERCENT_MS);
     return quota.pauseMs;
   }
@@ -177,7 +178,7 @@ export class ClientConnections {
     const admitted = await authenticate(this.#broker, connection, session, this.#acceptor.arrivingBytes);
     this.#unauthenticated.delete(connection);
     if (admitted === null || session.identity === null) return;
-    // Wraps the connection to replace its frames: `authenticate` has consumed the first ones, and returns the rest.
+    // `authenticate` has read the frames of the SASL exchange. Serve the same connection, but read on from `admitted.frames`, the remaining frames.
     const transport: Transport = {
       peer,
       closed,

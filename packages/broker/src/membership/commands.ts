@@ -2,7 +2,8 @@ import type { Clock, Timer } from "@ottla/host";
 import { errorName, type pb, ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../timeouts.ts";
 
-/** Limit on unanswered commands: the controllers remember the replies to this many commands of a broker. */
+/** How many sequence numbers may be in use, counted from the lowest unanswered one. To recognize a resent command, the controllers remember the replies
+ * to this many commands of a broker. */
 const UNANSWERED_MAX = 500;
 /** The controllers may postpone a command that they cannot execute yet, such as one that waits for a transaction to finish; the broker then resends it.
  * By default they may do so for this long, or for half of the command's timeout if that is less. Afterwards they must give a final reply. */
@@ -28,13 +29,14 @@ interface PendingCommand {
   readonly postponableUntilMs: number;
   /** Resends a postponed command, unless the controllers ask for it earlier. */
   resendTimer: Timer | null;
-  /** Whether the caller has timed out or disconnected. The reply then only frees the sequence number. */
+  /** Whether the caller has timed out or disconnected. If the command was already sent, it counts as unanswered until its reply arrives,
+   * which is then discarded. */
   abandoned: boolean;
   settle(outcome: pb.CommandReply | Error): void;
 }
 
 export interface CommandOptions {
-  /** Puts the command at the front of the queue. */
+  /** Puts the command at the front of the queue, even if the queue is full. */
   readonly first?: boolean;
   /** Aborts when the caller disconnects. A command that was not sent by then is dropped. */
   readonly signal?: AbortSignal;
@@ -124,7 +126,7 @@ export class Commands {
   }
 
   /** Takes the commands that may be sent now.
-   * @param only the one kind that may be sent while the broker is not registered */
+   * @param only given while the broker is not registered: stop at the first command of another kind */
   takeQueued(only?: CommandKind): pb.Command[] {
     const commands: pb.Command[] = [];
     while (this.#queue[0] !== undefined && this.#nextSequence - this.lowestUnanswered < UNANSWERED_MAX) {
@@ -158,7 +160,8 @@ export class Commands {
     pending.resendTimer = this.#timeouts.after(resendAfterMs, () => this.requeuePostponed([reply.sequence]));
   }
 
-  /** Sends postponed commands again. Called when the controllers report that they can execute them now. */
+  /** Sends postponed commands again. Called when the controllers report that they can execute them now, when a `resendTimer` fires, and after a
+   * broken session. */
   requeuePostponed(sequences: readonly number[]): void {
     for (const sequence of sequences) {
       const pending = this.#postponed.get(sequence);

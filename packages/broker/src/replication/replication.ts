@@ -115,7 +115,7 @@ export class Replication implements PartitionPeers {
     this.#followerSide.reportProgress(follower);
   }
 
-  /** Asks the leader anew from which offset the follower's replication continues. */
+  /** Attaches the follower to its leader again. The leader's response says from which offset replication continues. */
   sendAttachRequest(follower: Follower): void {
     this.#followerSide.sendAttachRequest(follower);
   }

@@ -7,8 +7,8 @@ import type { TopicInfo } from "./topics.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 const ATTEMPT_TIMEOUT_MS = 5_000;
-/** A storage error that lasts longer comes from damaged files, which no retry repairs. Within this time a new leader may take over from a broker with a
- * failing disk. */
+/** How long a storage error is retried. That gives a new leader time to take over from a broker with a failing disk. An error that lasts longer comes
+ * from damaged files, which no retry repairs. */
 const STORAGE_RETRY_MS = 5_000;
 
 export interface PartitionRequest {
@@ -34,12 +34,13 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   send: (requests: readonly Q[], limits: CallLimits) => Promise<readonly A[]>,
   { timeoutMs = cluster.requestTimeoutMs, signal: callerSignal }: CallLimits,
 ): Promise<Map<Q, A | ProtocolError>> {
-  // The child aborts when the caller's signal does. This call adds its listeners to the child, so that many calls can share the caller's signal.
+  // Many calls may share the caller's signal. So that their listeners do not pile up on it, listen to a child signal, which aborts when the caller's does.
   using childSignal = follow(callerSignal);
   const { signal } = childSignal;
   const { clock, random } = cluster.host;
   const startedMs = clock.monotonicMs();
   const untilMs = startedMs + timeoutMs;
+  // Final outcomes go into `done`. The errors of one attempt go into `failures`, and become final only if the request is not retried.
   const done = new Map<Q, A | ProtocolError>();
   for (let pending = [...requests], attempt = 1; ; attempt++) {
     const leftMs = untilMs - clock.monotonicMs();
@@ -63,6 +64,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
     const isStorageRetryOver = clock.monotonicMs() - startedMs >= STORAGE_RETRY_MS;
     for (const request of pending) {
       const failure = failures.get(request);
+      // Give up if the metadata says that the topic cannot be used, if a storage error has lasted too long, if time is up, or if the error is not retriable.
       const topicError = cluster.metadata.topicError(request.topic.name);
       if (topicError !== null) done.set(request, topicError);
       else if (failure !== undefined && isStorageRetryOver && failure.error === "KAFKA_STORAGE_ERROR") done.set(request, failure);
@@ -143,7 +145,7 @@ function timeoutError({ topic, partition }: PartitionRequest, timeoutMs: number,
   });
 }
 
-/** Aborts requests to the leader of partitions as soon as the metadata names another one. */
+/** Aborts the requests sent to broker `node` as soon as the metadata names another leader for one of their partitions. */
 class LeadershipWatch implements Disposable {
   /** Aborts with NOT_LEADER_OR_FOLLOWER when another broker leads, or when the given signal aborts. */
   readonly signal: AbortSignal;

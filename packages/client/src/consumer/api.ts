@@ -33,7 +33,8 @@ export interface ConsumerBatch<R> {
   readonly topic: string;
   readonly partition: number;
   readonly records: readonly R[];
-  /** The offset after the last record that could be read when the broker answered: `highWatermark - 1 - last offset` is the lag. */
+  /** The end of the partition when the broker answered: the offset after the last record that this consumer may read.
+   * The lag is `highWatermark - 1` minus the offset of the batch's last record. */
   readonly highWatermark: number;
 }
 
@@ -78,8 +79,8 @@ export interface RetryOptions {
   readonly backoffMs?: number;
 }
 
-/** How {@link Consumer.run} processes records. If a callback fails, `run` rejects with its error and the record is delivered again by the next reader,
- * unless `retry` or `deadLetterTopic` say otherwise. */
+/** How {@link Consumer.run} processes records. If a callback fails, `run` rejects with its error, and the record is delivered again when consuming
+ * resumes. Use `retry` or `deadLetterTopic` to go on after a failure. */
 export type RunOptions<R> = {
   readonly signal?: AbortSignal;
   /** The maximum number of concurrent callbacks. 1 by default. Offsets are committed up to the first record that is not finished. */
@@ -99,15 +100,15 @@ export type RunOptions<R> = {
   | { readonly eachBatch: (batch: ConsumerBatch<R>) => void | Promise<void> }
 );
 
-/** How {@link Consumer.runExactlyOnce} processes records: give one of the two functions. */
+/** How {@link Consumer.runExactlyOnce} processes records: give either `eachRecord` or `eachBatch`. */
 export interface ExactlyOnceOptions<R> {
   readonly signal?: AbortSignal;
   /** The records that the callback sends with `tx` and the offset of the input record are committed atomically. The promises of
    * `tx.send` need not be awaited, which is faster. */
   readonly eachRecord?: (record: R, tx: Transaction) => unknown;
   readonly eachBatch?: (batch: ConsumerBatch<R>, tx: Transaction) => unknown;
-  /** The time limit for processing a record, or a batch with `eachBatch`. 30 000 ms by default. After a crash, consumers of the sent records may have to
-   * wait this long. */
+  /** The time limit for processing a record, or a batch with `eachBatch`. 30 000 ms by default. If this process crashes, its transaction may stay open
+   * this long, and `read_committed` consumers of the output topics wait for it. */
   readonly transactionTimeoutMs?: number;
 }
 

@@ -22,7 +22,7 @@ export function replicationTick(core: Core): void {
       startProbing(progress, progress.matchIndex + 1);
     if (heartbeatDue) heartbeat(core, progress);
   }
-  // A voter is suspended, and no longer counts towards a majority, when it has lost entries that it had acknowledged.
+  // Tells suspended voters that they are suspended: they have lost entries that they had acknowledged, and no longer count towards a majority.
   if (heartbeatDue) notifySuspended(core);
   transferTick(core);
 }
@@ -32,7 +32,7 @@ export function onConnectionBroken(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined) return;
   startProbing(progress, progress.matchIndex + 1);
-  progress.probeSent = true;
+  progress.probeSent = true; // Holds the probe back until the next heartbeat.
 }
 
 /** Sends a heartbeat to a follower that has just connected, so that it learns at once who leads. */
@@ -41,11 +41,13 @@ export function onFollowerConnected(core: Core, peer: NodeId): void {
   if (progress !== undefined) heartbeat(core, progress);
 }
 
-/** Sends entries that the caller has read from disk for a follower, unless the follower needs others by now or the log was truncated meanwhile. */
+/** Called when the entries that a follower needs have been read from disk. Sends them, unless they have become outdated during the read. */
 export function onEntriesLoaded(core: Core, peer: NodeId, loaded: readonly Entry[]): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined || !progress.loading) return;
   progress.loading = false;
+  // The entries are outdated if the follower now waits for a snapshot, if the log was trimmed past them, or if they are not the log's entries from the
+  // follower's `nextIndex` on.
   const isStillNeeded =
     progress.state !== "snapshot" &&
     progress.nextIndex >= core.entries.firstSendableIndex &&
@@ -53,11 +55,12 @@ export function onEntriesLoaded(core: Core, peer: NodeId, loaded: readonly Entry
     loaded.every((entry, i) => entry.index === progress.nextIndex + i && core.entries.termAt(entry.index) === entry.term);
   if (!isStillNeeded) {
     if (progress.state === "snapshot") return;
-    // The probe is marked as sent, so that the next attempt waits for the next heartbeat.
+    // Try again with a probe. Marking it as sent holds it back until the next heartbeat.
     startProbing(progress, progress.nextIndex);
     progress.probeSent = true;
     return;
   }
+  // In state `probe`, only one append may be unanswered at a time.
   if (progress.state === "replicate" || !progress.probeSent) sendEntries(core, progress, positionBefore(core, progress.nextIndex), loaded);
   replicate(core, progress);
 }
@@ -75,6 +78,7 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
       () => `node ${from.nodeId} acknowledges entry ${answer.matchIndex}, but the log ends at ${core.entries.lastIndex}`,
     );
     onAppendAcknowledged(progress, answer.matchIndex);
+    // A follower that waited for a snapshot has got far enough to continue from the log.
     if (progress.state === "snapshot" && progress.matchIndex + 1 >= core.entries.firstSendableIndex)
       startProbing(progress, progress.matchIndex + 1);
     // The probe has found the last common entry, so appends can be pipelined from here on.
@@ -82,7 +86,8 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
     if (advanceCommit(core)) for (const other of leadershipOf(core).followers.values()) sendCommitIndex(core, other);
     continueTransfer(core, progress);
   } else if (suspendIfEntriesLost(core, progress, answer)) return;
-  // A refusal below the acknowledged index moves nothing back: it is either a delayed message or a loss that `suspendIfEntriesLost` is still checking.
+  // In a refusal, `answer.matchIndex` is the highest entry that the logs may have in common. Go back to it, or send a snapshot if the next entry was trimmed.
+  // Ignore a refusal below what the follower has acknowledged: it is a delayed message, or a loss of entries that `suspendIfEntriesLost` is still checking.
   else if (answer.matchIndex >= progress.matchIndex && progress.state !== "snapshot") {
     if (answer.matchIndex + 1 < core.entries.firstSendableIndex) {
       awaitSnapshot(progress);

@@ -46,8 +46,8 @@ export class FaultSchedule {
     await delay(clock, Math.max(0, endMs - clock.monotonicMs()));
   }
 
-  /** Takes a node out permanently: the one that the scenario names, or else the next one whose loss the cluster can tolerate. Does nothing if no node
-   * qualifies before `untilMs`. */
+  /** If the scenario plans the permanent loss of a node, takes one out at `atMs`: the node that the scenario names, or else the next one whose loss the
+   * cluster can tolerate. While no node qualifies, keeps trying until `untilMs`, and then gives up. */
   async loseNode(atMs: number, untilMs: number): Promise<void> {
     const { clock, scenario, cluster, operator, health, liveness, trace } = this.#context;
     const { loss } = scenario;
@@ -57,6 +57,7 @@ export class FaultSchedule {
     // All nodes, beginning with the one that the scenario names. Node ids start at 1.
     const candidates = [...members.slice(loss.node - 1), ...members.slice(0, loss.node - 1)];
     for (;;) {
+      // Wait while an admin operation is in progress, because it may change the set of voters.
       const node = operator.busy ? undefined : candidates.find((one) => health.canTolerateLossOf(one));
       if (node !== undefined) {
         trace.note(`node ${node} is permanently lost: ${loss.kind}`);
@@ -82,8 +83,8 @@ export class FaultSchedule {
       random: new SeededRandom(fault.seed),
       clients: cluster.clientNames,
       operator,
-      // No disk is lost while a voter is being removed. Otherwise one of the two remaining voters could lose its disk right after it has told the
-      // leader that it is alive, and no quorum survives that. A disk may be lost before the removal is requested: the leader must then refuse the removal.
+      // Destroy no disk while a voter is being removed. The leader allows the removal because the two remaining voters are alive. If one of them lost
+      // its disk right after that check, the quorum would be gone for good. A loss before the request is allowed: the leader must then refuse the removal.
       mayLoseData: (nodeId) => !operator.removingVoter && health.mayLoseData(nodeId),
     });
     await Promise.all([recoveryMeasured, injected.finally(() => liveness.faultEnds())]);

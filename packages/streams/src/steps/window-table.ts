@@ -42,9 +42,11 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
     key: windowedKey(keys),
     value: withNonFiniteNumbers(values),
   };
-  // This store keeps the step's stream time, and the window starts below which results are emitted (`EMITTED_UNTIL`) and deleted (`DELETED_UNTIL`).
+  // This store keeps the stream time of the step (a processor node in Kafka Streams), and two markers. Windows that start before `EMITTED_UNTIL` have been
+  // emitted, and windows that start before `DELETED_UNTIL` have been deleted.
   const times = streamTimeStore(name);
-  // Tables that are joined with this one add their stream times to `neededBy`. A result is kept until all these times have passed its window.
+  // A joined table with `onClose` looks up a result here only when its own window closes. Such a table adds itself to `neededBy`, so that results are
+  // kept until it has emitted the same window.
   const windowed: WindowedTable = { times, onClose, neededBy: new Set() };
   const step = new Step({
     kind,
@@ -56,14 +58,14 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
         if (untilMs > fromMs) await worker.onWindowsDeleted?.(fromMs, untilMs);
       };
       const time = context.openTime(times, onAdvance, {
-        // The earliest time of a result that is yet to be emitted.
+        // The earliest timestamp that a result still to be emitted can have.
         pendingMs: () => windows.pendingMs,
-        // The stream time at which the results of all records up to `latestMs` have been emitted. With `onClose`, that is when a window that begins at
-        // `latestMs + 1` has closed, because no window with a record ends later.
+        // The stream time at which the results of all records up to `latestMs` have been emitted. With `onClose`, their last window must have closed.
+        // A sliding window can start 1 ms after a record, and no kind of window that the record affects starts later. So wait until that window closes.
         settledMs: (latestMs) => (onClose ? shape.endOf(latestMs + 1) + shape.graceMs + 1 : latestMs),
       });
       const windows = new OpenWindows(shape, context, context.store(store), time, windowed.neededBy);
-      // `withCopies` returns the aggregation's `next`. It copies the previous result where that is still needed, because the user's function may mutate it.
+      // The user's function may mutate the previous result. `withCopies` wraps the aggregation's `next`, to give it a copy if the original is still needed.
       const worker = shape.open(context, windows, withCopies(context, aggregation));
       return {
         take(record: StreamRecord<V, K>) {
@@ -85,7 +87,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
     store,
     lookup(stores) {
       const [kept, timeStore] = [stores.store(store), stores.store(times)];
-      // With `onClose`, joins find a result only once its window has ended.
+      // With `onClose`, joins find a result only once its window has closed and the result has been emitted.
       return { get: (key) => (onClose && key.start >= (timeStore.get(EMITTED_UNTIL) ?? 0) ? null : kept.get(key)) };
     },
     scan: (stores, fromMs, toMs) =>
@@ -95,6 +97,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
     windowsOf(stores, key: K, fromMs, toMs) {
       const [kept, timeStore] = [stores.store(store), stores.store(times)];
       const results: WindowResult<A>[] = [];
+      // Search only from the first window that is not deleted, up to the time of the latest record.
       const [first, last] = [Math.max(fromMs, timeStore.get(DELETED_UNTIL) ?? 0), Math.min(toMs, latestRecordTime(timeStore))];
       for (const start of shape.startsOf(stores, key, first, last)) {
         const end = shape.endOf(start);

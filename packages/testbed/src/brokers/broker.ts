@@ -27,8 +27,9 @@ interface Process {
   readonly clock: ProcessClock;
   readonly network: ProcessNetwork;
   readonly disk: MemoryDisk;
-  /** Interrupts or delays the messages to and from clients; `brokers` does the same for the other brokers. */
+  /** Interrupts or delays the messages to and from clients. */
   readonly clients: Traffic;
+  /** Interrupts the messages to and from other brokers. */
   readonly brokers: Traffic;
   node: Node | null;
 }
@@ -41,7 +42,7 @@ export class Broker {
   readonly nodeId: number;
   readonly ports: BrokerPorts;
   readonly #options: BrokerOptions;
-  /** These two gates hold back the messages to and from clients, and other brokers, during {@link cutOff}. They outlast a restart. */
+  /** During {@link cutOff}, one gate holds back the traffic with clients, the other that with brokers. They outlast a restart, and so does a cut. */
   readonly #clientsGate = new Gate();
   readonly #brokersGate = new Gate();
   #disk = new MemoryDisk({ clock: new ManualClock(), random: new SeededRandom(1) });
@@ -95,7 +96,7 @@ export class Broker {
   async stop(): Promise<void> {
     const process = this.#process;
     if (process === null) return;
-    process.gate.open();
+    process.gate.open(); // A frozen process could not shut down.
     await process.node?.close();
     await this.kill();
   }

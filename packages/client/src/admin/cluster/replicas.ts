@@ -67,7 +67,7 @@ async function listMoves(cluster: Cluster, limits: CallLimits): Promise<MovingPa
   );
 }
 
-/** @param chosen empty for all partitions whose preferred replica does not lead */
+/** @param chosen the partitions that get an election; if empty, all partitions whose preferred replica is not the leader */
 export function electLeaders(
   cluster: Cluster,
   chosen: readonly TopicPartition[],
@@ -91,7 +91,9 @@ export function electLeaders(
   });
 }
 
-/** Starts to move all replicas off the broker, or returns the progress if that has started already. */
+/** Starts to move all replicas off the broker, unless that has started already, and returns the progress. In it, `stuck` lists the replicas that have no
+ * broker to go to, and `hindered` the moves whose new replica cannot catch up at present.
+ * @param cancel ends the drain instead; replicas that have moved stay where they are */
 export async function drain(cluster: Cluster, nodeId: number, rate: number, cancel: boolean, limits: CallLimits): Promise<DrainProgress> {
   const value = { nodeId, rate, cancel };
   const { replicasLeft, stuck } = await cluster.call("drainBroker", { case: "drainBroker", value }, limits);
@@ -143,7 +145,7 @@ function failureOf({ errorCode, errorMessage }: pb.PartitionOutcome, item: strin
   return { item, error, message: errorMessage === "" ? errors[error].meaning : errorMessage };
 }
 
-/** Returns a function that names the topic and partition of an outcome. Brokers only send the topic id. */
+/** Returns a function that gives the topic name of an outcome, and as `item` a label such as "orders-3". Brokers only send the topic id. */
 async function partitionLabeler(
   cluster: Cluster,
   outcomes: readonly pb.PartitionOutcome[],

@@ -18,8 +18,8 @@ export interface StartOptions extends AssignmentOptions {
 }
 
 /** Sets the start offsets of newly assigned partitions: the committed offset of the group, else what `offsetReset` says. Retries until the signal aborts.
- * Partitions are started in independent sets, one per leader, so that a leader that is down delays only its own partitions. A partition whose committed
- * offset is pending in an open transaction ("unstable") is a set of its own. */
+ * Partitions are started in independent sets, one per leader, so that a leader that is down delays only its own partitions. A partition is "unstable"
+ * while an open transaction has a pending offset commit for it. It has to wait for that transaction, so it gets a set of its own. */
 export async function startPartitions(options: StartOptions, assigned: readonly Partition[]): Promise<void> {
   const { cluster } = options;
   const sets = new Map<number | Partition, Partition[]>();
@@ -42,11 +42,11 @@ async function startWithRetries(options: StartOptions, some: readonly Partition[
       return;
     } catch (error) {
       if (signal.aborted) return;
-      // The request for offsets has already retried a storage error for some seconds.
+      // Retry only retriable errors. A storage error is the exception, because the request for offsets has already retried it for some seconds.
       const mayRecover = error instanceof ProtocolError && error.retriable && error.error !== "KAFKA_STORAGE_ERROR";
       if (!mayRecover) return pending.forEach((partition) => partitions.failPartition(partition, "UNKNOWN_SERVER_ERROR", error));
       const labels = pending.map(({ label }) => label).join(", ");
-      // `Commits.requireStable` already logs the wait for an open transaction.
+      // Do not warn about an unstable offset: `Commits.requireStable` has its own warning for that.
       if (!isUnstableOffsetError(error))
         cluster.logger.warn({ partitions: labels, error: messageOf(error) }, "cannot begin to read partitions; trying again");
       await delay(cluster.host.clock, RETRY_MS, signal).catch(() => {});
@@ -59,8 +59,9 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   const unstable = pending.filter(({ unstableSinceMs }) => unstableSinceMs !== null);
   if (unstable.length > 0) {
     await commits?.refreshCommitted(unstable, { signal });
-    commits?.requireStable(unstable);
+    commits?.requireStable(unstable); // Throws if a transaction is still open.
   }
+  // With `until: "end"`, the consumer stops at the offsets where the partitions end now.
   if (settings.untilEnd) {
     const requests = pending.map((partition) => ({ partition, timestamp: LATEST }));
     for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, signal)) partition.endOffset = end;
@@ -73,7 +74,8 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   });
   // Looks up the offset of each target, and seeks the partition there.
   await partitions.locate(targets);
-  // Commits the start offsets of partitions that had no committed offset. Otherwise the group would miss the records that are written while it has no member.
+  // With `latest` and automatic commits, commit the start offsets of partitions without a committed offset right away. If this consumer stopped before its
+  // first commit, the next one would start at the new end of the log, and the group would miss the records in between.
   if (settings.offsetReset !== "latest" || !settings.autoCommit) return;
   await commits?.storeProcessed(withoutCommit, { signal }).catch((error: unknown) => {
     cluster.logger.warn(

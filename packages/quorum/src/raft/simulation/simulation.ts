@@ -34,7 +34,7 @@ const NORMAL_EVENTS: readonly (readonly [number, Event])[] = [
   [20, (world, voter) => world.load(voter)], // finishes a disk read of entries for a follower
   [6, (world) => world.network.heal()],
   [6, startFounding], // bootstraps the cluster, if all initial voters are empty
-  [5, (world, voter) => reportLearners(world, voter, false)], // tells a node of the learners; `false` leaves some out at random
+  [5, (world, voter) => reportLearners(world, voter, false)], // tells a node which learners are connected; `false`: not always all
   [6, (world, voter) => world.sendSnapshot(voter)],
   [6, deliverSnapshot],
   [3, restartSuspended], // restarts, with an empty disk, the nodes that lack entries which they had acknowledged
@@ -46,7 +46,7 @@ const FAULTS: readonly (readonly [number, Event])[] = [
   [2, wipe], // restarts a node with an empty disk
   [6, replyAsReplacedVoter], // sends replies with a voter's node id but another directory id, which must not count
   [3, partition], // splits the network
-  [8, checkpoint],
+  [8, checkpoint], // saves a snapshot, and sometimes trims entries that other nodes still need
   [4, (world) => atLeader(world, (leader) => changeVoters(world, leader))],
   [6, (world) => atLeader(world, (leader) => transfer(world, leader))],
   [6, saveCopy], // backs up a node's disk
@@ -67,6 +67,7 @@ export function simulate({ seed, voters, steps, sabotage }: SimulationOptions): 
   return { ...world.counts, committed: world.checks.committedIndex, terms, trace: world.trace };
 }
 
+/** Draws this seed's fault frequencies. Each event occurs in the returned list as often as its frequency says, so a uniform pick is weighted. */
 function drawEvents({ random }: World): readonly Event[] {
   const faults = FAULTS.map(([weight, event]) => [weight * random.pick(FACTORS), event] as const);
   const events: Event[] = [];
@@ -85,14 +86,16 @@ function deliver(world: World): void {
   if (message !== null) world.deliver(message);
 }
 
-/** Delivers a random snapshot or loses it. Sometimes it is delivered again later. */
+/** Delivers one of the snapshots in transit, or loses it. */
 function deliverSnapshot(world: World): void {
   const { random, sentSnapshots } = world;
   if (sentSnapshots.length === 0) return;
   const at = random.below(sentSnapshots.length);
   const sent = sentSnapshots[at];
   if (sent === undefined) return;
-  if (!random.oneIn(5)) sentSnapshots.splice(at, 1);
-  if (random.oneIn(5)) world.snapshotEnded(sent.from, sent.to);
+  const isDuplicated = random.oneIn(5); // A duplicate stays in transit, and may arrive later.
+  if (!isDuplicated) sentSnapshots.splice(at, 1);
+  const isLost = random.oneIn(5); // The sender then only learns that the transfer has ended.
+  if (isLost) world.snapshotEnded(sent.from, sent.to);
   else world.receiveSnapshot(sent);
 }

@@ -16,7 +16,7 @@ export class Checks {
   readonly #checkers: readonly { started(voter: SimulatedVoter): void; after(step: Step): void }[];
   /** The commit index when each linearizable read began, by the id of the read. */
   readonly #reads = new Map<number, number>();
-  /** Directories that were replaced by an old copy, by directory id, with the index of the last entry that they had before. */
+  /** For each disk that was replaced by an old copy, by its directory id: the index of its last entry before the replacement. */
   readonly #lastBeforeRestore = new Map<string, number>();
 
   constructor(disks: ReadonlyMap<string, SimulatedDisk>, electionTicks: number) {
@@ -53,7 +53,9 @@ export class Checks {
   hasAllCommitted({ disk }: SimulatedVoter): boolean {
     const index = this.committedIndex;
     const entry = disk.syncedEntryAt(index);
+    // If the log lacks the last committed entry, the node's checkpoint (its stored snapshot) may include it.
     if (entry === undefined) return disk.checkpoint.last.index >= index;
+    // Each hash covers the whole log up to its entry, so comparing the last one compares all.
     return this.#history.prefixHash(entry) === this.#history.hashOf(index);
   }
 
@@ -82,7 +84,8 @@ export class Checks {
     });
   }
 
-  /** Checks that an installed snapshot has replaced only entries that it includes (R13). */
+  /** Checks that installing a snapshot has lost no committed entry: each must be in the snapshot or still in the log (R13).
+   * @param committedBefore the result of {@link committedIndexesOnDisk} before the installation */
   installed({ self, disk }: SimulatedVoter, committedBefore: readonly number[]): void {
     const { index } = disk.checkpoint.last;
     for (const at of committedBefore)
@@ -114,7 +117,8 @@ export class Checks {
       () => `node ${voter.self.nodeId} suspends ${suspended?.voter.nodeId}, whose disk has every entry that it acknowledged`,
     );
     for (const { id, index } of effects.reads) {
-      const atLeast = this.#reads.get(id) ?? Number.NaN;
+      // A read must see all that was committed when it began. `index` is null if the read failed because the node lost the leadership.
+      const atLeast = this.#reads.get(id) ?? Number.NaN; // NaN fails the comparison for a read that never began.
       rule(
         index === null || index >= atLeast,
         "R14 LinearizableRead",
