@@ -93,6 +93,7 @@ export class Ottla implements AsyncDisposable {
       requestTimeoutMs,
       metadataMaxAgeMs,
       // With these options a worker thread creates its own client, to renew the record locks of share consumers: see `keepLocks`.
+      // A host that the caller has passed cannot be sent to a thread, so no thread is used then.
       threadOptions: this.#ownsHost ? cloneForWorkerThread(options) : null,
     });
   }
@@ -134,6 +135,7 @@ export class Ottla implements AsyncDisposable {
   }
 
   /** Renews all record locks of a share group member on its behalf. A worker thread calls this while the member's event loop is blocked.
+   * @param nodes the ids of the brokers that are asked to renew the locks
    * @internal */
   async keepLocks(group: string, memberId: string, nodes: readonly number[]): Promise<void> {
     const value = { group, memberId, partitions: [], leaves: false, keepsAll: true };

@@ -23,7 +23,8 @@ export class Controller implements AsyncDisposable {
   #clusterId: string | null;
   /** The running components: chiefly `replica` (the Raft node with its state) and `server` (for brokers' sessions). Null while closed or rebuilding. */
   #parts: Parts | null = null;
-  /** The index of the entry at which the state's hash differed from the one in the log, so that the state was rebuilt. That is tried only once. */
+  /** Log entries carry a digest (hash) of the leader's state. If this controller's state has a different digest, the state is rebuilt, but only once.
+   * This is the index of the entry that caused that rebuild; null while there was none. */
   #rebuiltAt: number | null = null;
   #rebuilding: Promise<void> = Promise.resolve();
   #closed = false;
@@ -99,7 +100,8 @@ export class Controller implements AsyncDisposable {
     if (replica.appliedIndex < index) return `controller ${nodeId} (it has applied entry ${replica.appliedIndex} of ${index})`;
     const { voters, replacing } = replica.state.votersRecord;
     const voter = voters.find((each) => each.nodeId === nodeId);
-    // A voter that lost its directory is first removed under its old directory id, and then added again under the new one.
+    // A voter that lost its directory is first removed under its old directory id, and then added again under the new one. Before the removal it is
+    // a voter with the wrong directory id. Between the two steps it is no voter, and is listed in `replacing`.
     const isBeingReplaced = voter === undefined ? replacing.includes(nodeId) : uuidFromBytes(voter.directoryId) !== directoryId;
     return isBeingReplaced ? `controller ${nodeId} (it lost its directory and is about to be added to the voters again)` : null;
   }
@@ -153,7 +155,7 @@ export class Controller implements AsyncDisposable {
     );
   }
 
-  /** @param badCheckpoint a controller keeps two checkpoints; this is the directory of one that led to a wrong state and is not used, or null */
+  /** @param badCheckpoint the directory of a checkpoint (a stored Raft snapshot) that led to a wrong state and must be skipped; null if there is none */
   async #open(badCheckpoint: string | null): Promise<void> {
     const clusterId = this.#clusterId;
     const parts = await openParts(
@@ -172,7 +174,8 @@ export class Controller implements AsyncDisposable {
     parts.replica.start();
   }
 
-  /** Reports a fatal error if this controller belongs to another cluster than its data directory, and records the cluster's id once it is known. */
+  /** Records the cluster's id once the replicated state has one. Reports a fatal error instead if the node's data directory names a cluster
+   * (`options.clusterId`) and the state belongs to a different one, or is lost with no other controller to copy it from. */
   #checkCluster(replica: Replica): void {
     const error = clusterMismatch(this.#options, replica);
     if (error !== null) return this.#options.onFatal(error);
@@ -182,7 +185,9 @@ export class Controller implements AsyncDisposable {
     this.#resolveFounded(clusterId);
   }
 
-  /** Rebuilds the state from the other checkpoint and the log. The mismatch is fatal if the state came from the log alone or was already rebuilt once. */
+  /** Handles a state whose digest differs from the leader's. The checkpoint that the state was restored from may be at fault. A controller keeps two, so
+   * the state is rebuilt from the other one and the log. The mismatch is fatal if the state was already rebuilt once, or if no checkpoint was used.
+   * @param restoredFrom the directory of the suspect checkpoint; null if the state was built from the log alone */
   #rebuildWithoutCheckpoint(restoredFrom: string | null, error: DigestMismatch): void {
     const { logger, onFatal } = this.#options;
     if (this.#rebuiltAt !== null || restoredFrom === null) return onFatal(error);

@@ -72,7 +72,8 @@ async function classifyQuotes(lineAt: (at: number) => Promise<TextLine | null>, 
     lines += 1;
   } while (row.isOpen && lines < MAX_QUOTED_LINES);
   const fitsCsv = !row.isOpen && row.isValid && row.cells === columns;
-  // The quotes are text if the lines fit as plain rows, or a quote is never closed. Otherwise the row is passed on unchanged.
+  // The row does not fit as CSV. Its quotes are text if its lines fit as plain rows, or if a quote is never closed. A row that fits neither way is passed
+  // on unchanged, for the CSV parser to deal with.
   if (!fitsCsv) return { quotesAreText: fitsPlain || row.isOpen, lines, hasNeedlessQuotes: false };
   // If several lines fit both interpretations, treat them as separate plain rows: a multi-line cell hardly ever has a full row's columns in each line.
   // `ottla consume` avoids the ambiguity by quoting all cells of a row that has a multi-line cell.
@@ -90,10 +91,9 @@ class CsvRowScanner {
   /** Whether a cell has quotes around it that CSV does not need. */
   hasNeedlessQuotes = false;
   #inQuotes = false;
-  /** Whether the next character is the first of its cell. */
-  #isStart = true;
+  #atCellStart = true;
   /** Where the quoted text begins in the current line. */
-  #begin = 0;
+  #quotedFrom = 0;
 
   /** Whether the row continues in the next line. */
   get isOpen(): boolean {
@@ -101,7 +101,7 @@ class CsvRowScanner {
   }
 
   scan(line: TextLine): void {
-    this.#begin = 0;
+    this.#quotedFrom = 0;
     for (let at = 0; at < line.length; at++) {
       const character = line[at];
       if (this.#inQuotes) {
@@ -110,20 +110,20 @@ class CsvRowScanner {
         else {
           this.#inQuotes = false;
           // A cell needs quotes if it is empty, begins with a space, or contains a line break, a quote or one of the usual delimiters.
-          if (!/^$|^ |[\t\r\n",;|]/.test(line.slice(this.#begin, at))) this.hasNeedlessQuotes = true;
+          if (!/^$|^ |[\t\r\n",;|]/.test(line.slice(this.#quotedFrom, at))) this.hasNeedlessQuotes = true;
           // A tab or the end of the line must follow a closing quote.
           if (!/^(?:\t|\r?\n|\r|$)/.test(line.slice(at + 1, at + 3))) this.isValid = false;
         }
       } else if (character === "\t") {
         this.cells += 1;
-        this.#isStart = true;
+        this.#atCellStart = true;
         continue;
-      } else if (character === '"' && this.#isStart) {
+      } else if (character === '"' && this.#atCellStart) {
         this.#inQuotes = true;
-        this.#begin = at + 1;
+        this.#quotedFrom = at + 1;
       } else if (character === '"') this.isValid = false;
-      else if (this.#isStart && character !== "\r" && character !== "\n") this.allCellsQuoted = false;
-      this.#isStart = false;
+      else if (this.#atCellStart && character !== "\r" && character !== "\n") this.allCellsQuoted = false;
+      this.#atCellStart = false;
     }
   }
 }
@@ -155,11 +155,11 @@ async function* linesOf(text: AsyncIterable<Buffer>): AsyncGenerator<TextLine, u
   let lineParts: string[] = [];
   let length = 0;
   for await (const chunk of text) {
-    // The line feed after a carriage return may arrive with the next chunk.
+    // A CR at the very end of a chunk may be the first half of a CRLF. The pattern below leaves that line unfinished, and the next chunk ends it.
     const endsLine = lineParts.at(-1)?.endsWith("\r") === true || chunk.includes("\n") || chunk.includes("\r");
     lineParts.push(chunk.toString("latin1"));
     length += chunk.length;
-    // A longer line is passed on in parts: `csvRows` refuses it.
+    // Collect chunks until a line ends. A line that reaches MAX_LINE_BYTES is passed on unfinished, and the CSV parser (`csvRows`) refuses it.
     if (!endsLine && length < MAX_LINE_BYTES) continue;
     const all = lineParts.join("");
     // Without the sticky flag, the search would begin again at each character of the unfinished last line, which takes quadratic time.

@@ -43,7 +43,8 @@ export class Proposer {
   #committedIndex = 0;
   /** The last entry that was committed or appended. */
   #lastIndex = 0;
-  /** The index of the last entry with records that brokers replay. A new leader does not know it and uses the last committed index, which is never lower. */
+  /** The index of the last entry that has records for brokers; other entries concern only the controllers. A new leader does not know this index, and
+   * starts with the last committed index as an upper bound. */
   #lastClusterIndex = 0;
 
   constructor(clock: Clock, random: Random, state: State, inFlight: InFlight, quorum: ProposerQuorum, fail: (error: Error) => void) {
@@ -140,6 +141,7 @@ export class Proposer {
     const reads: (() => void)[] = [];
     while (this.#queue.length > 0 && !this.#isBlocked() && this.#leadership) this.#decideEntry(reads);
     if (reads.length > 0 && leadership) {
+      // Reads are answered once every entry that they may have seen is committed, and a majority has confirmed that this node still leads.
       const waiting = this.#answers.holdReads(this.#lastIndex, reads);
       this.#confirmations.confirm(leadership.signal, () => {
         waiting.confirmed = true;
@@ -158,9 +160,10 @@ export class Proposer {
     const readers: DecidedTask[] = [];
     let count = 0;
     let voters: Voters | null = null;
-    // A voter change is the last task of its entry, because Raft restricts what may follow such a change.
+    // A task that changes the voters ends the entry, which is then proposed together with the new `voters`.
     for (; draft.bytes < ENTRY_BYTES && voters === null; count++) {
       const task = this.#queue.peek(count);
+      // The records of a task with `startsEntry` must be the first in their entry, so that task may have to wait for the next entry.
       if (!task || (task.startsEntry && draft.records.length > 0)) break;
       if (task.deadlineMs < nowMs) {
         task.expire();
@@ -198,8 +201,8 @@ export class Proposer {
         this.#state.undo(changes);
         return refused;
       }
-      // Leadership is lost: `stop` follows and undoes the entry.
       if (!(error instanceof NotLeaderError)) throw error;
+      // Leadership is lost, so `stop` will be called. The entry is still added to `#inFlight` below, so that `stop` undoes its changes to the state.
       this.#leadership = null;
     }
     this.#lastIndex = draft.index;

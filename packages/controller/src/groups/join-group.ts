@@ -95,16 +95,20 @@ function refuseProtocol(group: string, why: string): never {
 /** Adds a classic-protocol client to a group whose partitions the controllers assign (KIP-848). */
 function joinConsumerGroup(context: Context, call: pb.JoinGroupCommand, group: Group): pb.JoinGroupReply {
   const { draft, memberWatch } = context;
+  // Only members that use the classic protocol list `protocols`.
   const classicMembers = [...group.members.values()].filter(({ protocols }) => protocols.length > 0);
   checkCommonProtocol(call, classicMembers);
+  // The static member with the same instance id, whose place the joining client takes.
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
   if (!former && !group.members.has(call.memberId)) requireGroupNotFull(group, context.config);
   // `knowsRequiredId`: the client understands MEMBER_ID_REQUIRED, so it can be told to join again with a new id (KIP-394).
   if (call.memberId === "" && call.instanceId === undefined && call.knowsRequiredId) return joinWithoutId(context, call);
+  // An id that was not just issued must belong to a member; if it does not, requireMember throws.
   if (call.memberId !== "" && !memberWatch.isPendingMemberId(call.group, call.memberId)) requireMember(context, call.group, call);
   const memberId = call.memberId === "" ? newMemberId(context, call) : call.memberId;
   if (former && former.memberId !== memberId)
     draft.write({ case: "removeGroupMember", value: { group: call.group, memberId: former.memberId } });
+  // The generation 0 is a placeholder: joinAsClassic sets the real one.
   return joinAsClassic(context, { ...memberRecord(call, memberId, 0), assignment: new Uint8Array(0) }, call);
 }
 
@@ -147,8 +151,8 @@ function addMember(context: Context, call: pb.JoinGroupCommand, memberId: string
   return writeMember(context, call, memberId);
 }
 
-/** Handles a static member that rejoins without its member id. If it supports the group's protocol, it takes over its old assignment
- * without a rebalance (KIP-345). */
+/** Handles a static member that rejoins without its member id. If the group is stable and the member supports the group's protocol, it takes over its
+ * old assignment without a rebalance (KIP-345). A group leader is then told not to compute a new assignment (`skipAssignment`). */
 function replaceStaticMember(context: Context, call: pb.JoinGroupCommand, group: Group, former: pb.GroupMemberRecord): pb.JoinGroupReply {
   const { draft, memberWatch } = context;
   const memberId = `${call.instanceId}-${uuidText(draft.random.uuid())}`;
@@ -165,13 +169,14 @@ function replaceStaticMember(context: Context, call: pb.JoinGroupCommand, group:
   return { memberId, idRequired: false, generation, skipAssignment: isLeader };
 }
 
-/** Handles a member that rejoins. This starts a rebalance if the member is the group leader or has changed its subscription. Any other member may merely have
- * missed the response to its first request, and gets the current generation. */
+/** Handles a member that rejoins. If the group is preparing a rebalance, the member takes part in it. A member with a changed subscription starts a
+ * rebalance, and so does the leader of a stable group. Any other member may merely have missed its last response, and gets the current generation. */
 function joinAgain(context: Context, call: pb.JoinGroupCommand, group: Group, member: pb.GroupMemberRecord): pb.JoinGroupReply {
   requireMember(context, call.group, call);
   const { generation, phase, leader } = group.record;
   const hasSameProtocols = sameProtocols(member.protocols, call.protocols);
-  if (phase !== PREPARING && hasSameProtocols && (leader !== member.memberId || phase !== STABLE))
+  const leadsStableGroup = leader === member.memberId && phase === STABLE;
+  if (phase !== PREPARING && hasSameProtocols && !leadsStableGroup)
     return { memberId: member.memberId, idRequired: false, generation, skipAssignment: false };
   return writeMember(context, call, member.memberId, { held: member.assignment, reason: rejoinReason(member, call) });
 }
@@ -199,6 +204,7 @@ function writeMember(
   const generation = group.record.generation + 1;
   const member = { ...memberRecord(call, memberId, generation), assignment: held };
   const isNew = !group.members.has(memberId);
+  // The history gets an event for a new member, and for a known member that causes a rebalance (SUBSCRIBED), but not for one that joins a running rebalance.
   if (isNew || group.record.phase !== PREPARING) writeGroupEvent(draft, call.group, isNew ? JOINED : SUBSCRIBED, member, { reason });
   prepareRebalance(draft, group);
   draft.write({ case: "groupMember", value: member });

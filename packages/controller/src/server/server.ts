@@ -26,7 +26,8 @@ import { quorumViewOf } from "../commands/quorum-view.ts";
 const TICK_MS = 250;
 /** Controllers that do not lead only expire commands that wait for a leader. */
 const IDLE_TICK_MS = 500;
-/** After entries that contain no records for brokers, the new applied index is published with this delay. */
+/** Brokers are sent nothing for a log entry whose records concern only the controllers. So that they still learn the new applied index, it is sent
+ * separately after this delay. */
 const PUBLISH_INDEX_MS = 100;
 
 export interface ServerOptions {
@@ -120,7 +121,7 @@ export class Server {
     this.#initialUsers = new InitialUsers({ host, users: initialUsers(config.saslInitialUsers), state, proposer });
     this.#publisher = new MetadataPublisher(
       () => ({ index: replica.appliedIndex, term: replica.quorum.status.term, controllerId: replica.quorum.status.leader }),
-      // The snapshot for a broker: the committed entries of the state (facts), as far as brokers receive their kind.
+      // Builds the snapshot for a broker. The facts are the records that make up the committed state; `isClusterRecord` selects those that brokers receive.
       () => replica.committedFacts().flatMap(([, fact]) => (isClusterRecord(fact) ? [{ record: fact }] : [])),
     );
     this.#scheduleTick();
@@ -156,7 +157,8 @@ export class Server {
   /** Called after all entries that were committed together have been passed to {@link committed}. */
   caughtUp(): void {
     this.#publisher.flush();
-    if (this.#publisher.count === 0) return;
+    const subscribedBrokers = this.#publisher.count;
+    if (subscribedBrokers === 0) return;
     this.#publishIndexTimer ??= this.#options.host.clock.after(PUBLISH_INDEX_MS, () => {
       this.#publishIndexTimer = null;
       this.#publisher.publishIndex();
@@ -221,6 +223,8 @@ export class Server {
 
   #handleRequest(session: BrokerSession, request: pb.SessionRequest, bytes: number): void {
     const { leader } = this.#replica.quorum.status;
+    // Redirect only if another controller is known to lead. While there is no leader (-1), or this controller is elected but its proposer has not
+    // started yet, the commands wait here.
     if (!this.#replica.proposer.leading && leader !== -1 && leader !== this.#options.nodeId) return session.redirect(leader);
     this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
     if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);

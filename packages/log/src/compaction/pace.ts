@@ -3,8 +3,8 @@ import type { Clock, Timer } from "@ottla/host";
 /** The longest time that compaction works before it yields to the event loop. The aim is that no turn of the event loop takes over 5 ms,
  * including garbage collection. */
 const SLICE_MS = 2;
-/** After a slice of work, this many turns of the event loop are timed to find out whether the process is busy. The first is not counted, because it also
- * runs the backlog that built up during the slice. */
+/** After a slice of work, compaction yields for this many turns of the event loop. The first turn runs the backlog that built up during the slice.
+ * The others are timed, to find out whether the process is busy. */
 const WATCHED_TURNS = 3;
 /** If the timed turns take no longer than this together, the process counts as idle. */
 const IDLE_MS = 0.15;
@@ -51,11 +51,13 @@ export class Pace {
     let nowMs = this.#clock.monotonicMs();
     let rate = this.#bytesPerSecond();
     this.#earliestNextMs = Math.max(this.#earliestNextMs, nowMs) + (bytes * 1000) / rate;
+    // A wait of less than 1 ms is put off until more bytes have added to it. The slice may be over nevertheless.
     if (this.#earliestNextMs - nowMs < 1 && this.isDue) return this.pause();
     while (this.#earliestNextMs - nowMs >= 1) {
       await this.#wait(Math.min(this.#earliestNextMs - nowMs, LIMIT_POLL_MS));
       nowMs = this.#clock.monotonicMs();
       const currentRate = this.#bytesPerSecond();
+      // If the limit was changed meanwhile, scale the rest of the wait to the new rate.
       if (currentRate !== rate) this.#earliestNextMs = nowMs + Math.max(0, this.#earliestNextMs - nowMs) * (rate / currentRate);
       rate = currentRate;
     }
@@ -71,7 +73,7 @@ export class Pace {
     for (let turn = 1; turn < WATCHED_TURNS; turn++) await this.#wait(0);
     const nowMs = this.#clock.monotonicMs();
     const isBusy = nowMs - watchStartMs > IDLE_MS;
-    // The work counts as at most two slices, and the time that has passed since it ended counts towards the pause.
+    // `workedMs` may include waits for the disk or the rate limit, so cap it at two slices. The turns above are already a part of the pause.
     if (isBusy) await this.#wait(YIELD_FACTOR * Math.min(workedMs, 2 * SLICE_MS) - (nowMs - endMs));
     this.#sliceStartMs = this.#clock.monotonicMs();
   }

@@ -8,6 +8,7 @@ import { Window } from "./window.ts";
 /** The durable mark within a segment: the position up to which it was synced. Invalid bytes below it are damage; at or beyond it they are a torn tail,
  * an incomplete write. */
 export interface SegmentMark {
+  /** The offset after the last synced record. */
   readonly offset: number;
   /** The byte position in the file. The file may have become shorter than this since. */
   readonly position: number;
@@ -71,7 +72,7 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
       const reason = typeof header === "string" ? header : "";
       return { endOffset: offset, endPosition: position, damage, torn: { bytes: sizeBytes - position, reason } };
     } else {
-      // Searches for the next valid batch.
+      // The invalid bytes are damage. It extends to the next valid batch, which `resync` searches for, or to the mark if there is none before it.
       const next = await resync(window, { position, limit: Math.min(sizeBytes, mark.position), expected, untilOffset: mark.offset });
       if (next !== null) skipDamageTo(next.offset, next.position);
       else skipDamageTo(mark.offset, mark.position);
@@ -96,12 +97,15 @@ export async function batchAt(window: Window, position: number): Promise<Uint8Ar
 function verifyAgainstMark(batch: Uint8Array, expected: ExpectedBatch, mark: SegmentMark, position: number): BatchHeader | string {
   const header = verifyBatch(batch, expected);
   if (typeof header === "string" || expected.offset >= mark.offset) return header;
-  const next = header.lastOffset + 1;
-  if (next > mark.offset) return `it ends at offset ${next} and the durable mark is at offset ${mark.offset}`;
+  const endOffset = header.lastOffset + 1;
+  if (endOffset > mark.offset) return `it ends at offset ${endOffset} and the durable mark is at offset ${mark.offset}`;
+  // A mark without a checksum is compared by its offset only.
   if (mark.headerCrc === null) return header;
-  const end = position + header.sizeBytes;
-  if ((next === mark.offset) !== (end === mark.position))
-    return `it ends at offset ${next}, byte ${end}, and the durable mark is at offset ${mark.offset}, byte ${mark.position}`;
-  if (next === mark.offset && headerCrcOf(batch) !== mark.headerCrc) return "its header does not match the checksum in the durable mark";
+  const endPosition = position + header.sizeBytes;
+  const endsAtMark = endOffset === mark.offset;
+  // A batch must end at both the mark's offset and the mark's byte position, or at neither.
+  if (endsAtMark !== (endPosition === mark.position))
+    return `it ends at offset ${endOffset}, byte ${endPosition}, and the durable mark is at offset ${mark.offset}, byte ${mark.position}`;
+  if (endsAtMark && headerCrcOf(batch) !== mark.headerCrc) return "its header does not match the checksum in the durable mark";
   return header;
 }

@@ -52,6 +52,9 @@ export class Program {
     this.#ottla = new Ottla({ host, bootstrap, clientId: name, logger: trace.logger(name), requestTimeoutMs: 10_000 });
   }
 
+  /** Starts sending.
+   * @param o.reads whether the program also consumes the topic
+   * @param o.commits whether it also makes admin calls: it commits and fetches offsets, lists end offsets and changes a topic setting */
   start({ reads, commits }: { reads: boolean; commits: boolean }): void {
     this.#running.push(this.#produce());
     if (reads) this.#running.push(this.#read());
@@ -91,7 +94,7 @@ export class Program {
     const text = value.padEnd(20 + random.below(100), ".");
     const invokedMs = host.clock.monotonicMs();
     const recordResult = recorder.send(name, sequence, historyPartition, text);
-    const ended = onSent(historyPartition);
+    const onSendEnded = onSent(historyPartition);
     try {
       const { offset } = await producer.send(topic, { value: text, partition });
       recordResult("ok", offset, epochOf(historyPartition));
@@ -100,7 +103,7 @@ export class Program {
       this.#failed("send", error);
       recordResult(certainlyNotAppended(error) ? "fail" : "unknown", -1);
     } finally {
-      ended();
+      onSendEnded();
     }
   }
 
@@ -109,6 +112,7 @@ export class Program {
     const { recorder, topic, name, random, host, rack, onRead } = this.#options;
     /** Damaged offsets that the next consumer skips. */
     let damaged: ReturnType<typeof damagedOffsetsOf> = null;
+    // `assignment` numbers the consumers, so that the history shows where the reader restarted and its offsets may jump.
     for (let assignment = 1; !this.#stopped; assignment += 1) {
       const consumer = this.#ottla.consumer({
         assign: [topic],
@@ -140,7 +144,7 @@ export class Program {
     }
   }
 
-  /** Commits rising offsets to a separate group, and fetches them again. */
+  /** Commits rising offsets to a group of its own, which has the program's name, and fetches them again. */
   async #commit(): Promise<void> {
     const { recorder, topic, name, random, host, partitions } = this.#options;
     const admin = this.#ottla.admin();

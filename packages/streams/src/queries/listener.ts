@@ -43,7 +43,7 @@ export class HttpError extends Error {
  * @throws HttpError; any other error is answered with 500 */
 export type Handler = (request: IncomingMessage, url: URL, signal: AbortSignal) => Promise<QueryResponse>;
 
-/** The read-only HTTP server through which other processes of the program, web pages and services query its tables. */
+/** The read-only HTTP server for queries of a streams program's tables. Its clients are the program's other processes, web pages and services. */
 export class Listener {
   /** The address at which clients reach the listener, as `host:port`. */
   readonly address: string;
@@ -144,8 +144,9 @@ function hostOf(url: string): string {
 
 /** Builds the raw HTTP response to a request that Node's HTTP parser has rejected; no `ServerResponse` exists in that case. */
 export function parserErrorResponse({ code = "", message }: NodeJS.ErrnoException): string {
-  const isPath = code === "HPE_INVALID_URL" || code === "HPE_INVALID_CONSTANT";
-  const [status, text] = parserErrors[code] ?? [400, isPath ? UNESCAPED_PATH_MESSAGE : `Cannot read the request as HTTP: ${message}`];
+  // The parser takes an unescaped space for the end of the path, and reports HPE_INVALID_CONSTANT because "HTTP/" does not follow.
+  const isBadPath = code === "HPE_INVALID_URL" || code === "HPE_INVALID_CONSTANT";
+  const [status, text] = parserErrors[code] ?? [400, isBadPath ? UNESCAPED_PATH_MESSAGE : `Cannot read the request as HTTP: ${message}`];
   const body = `${JSON.stringify({ error: text })}\n`;
   const headers = ["content-type: application/json; charset=utf-8", `content-length: ${Buffer.byteLength(body)}`, "connection: close"];
   return [`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...headers, "", body].join("\r\n");

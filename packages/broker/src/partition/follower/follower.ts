@@ -17,7 +17,10 @@ type Stage = "detached" | "attaching" | "attached" | "changing log";
 /** The follower role of a replica, for one leader and one leader epoch. Everything that the leader sends for this partition is handled here, in order.
  *
  * `replica.environment.peers` holds this broker's sessions with other brokers, and sends this follower's messages. `replica.producers` is the state of the
- * idempotent producers, derived from the log. Its `matchesLog` is false during a truncation, and from a failure of the log until the log is reopened. */
+ * idempotent producers, derived from the log. `producers.matchesLog` is false during a truncation, and from a failure of the log until the log is reopened.
+ *
+ * A log has *failed* after a disk error. A log is *damaged* if some stored batches are corrupt; the follower repairs it by truncating at the damage and
+ * fetching the rest again. It must not truncate while the leader *relies on* it: while it could be elected, or may have records that the leader has lost. */
 export class Follower {
   readonly replica: Replica;
   readonly leader: number;
@@ -116,6 +119,7 @@ export class Follower {
   /** Builds the attach request to the leader and, unless the log has failed, enters the stage "attaching". Null while the request cannot be sent. */
   attachRequest(brokerEpoch: number): pb.AttachPartition | null {
     const { log, producers } = this.replica;
+    // If the producers do not match a log that has not failed, the log is being truncated or reopened, and the request has to wait for that.
     if (this.#ended || this.#stage === "changing log" || (!producers.matchesLog && log.failure === null)) return null;
     // The request must not report batches that are not written yet. This method is called again once they are.
     if (log.writtenOffset < log.endOffset) return null;
@@ -151,8 +155,8 @@ export class Follower {
   /** The progress report for the leader. Null while the follower is not attached, with one exception: the leader must learn at once when this replica
    * begins to refuse writes. */
   progressReport(): pb.ReplicaProgress | null {
-    const refuses = this.#stage === "detached" && this.replica.refusesWrites && !this.#reportedRefusal;
-    return this.#stage === "attached" || refuses ? this.#report() : null;
+    const hasUnreportedRefusal = this.#stage === "detached" && this.replica.refusesWrites && !this.#reportedRefusal;
+    return this.#stage === "attached" || hasUnreportedRefusal ? this.#report() : null;
   }
 
   /** Tells the leader when the disk has become full, or has space again. Must be called regularly. */
@@ -180,6 +184,7 @@ export class Follower {
       this.#snapshot = null;
       return this.#changeLog(() => resetLog(this.replica, answer, snapshot, this));
     }
+    // The leader will send the records from `answer.offset` on, so this log must end exactly there.
     if (answer.offset !== this.replica.log.endOffset) return this.#attachAgain();
     this.#stage = "attached";
     if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
@@ -195,8 +200,8 @@ export class Follower {
   diverged({ epoch, endOffset }: pb.DivergedPartition): void {
     if (this.#stage !== "attaching") return;
     const { log } = this.replica;
-    // If both logs have this epoch, they agree up to the earlier of its two ends. Otherwise this log is truncated after its last earlier epoch, and the next
-    // attach request compares that one.
+    // In the leader's log, `epoch` ends at `endOffset`. If this log has that epoch too, the logs agree up to the lower of the two end offsets.
+    // If not, `own` is the latest epoch of this log before `epoch`: truncate at its end, and the next attach request compares that epoch.
     const own = log.epochEnd(epoch);
     const agreed = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
     const offset = Math.max(log.startOffset, agreed);
@@ -254,8 +259,8 @@ export class Follower {
   logChanged(): void {
     if (!this.replica.producers.matchesLog) {
       this.#logFailed();
-      // Flow control stops the data of all partitions of the session while too many bytes are unwritten. The failed log has dropped its unwritten bytes, so
-      // report that they no longer count.
+      // While too many received bytes are unwritten, this broker stops acknowledging data, which stalls all partitions of the session. The failed log has
+      // dropped its unwritten bytes, so trigger a progress report, which can acknowledge data again.
       this.replica.environment.peers.reportProgress(this);
     } else if (this.#stage === "detached") {
       if (!this.#retry.waiting) this.#attachAgain();
@@ -288,8 +293,8 @@ export class Follower {
     };
   }
 
-  /** Attaches again if the log is damaged, to learn from the response whether the leader still relies on this replica. The log may be truncated at the
-   * damage only if the leader does not. */
+  /** Starts the repair of a damaged log, unless the last attach request has already reported the damage. The new request reports it, and the response
+   * says whether the leader still relies on this replica: see {@link #truncateDamage}. */
   #attachAgainIfDamaged(): void {
     if (this.#mayRefetch && this.replica.log.isDamaged && !this.#reportedDamaged && this.#stage === "attached") this.#attachAgain();
   }

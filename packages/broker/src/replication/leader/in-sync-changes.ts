@@ -19,7 +19,7 @@ export interface InSyncChangesOptions {
 export class InSyncChanges {
   readonly #options: InSyncChangesOptions;
   #queue: InSyncProposal[] = [];
-  #sending: Timer | null = null;
+  #sendTimer: Timer | null = null;
   /** Whether a command waits for its answer, or for its next attempt. */
   #busy = false;
   #closed = false;
@@ -35,21 +35,21 @@ export class InSyncChanges {
 
   close(): void {
     this.#closed = true;
-    this.#sending?.cancel();
+    this.#sendTimer?.cancel();
     this.#queue = [];
   }
 
   #sendSoon(): void {
     if (this.#busy || this.#closed || this.#queue.length === 0) return;
-    this.#sending ??= this.#options.clock.soon(() => {
-      this.#sending = null;
+    this.#sendTimer ??= this.#options.clock.soon(() => {
+      this.#sendTimer = null;
       void this.#send();
     });
   }
 
   async #send(): Promise<void> {
     const { clock, logger, command } = this.#options;
-    // A proposal is open as long as its outcome matters to its leader.
+    // Drop the proposals whose partition leader no longer waits for their outcome.
     this.#queue = this.#queue.filter((proposal) => proposal.isOpen());
     const proposals = this.#queue.splice(0, PROPOSALS_MAX);
     if (proposals.length === 0) return;
@@ -64,8 +64,8 @@ export class InSyncChanges {
         `The controllers did not answer ${proposals.length} proposals of in-sync replicas; sending them again`,
       );
       this.#queue.unshift(...proposals);
-      await new Promise<void>((resolve) => (this.#sending = clock.after(RETRY_MS, resolve)));
-      this.#sending = null;
+      await new Promise<void>((resolve) => (this.#sendTimer = clock.after(RETRY_MS, resolve)));
+      this.#sendTimer = null;
     } finally {
       this.#busy = false;
       this.#sendSoon();

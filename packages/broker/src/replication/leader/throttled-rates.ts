@@ -81,8 +81,8 @@ export class ThrottledRates {
     return settings;
   }
 
-  /** The number of leaders that send throttled partitions to a follower, and so divide its rate among them. Each leader computes this number from its own
-   * image. */
+  /** The number of brokers that share a follower's rate: this one, and every broker that leads a partition in which the follower is throttled and out of
+   * sync. Leaders push records to followers, so the leaders enforce the follower's rate, each with an equal share. */
   #leaderCountOf(follower: number): number {
     const cached = this.#leaderCounts.get(follower);
     if (cached !== undefined) return cached;

@@ -18,11 +18,11 @@ export class FileNode {
   readonly #durable = new Bytes();
   #pending: Change[] = [];
   /** The number of changes that have left `#pending`, whether they became durable or were lost. */
-  #committed = 0;
+  #settledCount = 0;
 
   /** The number of changes made so far, to pass to {@link commit}. */
   get changeCount(): number {
-    return this.#committed + this.#pending.length;
+    return this.#settledCount + this.#pending.length;
   }
 
   /** Writes a copy of the data. `slice` would not copy: for a Buffer it returns a view. */
@@ -36,16 +36,16 @@ export class FileNode {
     this.#pending.push({ kind: "resize", size });
   }
 
-  /** Makes the first `changes` changes durable. */
+  /** Makes the changes durable that had been made when {@link changeCount} was `changes`. */
   commit(changes: number): void {
-    const done = this.#pending.splice(0, Math.max(0, changes - this.#committed));
+    const done = this.#pending.splice(0, Math.max(0, changes - this.#settledCount));
     for (const change of done) this.#apply(change);
-    this.#committed += done.length;
+    this.#settledCount += done.length;
   }
 
   /** Simulates a failed sync: programs still see the changes, but they never reach the disk, because the kernel counts them as written (Linux since 4.13). */
   abandon(): void {
-    this.#committed += this.#pending.length;
+    this.#settledCount += this.#pending.length;
     this.#pending = [];
   }
 
@@ -54,7 +54,7 @@ export class FileNode {
     copy.cached.copyFrom(this.cached);
     copy.#durable.copyFrom(this.#durable);
     copy.#pending = [...this.#pending];
-    copy.#committed = this.#committed;
+    copy.#settledCount = this.#settledCount;
     return copy;
   }
 
@@ -66,7 +66,7 @@ export class FileNode {
 
   crash(keep: KeepUnsynced, random: SeededRandom): void {
     const pending = this.#pending;
-    this.#committed += pending.length;
+    this.#settledCount += pending.length;
     this.#pending = [];
     if (keep === "all") for (const change of pending) this.#apply(change);
     if (keep === "random" && pending.length > 0) this.#keepSome(pending, random);
@@ -74,7 +74,9 @@ export class FileNode {
   }
 
   #keepSome(pending: readonly Change[], random: SeededRandom): void {
-    // The disk may have written the first changes in order and a part of the next one, or any sectors in any order.
+    // Picks one of two kinds of crash:
+    // - In order: the first `completeCount` changes survive whole, the next one is torn if it is a write, and the rest is lost.
+    // - Out of order: each change survives whole with a chance of 1 in 4. The other writes are torn, and the other resizes are lost.
     const inOrder = random.below(2) === 0;
     const completeCount = random.below(pending.length + 1);
     pending.forEach((change, index) => {

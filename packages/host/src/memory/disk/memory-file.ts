@@ -81,6 +81,7 @@ export class MemoryFile implements DiskFile {
   async sync(): Promise<void> {
     // A sync covers only the changes that were made before it began, not those made while it waits.
     let changes = 0;
+    // On a disk that simulates NTFS, a sync of the file also makes its creation or last rename durable. On other disks this stays null.
     let lastNameChange: NameChange | null = null;
     try {
       await this.#disk.perform(
