@@ -57,7 +57,8 @@ export class Quorum {
       stepped: (input, effects) => this.#stepped(input, effects),
       failed: (error) => options.onFatal(error),
     });
-    // After a restart this node commits nothing until it reaches other voters, so their addresses may be only in the log, not yet in the replicated state.
+    // Take the voters' addresses from the log too. The replicated state may not have them yet, and after a restart it cannot catch up until this node has
+    // reached other voters.
     const addressesInLog = log.votersData === null ? [] : options.addressesIn(log.votersData);
     this.#streams = new Streams(options, raft, addressesInLog, {
       receive: (from, message) => this.#receive(from, message),
@@ -79,6 +80,7 @@ export class Quorum {
       send,
       onEnded: (peer) => this.#engine.step({ kind: "snapshotEnded", peer }),
       onComplete: (last) => {
+        // A snapshot from the leader is stored and verified. If this node still needs it, the listener restarts the node from it.
         if (!this.#engine.ended && raft.needsSnapshot(last)) listener.snapshot(last.index);
       },
     });
@@ -157,7 +159,8 @@ export class Quorum {
     return this.#engine.propose(data, voters);
   }
 
-  /** Finds out which voters other than `except` are alive. Await it before removing `except`, to be sure that the remaining voters have a live majority. */
+  /** Waits until every voter other than `except` has answered a new heartbeat or counts as dead. Await it before removing the voter `except`, so that the
+   * check for a live majority does not count a voter that has just died. */
   confirmAlive(except: number): Promise<void> {
     const { host, electionTimeoutMs, heartbeatIntervalMs } = this.#options;
     return confirmAlive({
@@ -177,7 +180,7 @@ export class Quorum {
     return changedVoters(call, current, this.#voterStatus());
   }
 
-  /** Returns the next change that replaces a voter which lost its directory, with a description for the log; null when there is nothing to do.
+  /** Returns the next change that replaces a voter which lost its data directory, with a text for the operator's log; null when there is nothing to do.
    * @param current the voters in the replicated state */
   nextVoterReplacement(current: pb.VotersRecord): { record: pb.VotersRecord; text: string } | null {
     return caughtUpReplacement(current, this.#voterStatus());
@@ -196,8 +199,10 @@ export class Quorum {
     return this.#engine.readIndex(signal);
   }
 
-  /** Removes entries before `beforeIndex` from the log because checkpoints have them. It keeps the last delivered entry, entries after a snapshot that
-   * is being sent and, while the log is small, entries that another controller lacks. */
+  /** Removes the entries before `beforeIndex` from the log, because a checkpoint of the state covers them. Some entries are kept nevertheless:
+   * - those from the last entry that was delivered to the listener;
+   * - on the leader, those that another controller lacks, unless the log exceeds `MAX_LOG_BYTES`;
+   * - those after a snapshot that is being sent, because its receiver needs them next. */
   async trim(beforeIndex: number): Promise<void> {
     const { raft, log, deliveredIndex } = this.#engine;
     const replicatedToAll = log.sizeBytes > MAX_LOG_BYTES ? null : raft.lowestMatchIndex;
@@ -246,7 +251,8 @@ export class Quorum {
     await this.#storage.votes.close();
   }
 
-  /** Called after each step of Raft. `effects.lost` is set when this node has lost the leadership. */
+  /** Called after each step of Raft. `effects.lost` is set when this node has lost the leadership.
+   * `effects.snapshots` lists the peers that need a snapshot. */
   #stepped(input: Input, effects: Effects): void {
     const { raft } = this.#engine;
     this.#electionLog.update(raft);

@@ -51,9 +51,9 @@ export function offsetsAt(
   );
 }
 
-/** Finds where reading ends.
- * @returns the end offsets, and in `undecided` the number of offsets before `to` that are excluded because an open transaction holds back the last stable
- * offset */
+/** Finds the offset of the position `to` in each partition, at which reading ends. With read_committed, an open transaction makes reading end earlier, at
+ * the last stable offset.
+ * @returns the end offsets, and in `undecided` the number of offsets before `to` that are not read because of open transactions */
 export async function endsOf(
   ottla: Ottla,
   partitions: readonly TopicPartition[],
@@ -81,7 +81,8 @@ async function endsAtTime(
   const readable = await endOffsets(ottla.admin(), partitions, { kind: "end" }, { signal, isolation });
   const ends = new Ends(await offsetsAtTime(ottla, readable, timestamp, { signal, isolation }));
   const stableEnds = new Ends(readable);
-  // The partitions with an open transaction. Their uncommitted records are searched too, only to count the offsets that are held back.
+  // The rest only computes `undecided`. In the partitions with an open transaction, search for the timestamp again with read_uncommitted, and count the
+  // offsets between the last stable offset and the offset found.
   const heldBack = all.filter((end) => end.offset > stableEnds.endOffsetOf(end));
   const uncommittedEnds = heldBack.length === 0 ? [] : await offsetsAtTime(ottla, heldBack, timestamp, uncommitted);
   return { ends, undecided: uncommittedEnds.reduce((sum, end) => sum + Math.max(0, end.offset - stableEnds.endOffsetOf(end)), 0) };

@@ -16,7 +16,7 @@ export interface ControllerConnectorOptions {
   candidates(): DialTarget[];
   attributes(): Attributes;
   /** Uses the session until it ends or another controller should be tried. The session is closed afterwards, even if this rejects.
-   * @returns whether the controller served this broker; if so, all other candidates may be tried again */
+   * @returns whether the controller served this broker, rather than only referring it to the leader. If so, all earlier failures are forgotten */
   serve(session: Session, nodeId: number): Promise<boolean>;
   /** Called when every controller rejects this node with a permanent error, and none has served it before. */
   onRefused(error: NetworkError): void;
@@ -56,12 +56,12 @@ export class ControllerConnector {
     await this.#running;
   }
 
-  /** Makes this controller the next one to try, unless it has just failed. */
+  /** Makes this controller the next one to try, unless it has failed since the last pause. The current session continues. */
   redirect(nodeId: number): void {
     this.#preferred = nodeId;
   }
 
-  /** Switches to this controller now, unless it is the current one. */
+  /** Switches to this controller now, even if it has just failed. If it is the current one, its session continues. */
   prefer(nodeId: number): void {
     this.#preferred = nodeId;
     if (this.#current?.nodeId === nodeId) return;
@@ -98,17 +98,17 @@ export class ControllerConnector {
       const session = await this.#dial(candidate, interrupt);
       const served = await this.#serve(session, candidate, interrupt);
       if (served) this.#failedNames.clear();
-      // A controller whose session has ended is retried after the others. A session that was interrupted to switch to a preferred controller is no failure.
+      // The end of a session counts as a failure, so that the other controllers are tried first, unless this connector ended it to switch or to shut down.
       if (!interrupt.aborted) this.#recordFailure(candidate, new Error((await session.closed).message));
       return served;
     } catch (error) {
       if (interrupt.aborted) return false;
       const failure = error instanceof Error ? error : new Error(String(error));
-      // A repeated failure is logged only once.
       const isNew = this.#failures.get(candidate.name)?.message !== failure.message;
       this.#recordFailure(candidate, failure);
       const { logger, service } = this.#options;
-      // Only a rejection by the controller is worth a warning, except BROKER_NOT_AVAILABLE, which means that its node is still starting.
+      // Warn only if the controller has rejected this broker, and not if the same error repeats. BROKER_NOT_AVAILABLE does not count as a rejection: the
+      // controller's node is still starting.
       const refused = error instanceof NetworkError && error.reason.kind === "rejected" && error.reason.code !== "BROKER_NOT_AVAILABLE";
       logger[refused && isNew ? "warn" : "debug"](
         { service, controller: candidate.name, err: error },

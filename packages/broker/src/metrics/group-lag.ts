@@ -11,7 +11,8 @@ import { UnreadTimes } from "./unread-times.ts";
 /** Committed offsets are fetched from the controllers at most this often, and only while metrics are scraped. */
 const REFRESH_MS = 15_000;
 const COMMAND_TIMEOUT_MS = 5_000;
-/** Limits on one refresh. A metric says how many groups are left out. */
+/** The most groups whose offsets one refresh fetches, and the most offsets that it keeps. A metric says how many groups are left out.
+ * `OFFSETS_MAX` also limits the series of the member count, of which each group has one. */
 const GROUPS_MAX = 500;
 const OFFSETS_MAX = 10_000;
 
@@ -108,7 +109,8 @@ export class GroupLag {
     return partitions.flatMap(({ topicId, partition, startOffset, endOffset, unfinished }) =>
       this.#position(group, { topicId, partition, offset: startOffset }).map((position) => ({
         ...position,
-        // The records left to process: the unfinished ones below the group's `endOffset`, plus all from there on, which it has not received yet.
+        // The group has received the records below `endOffset`. Left to process are the `unfinished` ones among them, and all from `endOffset` up to the
+        // high watermark (`position.end`).
         left: unfinished + Math.max(0, position.end - endOffset),
       })),
     );

@@ -20,6 +20,7 @@ export async function restoreDeliveries(
   const { startOffset } = log;
   const end = survivingEnd(log, progress);
   const runs = blocks.flatMap(decodeRuns);
+  // Cut each run to the offsets that the log still has, and clear delivery times that have passed (0 means none).
   const survivingRuns = runs.flatMap(({ offset, length, deliveries, notBeforeMs }) => {
     const from = Math.max(offset, startOffset);
     const survivingLength = Math.min(offset + length, end) - from;
@@ -29,18 +30,19 @@ export async function restoreDeliveries(
   });
   const keys = source.keepsOrder ? await keysOf(parts, source, survivingRuns) : new Map<number, number | null>();
   const deliveries = new Deliveries(Math.max(end, startOffset), survivingRuns, (offset) => keys.get(offset) ?? null);
-  // Have the changed blocks and the start offset stored again. Otherwise records that were removed from the log while the group had no leader, or were
-  // lost, would stay unfinished for ever.
+  // If a run was cut, or the end of the progress had to move, the controllers' copy is out of date. Mark those parts for the next report to the controllers.
+  // Otherwise their copy would list deleted or lost records as unfinished for ever.
   for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.markBlockUnreported(offset);
   if (end !== progress.end || end < startOffset) deliveries.markStartUnreported();
   return deliveries;
 }
 
 /** The offset up to which the log still has the records that the stored progress refers to. An unclean election may truncate the log, and new records then
- * reuse the offsets. They are recognized by a later leader epoch than that of the progress, as consumers detect truncation (KIP-320). */
+ * reuse the offsets. The new records have a later leader epoch, so the progress is valid only up to the end of its own epoch in the log (as in KIP-320). */
 function survivingEnd(log: Log, { end, leaderEpoch, write }: pb.ShareProgressRecord): number {
-  // `write` is the sequence number of the leader's last write. 0 means that an administrator has set this offset, so it belongs to no leader epoch.
+  // `write` numbers the leader's reports of its progress. 0 means that an administrator has set `end`, which then belongs to no leader epoch.
   if (write === 0) return end;
+  // `endOffset` is -1 if the epoch is later than all epochs in the log.
   const { endOffset } = log.epochEnd(leaderEpoch);
   return Math.min(end, endOffset < 0 ? log.endOffset : endOffset);
 }
@@ -56,13 +58,14 @@ export async function initialDeliveries(parts: ShareParts, source: ShareSource, 
 }
 
 async function firstOffset({ clock, codecs }: ShareParts, { partition, isolation }: ShareSource, reset: string): Promise<number> {
-  // null stands for `earliest`, 0 for `latest`.
+  // How long ago the group starts: null for `earliest`, 0 for `latest`, else the duration of `by_duration`.
   const agoMs = shareGroupStartMs(reset);
   if (agoMs === null) return partition.log.startOffset;
   // -1 in place of a client's leader epoch: no epoch is checked.
   const end = (await listOffset(partition, LATEST, -1, isolation, codecs)).offset;
   if (agoMs === 0) return end;
   const { offset } = await listOffset(partition, clock.wallMs() - agoMs, -1, isolation, codecs);
+  // The offset is negative if no record is that recent.
   return offset < 0 ? end : offset;
 }
 
@@ -78,6 +81,7 @@ async function keysOf(
   const keys = new Map<number, number | null>();
   // The scan is limited by the end of the log, not of the run: a run may end inside a batch, and the log returns whole batches only.
   const { endOffset } = partition.log;
+  // The first offset that was not scanned. A scan may pass the end of its run, and so cover the next runs too.
   let at = 0;
   for (const { offset, length } of [...runs].sort((one, other) => one.offset - other.offset))
     for (at = Math.max(at, offset); at < Math.min(offset + length, endOffset);) {

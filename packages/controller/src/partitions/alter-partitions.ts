@@ -15,8 +15,8 @@ import { failure, success } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { changePartition, type PartitionChange } from "./partition-change.ts";
 
-/** Handles a leader's request to change the in-sync replicas of its partitions, by compare-and-set: the sender must be the recorded leader and must
- * send the current epochs, and the brokers must not have restarted since the leader saw them (P10 and P8 in docs/invariants.md). */
+/** Handles a leader's request to change the in-sync replicas of its partitions, by compare-and-set. The sender, `context.nodeId`, must be the recorded
+ * leader and send the current epochs. No broker of the new ISR may have restarted since the leader saw it (P10 and P8 in docs/invariants.md). */
 export function alterPartitions(context: Context, command: pb.AlterPartitionsCommand): pb.AlterPartitionsReply {
   // `draft` is the entry of the controllers' log that is being built. `events` are the cluster events that `ottla cluster events` shows.
   const { draft } = context;
@@ -27,7 +27,8 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     try {
       const before = findPartition(draft.state, topicId, partition);
       const isr = checkedIsr(context, before, request);
-      // `unclean` replicas may lack acknowledged records, so they do not become eligible leader replicas. `change` is null if nothing changes.
+      // Replicas with damaged logs may lack acknowledged records. Passing them as `unclean` keeps them out of the eligible leader replicas (KIP-966).
+      // `change` is null if nothing changes.
       const change = changePartition(draft, context, before, { isr, unclean: request.damaged, byLeader: true });
       if (change) {
         changes.push(change);
@@ -51,7 +52,8 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     );
     writeEvent(draft, "isr", {}, `The in-sync replicas of ${partitionList} changed${reason === undefined ? "" : `: ${reason}`}`);
   });
-  // The leader changes here for one of two reasons: it has resigned, or a reassignment has completed and removed its replica.
+  // `writeLeaderEvents` reports only the partitions whose leader has changed. If the sender still has a replica of such a partition, it has resigned.
+  // If it has none, the new ISR has completed a reassignment, which removed the sender's replica.
   const senderKeepsReplica = ({ after }: PartitionChange): boolean => after.replicas.includes(context.nodeId);
   writeLeaderEvents(
     draft,
@@ -101,7 +103,7 @@ function checkedIsr({ draft, nodeId }: Context, before: pb.PartitionRecord, requ
       "INELIGIBLE_REPLICA",
       `Broker ${nodeId} leads ${name} and cannot leave the in-sync replicas: no other replica can lead`,
     );
-  // A leader that resigns may not add replicas at the same time.
+  // A leader that resigns may not add replicas at the same time, so new members are left out.
   return isr.includes(nodeId) ? isr : isr.filter((member) => before.isr.includes(member));
 }
 
@@ -120,10 +122,11 @@ function eventText(name: string, { before, after }: PartitionChange, reason: str
   const left = before.isr.filter((nodeId) => !after.isr.includes(nodeId));
   const moves = [joined.length > 0 ? `${joined.join(", ")} joined` : "", left.length > 0 ? `${left.join(", ")} left` : ""];
   const movesText = moves.filter((each) => each !== "").join(" and ");
+  const firstListLength = joined.length || left.length;
   const inSync =
     movesText === ""
       ? `The in-sync replicas of ${name} are still ${formatNodeIds(after.isr)}`
-      : `${(joined.length || left.length) === 1 ? "Broker" : "Brokers"} ${movesText} the in-sync replicas of ${name}, now ${formatNodeIds(after.isr)}`;
+      : `${firstListLength === 1 ? "Broker" : "Brokers"} ${movesText} the in-sync replicas of ${name}, now ${formatNodeIds(after.isr)}`;
   // `elr`: the eligible leader replicas (KIP-966), which are out of sync but have all committed records.
   const eligible = after.elr.length > 0 ? `; ${formatNodeIds(after.elr)} may lead if those are lost` : "";
   const moved = before.replicas.length === after.replicas.length ? "" : `; it has moved to ${formatNodeIds(after.replicas)}`;

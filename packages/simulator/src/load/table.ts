@@ -40,7 +40,7 @@ export class Table {
   readonly #ottla: Ottla;
   readonly #stop = new AbortController();
   readonly #running: Promise<void>[] = [];
-  /** The values that each key may have. There is more than one only if it is unknown whether a later write succeeded. Null stands for a deleted key. */
+  /** The values that each key may have. A write whose outcome is unknown adds its value to the earlier ones. Null stands for a deleted key. */
   readonly #values = new Map<string, (string | null)[]>();
   /** The record that was written or read at each offset. */
   readonly #records = new Map<number, string>();
@@ -82,8 +82,11 @@ export class Table {
     const producer = this.#ottla.producer({ lingerMs: 2, deliveryTimeoutMs: 120_000 });
     while (!this.#stop.signal.aborted) {
       const burst = Array.from({ length: 1 + random.below(MAX_BURST) }, () => this.#set(producer, `k${random.below(KEYS)}`));
-      // The results are applied to `#values` in the order of the writes.
-      for (const applyResult of burst) (await applyResult)();
+      // The sends may settle in any order, but their results must be applied to `#values` in the order of the writes.
+      for (const write of burst) {
+        const applyResult = await write;
+        applyResult();
+      }
       await delay(host.clock, (WRITE_EVERY_MS * (50 + random.below(100))) / 100);
     }
     await producer.close();

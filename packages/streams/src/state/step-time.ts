@@ -17,8 +17,8 @@ export function latestRecordTime(store: Pick<Store<number, string>, "get">): num
   return Math.max(store.get(NOW) ?? 0, store.get(LATEST) ?? 0);
 }
 
-/** The stream time of one step: the latest timestamp that has reached it. For a step that reads an internal topic it is held back while other processes may
- * still write earlier records there. It is stored, so that records that were late remain late after a restart. */
+/** The stream time of one step: the latest timestamp that has reached it. If the step reads an internal topic, stream time is held back while
+ * other processes may still write earlier records to that topic. Stream time is stored, so that late records are still late after a restart. */
 export class StepTime {
   readonly #store: Store<number, string>;
   #now: number;
@@ -26,14 +26,13 @@ export class StepTime {
   #stored: number;
   /** The time of the latest record. */
   #latest: number;
-  /** See {@link holdAt}. */
-  #limitMs = Infinity;
+  /** The time up to which the step's input is complete, as set by {@link holdAt}; Infinity if nothing holds stream time back. */
+  #completeMs = Infinity;
   readonly #settledMs: (latestMs: number) => number;
   readonly #readsOnlyInternalTopics: boolean;
 
   /** @param settledMs returns the stream time at which all results of records up to `latestMs` have been emitted
-   * @param readsOnlyInternalTopics if true, other processes report the time up to which the input topics are complete, so stream time
-   * can advance without further records, until the last results have been emitted */
+   * @param readsOnlyInternalTopics whether all input comes from internal topics, whose writers report the time up to which they have written everything */
   constructor(
     store: Store<number, string>,
     settledMs: (latestMs: number) => number = (latestMs) => latestMs,
@@ -69,7 +68,7 @@ export class StepTime {
 
   /** Lets stream time advance up to `ms`, but not beyond: the input is complete only up to that time. */
   holdAt(ms: number): void {
-    this.#limitMs = ms;
+    this.#completeMs = ms;
     this.#advance();
   }
 
@@ -78,8 +77,8 @@ export class StepTime {
     return this.#now !== this.#stored;
   }
 
-  /** Stores the time.
-   * @returns whether it has advanced since the last call */
+  /** Stores the stream time, and the time of the latest record if that is ahead.
+   * @returns whether stream time has advanced since the last call */
   storeIfAdvanced(): boolean {
     if (this.#latest > this.#now && this.#store.get(LATEST) !== this.#latest) this.#store.set(LATEST, this.#latest);
     if (!this.hasAdvanced) return false;
@@ -98,10 +97,11 @@ export class StepTime {
   }
 
   #advance(): void {
-    // Stream time follows the latest record, up to the limit. If other processes report that limit, stream time may pass the latest record, until
-    // all results are emitted.
-    const advancesWithoutRecords = this.#readsOnlyInternalTopics && this.#limitMs < Infinity && this.#latest > 0;
-    const now = Math.min(advancesWithoutRecords ? this.#settledMs(this.#latest) : this.#latest, this.#limitMs);
+    // Stream time normally follows the latest record. But if the writers of all input topics report how far the input is complete, there is no need to wait
+    // for another record: once the step has had a record, stream time may move on to the time at which all results are emitted.
+    // In both cases it stops at `#completeMs`.
+    const advancesWithoutRecords = this.#readsOnlyInternalTopics && this.#completeMs < Infinity && this.#latest > 0;
+    const now = Math.min(advancesWithoutRecords ? this.#settledMs(this.#latest) : this.#latest, this.#completeMs);
     if (now > this.#now) this.#now = now;
   }
 }

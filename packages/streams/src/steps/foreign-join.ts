@@ -55,7 +55,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K,
     meaning: "matches by foreign key",
     key: table.keys,
     value: json(),
-    // This store needs the complete history of these stores, so the join cannot be added to a program that has already run with one of them.
+    // The join must have seen every change of the left table. `follows` refuses to add it to a program that has already run with that table's stores.
     follows: upstreamStores(table.step),
   };
   const subscriptionWriter = writeTo(subscribeStep(joined, store), subscriptions);
@@ -110,10 +110,12 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
       const sendSubscription = (record: StreamRecord, key: K, foreign: N, isWanted: boolean): void =>
         forward({ ...record, key: foreign, value: { key: textOf(table.keys.encode(key)), partition, isWanted } satisfies Subscription });
 
-      /** Ends the subscriptions of deleted windows: the table deletes them without emitting a change. The store has the oldest windows first. */
+      /** Ends the subscriptions of expired windows. A windowed table deletes those without emitting a change, so `take` never sees the deletion. */
       async function unsubscribeDeleted(): Promise<void> {
         for await (const [key, { foreign, waiting }] of matches.scan()) {
+          // The oldest windows come first, so the scan ends at the first window that still exists.
           if (values.get(key) !== null) break;
+          // Keep a row whose answer is pending: its result is still to be emitted.
           if (waiting !== undefined) continue;
           matches.set(key, null);
           const record = { key, value: null, timestamp: time?.now ?? 0, headers: [] };
@@ -131,7 +133,8 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
           time?.observe(record.timestamp);
           const [from, to] = [foreignKeyOf(options, value.before, key), foreignKeyOf(options, value.after, key)];
           if (from !== null && from.text !== to?.text) sendSubscription(record, key, from.key, false);
-          // Without exactly-once, a crash may lose the subscription of a stored value, so each change subscribes again until an answer has arrived.
+          // Until an answer has arrived, subscribe on every change, even if the foreign key is the same. Without exactly-once, a crash may have kept the
+          // row's value but lost its subscription.
           if (to !== null && !isAnswered(matches.get(key), to.text)) sendSubscription(record, key, to.key, true);
         },
       };
@@ -167,19 +170,22 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
     const foreign = foreignKeyOf(this.#options, after, key);
     const { table, isOuter } = this.#options;
     if (after !== null && foreign !== null && !isAnswered(storedMatch, foreign.text)) {
-      // Until the answer for the new foreign key arrives, the result remains that of the former value.
-      const hasResult = storedMatch !== null && !isWaiting(storedMatch) && before !== null;
+      // The answer for this foreign key is pending, so emit nothing yet. If the previous value had its answer, save that value as `former`: the result is
+      // computed from it meanwhile. If an answer was pending already, the stored `former` stays.
+      const wasAnswered = storedMatch !== null && !isAnswerPending(storedMatch) && before !== null;
       const hasWindows = table.groupKeys !== undefined;
-      if (hasResult || hasWindows)
+      if (wasAnswered || hasWindows)
         this.#matches.set(key, {
           ...(storedMatch ?? { foreign: null, value: null }),
-          ...(hasResult && { former: textOf(table.values.encode(before)) }),
+          ...(wasAnswered && { former: textOf(table.values.encode(before)) }),
           ...(hasWindows && { waiting: textOf(table.values.encode(after)) }),
         });
       return;
     }
-    // A row with a foreign key has its answer stored by now. In a left join, a row without a foreign key gets an empty match. Any other row has no match.
-    const match = foreign !== null ? storedMatch : after !== null && isOuter ? { foreign: null, value: null } : null;
+    // No answer is needed: either the answer for the row's foreign key is stored, or the row has no foreign key. A row without one has a result only in a
+    // left join, and only if it was not deleted. It then gets an empty match.
+    const hasResultWithoutKey = after !== null && isOuter;
+    const match = foreign !== null ? storedMatch : hasResultWithoutKey ? { foreign: null, value: null } : null;
     if (match !== storedMatch) this.#matches.set(key, match);
     this.#emit(record, resultOf(this.#options, storedMatch, before), resultOf(this.#options, match, after));
   }
@@ -187,13 +193,14 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
   #onAnswer(record: StreamRecord<SubscriptionAnswer, K>, key: K, storedMatch: Match | null): void {
     const { foreign, value } = record.value;
     const waiting = storedMatch?.waiting;
-    const present = this.#values.get(key) ?? (waiting === undefined ? null : this.#options.table.values.decode(bytesOf(waiting)));
-    // Ignore an answer for a former value with another foreign key.
-    if (foreignKeyOf(this.#options, present, key)?.text !== foreign) return;
+    // If the row's window has been deleted meanwhile, use the value that was saved as `waiting`.
+    const current = this.#values.get(key) ?? (waiting === undefined ? null : this.#options.table.values.decode(bytesOf(waiting)));
+    // Ignore the answer if the row no longer has this foreign key, or if the same answer is stored already.
+    if (foreignKeyOf(this.#options, current, key)?.text !== foreign) return;
     if (isAnswered(storedMatch, foreign) && storedMatch?.value === value) return;
     const match = { foreign, value };
     this.#matches.set(key, match);
-    this.#emit(record, resultOf(this.#options, storedMatch, present), resultOf(this.#options, match, present));
+    this.#emit(record, resultOf(this.#options, storedMatch, current), resultOf(this.#options, match, current));
   }
 
   #emit(record: StreamRecord<unknown, K>, before: R | null, after: R | null): void {
@@ -203,27 +210,28 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
 
 /** Whether `match` holds a received answer for this foreign key, with no other answer pending. */
 function isAnswered(match: Match | null, foreign: string): boolean {
-  return match !== null && !isWaiting(match) && match.foreign === foreign;
+  return match !== null && !isAnswerPending(match) && match.foreign === foreign;
 }
 
-function isWaiting({ former, waiting }: Match): boolean {
+function isAnswerPending({ former, waiting }: Match): boolean {
   return former !== undefined || waiting !== undefined;
 }
 
 /** Computes the join result of a row; null if it has none.
- * @param present the row's current value; `match.former` takes precedence while an answer is pending */
+ * @param current the row's current value; `match.former` takes precedence while an answer is pending */
 function resultOf<V, W, R, K, N>(
   { kind, table, other, isOuter, pair }: ForeignJoinParts<V, W, R, K, N>,
   match: Match | null,
-  present: V | null,
+  current: V | null,
 ): R | null {
   if (match === null || (match.value === null && !isOuter)) return null;
   // A row that waits for an answer and has no former value has no result yet.
-  const value = match.former !== undefined ? table.values.decode(bytesOf(match.former)) : isWaiting(match) ? null : present;
+  const value = match.former !== undefined ? table.values.decode(bytesOf(match.former)) : isAnswerPending(match) ? null : current;
   if (value === null) return null;
   return synchronous(pair(value, match.value === null ? null : other.values.decode(bytesOf(match.value))), kind);
 }
 
+/** The foreign key of a row, and in `text` its encoding as latin1 text, for comparing and storing. Null if the row is deleted or has no foreign key. */
 function foreignKeyOf<V, W, R, K, N>(
   { kind, key: choose, other }: ForeignJoinParts<V, W, R, K, N>,
   value: V | null,

@@ -23,8 +23,8 @@ export interface SessionTableOptions<A, V, K> extends AggregationDefinition<A, V
   readonly windows: SessionWindows;
 }
 
-/** A table with a result for each session of each key. A record within the gap of two sessions merges them. Closed sessions are deleted, because all sessions
- * of a key are stored in one value. */
+/** A table with a result for each session of each key. A record within the gap of two sessions merges them. All sessions of a key are stored in one value,
+ * so closed sessions are deleted to keep that value small. */
 export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Table<A, Windowed<K>> {
   const { kind, name, input, keys, values, windows, late } = options;
   const { gapMs, onClose } = windows;
@@ -35,7 +35,8 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     key: keys,
     value: json(),
   };
-  // Used only with `onClose`: an index of the sessions by the time of their last record.
+  // With `onClose`, a result is emitted only when its session closes. This index finds those sessions. Windowed keys are sorted by `start`, so an index key
+  // has the session's end in its `start` field. The key's `end` (always 0) and the value (always 1) mean nothing.
   const ends: StoreDefinition<number, Windowed<K>> = {
     name: `${name}-ends`,
     meaning: "ends of sessions",
@@ -44,8 +45,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
   };
   const times = streamTimeStore(name);
   const workerOptions = { ...options, values: withNonFiniteNumbers(values) };
-  // Decodes the result of a session.
-  const read = ({ result }: Session): A => workerOptions.values.decode(bytesOf(result));
+  const resultOf = ({ result }: Session): A => workerOptions.values.decode(bytesOf(result));
 
   const step = new Step({
     kind,
@@ -73,7 +73,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     return {
       get({ key, start, end }: Windowed<K>): A | null {
         const found = sessionsByKey.get(key)?.find((session) => session.start === start && session.end === end);
-        return found === undefined ? null : read(found);
+        return found === undefined ? null : resultOf(found);
       },
     };
   };
@@ -90,14 +90,14 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
       for await (const [key, sessions] of stores.store(store).scan())
         for (const session of sessions)
           if (session.start >= fromMs && session.start <= toMs)
-            yield [{ key, start: session.start, end: session.end }, read(session)] as const;
+            yield [{ key, start: session.start, end: session.end }, resultOf(session)] as const;
     },
     groupKeys: keys,
     windowsOf: (stores, key: K, fromMs, toMs) =>
       (stores.store(store).get(key) ?? [])
         .filter(({ start }) => start >= fromMs && start <= toMs)
         .sort((one, other) => one.start - other.start)
-        .map((session) => ({ start: session.start, end: session.end, value: read(session) })),
+        .map((session) => ({ start: session.start, end: session.end, value: resultOf(session) })),
   });
 }
 
@@ -105,7 +105,7 @@ class SessionWorker<A, V, K> implements Worker {
   readonly #options: SessionTableOptions<A, V, K>;
   readonly #context: StepContext;
   readonly #sessions: Store<readonly Session[], K>;
-  /** With `onClose`, the sessions whose results are still to be emitted, by the time of their last record; null if every change is emitted at once. */
+  /** The index `ends` (see above) of the sessions whose results are still to be emitted. Null without `onClose`, where every change is emitted at once. */
   readonly #unemitted: Store<number, Windowed<K>> | null;
   readonly #time: StepTime;
   /** Deletes the closed sessions of the next few keys of the store. */
@@ -144,9 +144,9 @@ class SessionWorker<A, V, K> implements Worker {
     const start = Math.min(timestamp, ...touched.map((session) => session.start));
     const end = Math.max(timestamp, ...touched.map((session) => session.end));
     if (this.#isClosed({ end })) return handleLate(this.#context, record, this.#options.late);
-    const results = touched.map((session) => this.#read(session));
-    // The user's functions may modify their arguments, so they get copies if the former results are needed.
-    const mutableResults = this.#context.keepsFormer ? touched.map((session) => this.#read(session)) : results;
+    const results = touched.map((session) => this.#resultOf(session));
+    // `aggregate` and `merge` may modify their arguments. If later steps need the former results (`keepsFormer`), decode a second copy for these functions.
+    const mutableResults = this.#context.keepsFormer ? touched.map((session) => this.#resultOf(session)) : results;
     // Add a record that bridges two sessions to the earlier one before merging, so that results such as lists stay in time order.
     const [first, ...later] = mutableResults;
     const after = [aggregate(first ?? null, record), ...later].reduce(merge);
@@ -154,19 +154,20 @@ class SessionWorker<A, V, K> implements Worker {
     const others = (this.#unemitted === null ? open : all).filter((session) => !touched.includes(session));
     this.#sessions.set(key, [...others, { start, end, result: textOf(values.encode(after)) }]);
     if (this.#unemitted !== null) {
-      // The `start` of these keys is the session's end, so that `expire` can scan for the sessions that have closed. The value 1 means nothing.
+      // In the index, replace the ends of the merged sessions with the new end. `expire` emits the result later.
       for (const session of touched) this.#unemitted.set({ key, start: session.end, end: 0 }, null);
       this.#unemitted.set({ key, start: end, end: 0 }, 1);
       return;
     }
-    // A session's bounds are part of its key, so one that has grown or merged is emitted as a deletion of the former keys and a new result.
+    // A session's bounds are part of its key in the table. So emit a deletion for each session whose bounds have changed, then the result under the new key.
+    // `sameIndex` is the session that has kept its bounds, because the record lies within it; -1 if there is none.
     const sameIndex = touched.findIndex((session) => session.start === start && session.end === end);
     for (const [at, session] of touched.entries())
       if (at !== sameIndex) this.#emit(record, key, session, { before: results[at] ?? null, after: null });
     this.#emit(record, key, { start, end }, { before: sameIndex === -1 ? null : (results[sameIndex] ?? null), after });
   }
 
-  /** The earliest time of a session that is still to be emitted; Infinity if every change is emitted at once. */
+  /** A lower bound for the timestamps of the results that are still to be emitted: every open session ends after it. Infinity without `onClose`. */
   get pendingMs(): number {
     const { gapMs, graceMs } = this.#options.windows;
     return this.#unemitted === null ? Infinity : this.#time.now - gapMs - graceMs;
@@ -176,17 +177,18 @@ class SessionWorker<A, V, K> implements Worker {
   async expire(): Promise<void> {
     if (this.#unemitted === null) return await this.#sweep();
     const { gapMs, graceMs } = this.#options.windows;
-    // The keys are sorted by `start`, which here is the end of the session, so this scans the sessions that have closed.
+    // Scan the index up to the latest end that a closed session can have.
     const scanEnd = startBytes(Math.max(0, this.#time.now - gapMs - graceMs + 1));
     for await (const [closed] of this.#unemitted.scan(null, scanEnd)) {
       this.#unemitted.set(closed, null);
       const sessions = this.#sessions.get(closed.key) ?? [];
-      const others = sessions.filter(({ end }) => end !== closed.start);
+      const closedEnd = closed.start;
+      const others = sessions.filter(({ end }) => end !== closedEnd);
       this.#sessions.set(closed.key, others.length === 0 ? null : others);
-      for (const session of sessions.filter(({ end }) => end === closed.start)) {
+      for (const session of sessions.filter(({ end }) => end === closedEnd)) {
         const record = { timestamp: session.end, headers: [] };
         // If a later step fails, `attempt` undoes the state changes and the output of this emit.
-        this.#context.attempt(() => this.#emit(record, closed.key, session, { before: null, after: this.#read(session) }));
+        this.#context.attempt(() => this.#emit(record, closed.key, session, { before: null, after: this.#resultOf(session) }));
       }
     }
   }
@@ -196,7 +198,7 @@ class SessionWorker<A, V, K> implements Worker {
     return end + gapMs + graceMs <= this.#time.now;
   }
 
-  #read({ result }: Session): A {
+  #resultOf({ result }: Session): A {
     return this.#options.values.decode(bytesOf(result));
   }
 

@@ -86,6 +86,7 @@ export class SeedRun {
     const { clock } = this.#driver;
     const outcome = this.#runScenario(scenario);
     try {
+      // Advances virtual time until `outcome` settles, and throws if that takes longer than the given time.
       return await clock.run(outcome, START_TIMEOUT_MS + this.#options.faultsMs + 2 * HANG_TIMEOUT_MS);
     } catch (cause) {
       outcome.catch(() => {});
@@ -220,6 +221,7 @@ async function progressOf(checker: Ottla): Promise<{ ends: string; behind: strin
   );
   const [ends, groups] = await Promise.all([admin.listOffsets(queries), admin.listGroups()]);
   const lags = groups.length === 0 ? [] : await admin.groupLag(groups.map(({ group }) => group));
+  // An unknown lag (null) counts as behind too, unless the partition has never had a record.
   const behind = lags
     .filter(({ lag, end }) => lag !== 0 && end !== 0)
     .map(({ group, topic, partition }) => `${group} is behind in partition ${partition} of ${topic}`);

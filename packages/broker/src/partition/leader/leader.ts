@@ -98,7 +98,8 @@ export class Leader {
     return this.replica.environment.peers.controllersLost && this.inSync.someDetached;
   }
 
-  /** Whether the producer's open transaction may have ended without its end marker in this log: see {@link InheritedTransactions}. */
+  /** Whether the producer has a transaction that is open in this log, but may in fact have ended. That is possible until the controllers have answered
+   * which of the {@link inheritedTransactions} have ended. */
   mayHaveEnded(producerId: number): boolean {
     return this.inheritedTransactions.isAwaitingReply && this.replica.producers.openSince(producerId) >= 0;
   }
@@ -146,9 +147,10 @@ export class Leader {
     // The producers' state does not match the log during a truncation, and after a failure of the log.
     if (!producers.matchesLog) throw logNotWritable(`append to ${name}`, log.failure);
     // Checks the producer epoch and the sequence numbers. For a duplicate it returns the batch that was appended before.
+    // `refusedBefore` finds an earlier batch of the producer that this broker has refused, and that this batch must not overtake.
     const original = producers.check(header, refusedBefore);
     if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
-    // `transaction` is the number of the producer's open transaction according to the controllers; null if they were not asked.
+    // The controllers coordinate transactions. `transaction` is the number of the producer's open one according to them; null if they were not asked.
     producers.requireTransaction(header, transaction);
     const appendTimeMs = settings.messageTimestampType === "LogAppendTime" ? nowMs : -1;
     if (appendTimeMs === -1) {
@@ -158,8 +160,9 @@ export class Leader {
     this.#requireSpace();
     if (acks === -1 && this.#hasTooFewInSync)
       throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
-    // The end marker of the producer's previous transaction is missing if it was lost, or if that transaction wrote nothing here. It is written now,
-    // because the number of an open transaction is that of the last end marker plus one.
+    // Batches carry no transaction number: an open transaction has the number of the producer's last end marker plus one. So the marker of the previous
+    // transaction must precede this batch. Write it now if it is missing, because it was lost or that transaction wrote nothing here.
+    // If `transaction` is null, the marker aborts an open transaction of an older producer epoch, and gets the number 0.
     if (producers.missesEndMarker(header, transaction))
       this.#writeEndMarker({ ...header, number: (transaction ?? 1) - 1, committed: false }, nowMs);
     if (appendTimeMs !== -1) stampAppendTime(batch, nowMs);
@@ -170,9 +173,9 @@ export class Leader {
     return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.appended(lastOffset + 1, batch.length, acks, timeoutMs) };
   }
 
-  /** Appends the end marker of a transaction, unless the log has it already. Never rejects. Resolves with null when the marker is committed, or with an
-   * error if the outcome is still unknown at the timeout.
-   * @throws ProtocolError KAFKA_STORAGE_ERROR, LogFailedError */
+  /** Appends the end marker of a transaction, unless the log has it already. The marker waits for its commit like a batch with acks=-1.
+   * @returns a promise that never rejects: it resolves with null when the marker is committed, or with an error if the outcome is unknown
+   * @throws at once, if nothing was appended: ProtocolError KAFKA_STORAGE_ERROR, LogFailedError */
   endTransaction(marker: TransactionEnd, timeoutMs: number, nowMs: number): Promise<ProtocolError | null> {
     const { log, producers, highWatermark, name } = this.replica;
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
@@ -185,7 +188,7 @@ export class Leader {
   /** Call this when this replica's log or its settings have changed. */
   replicaChanged(): void {
     const { log, heldOffset } = this.replica;
-    // Below `heldOffset` this replica has stored its log as durably as the flush policy requires, which acknowledges the acks=1 batches there.
+    // Acknowledge the acks=1 batches below `heldOffset`, up to which this replica has stored its log as durably as the flush policy requires.
     this.#acknowledgements.held(heldOffset);
     if (log.writtenOffset !== this.#announcedEnd) {
       this.#announcedEnd = log.writtenOffset;
@@ -216,7 +219,8 @@ export class Leader {
     this.#announceWatermarks();
   }
 
-  /** Invariant P15: fails the producers of lost batches now, before the high watermark passes these offsets and acknowledges them. */
+  /** Invariant P15: fails the producers that wait for batches which are damaged in this log and exist on no other replica. They would otherwise be
+   * acknowledged when the high watermark passes these offsets. */
   failLostBatches(from: number, until: number): void {
     this.#acknowledgements.failWithin(from, until, lostBatch(this.replica.name, from, until));
   }
@@ -253,8 +257,8 @@ export class Leader {
     return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.resent(lastOffset + 1, acks, timeoutMs, reached) };
   }
 
-  /** Appends the marker that ends a transaction. If the transaction has no records here, the marker says committed even when it was aborted: some clients
-   * would apply the abort to earlier records of the producer, and leave out committed ones or deliver aborted ones. */
+  /** Appends the marker that ends a transaction. If the transaction has no records here, the marker says committed even when it was aborted.
+   * Some clients would apply an abort marker without records to the producer's earlier records, and then skip committed ones or deliver aborted ones. */
   #writeEndMarker(marker: TransactionEnd, nowMs: number): { offset: number; sizeBytes: number } {
     const { log, producers } = this.replica;
     const { producerId, producerEpoch, number } = marker;

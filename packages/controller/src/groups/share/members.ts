@@ -16,9 +16,9 @@ interface ShareGroup {
   readonly members: Map<string, ShareMember>;
   /** For each topic, the index of each member among its subscribers. Null when it is out of date; `subscriberPosition` rebuilds it. */
   subscribers: Map<string, Map<string, number>> | null;
-  /** Rises when members or topics change, so that every member asks for its partitions again. */
+  /** Rises when members or topics change, so that every member gets its partitions again with its next heartbeat. */
   epoch: number;
-  /** The state's counter of topic changes, as of the last `refreshEpoch`. */
+  /** The argument `topicChanges` of the last call of `refreshEpoch`; -1 before the first call. */
   topicChanges: number;
 }
 
@@ -68,7 +68,7 @@ export class ShareMembers {
     if (shareGroup.members.size === 0) this.#groups.delete(group);
   }
 
-  /** Restarts the session timeout of a member, and updates its subscribed topics if they have changed. */
+  /** Restarts the session timeout of a member, and updates its subscribed topics. Empty `topics` mean that the subscription has not changed. */
   recordHeartbeat(group: string, member: ShareMember, topics: readonly string[]): void {
     member.lastHeartbeatMs = this.#clock.monotonicMs();
     if (topics.length === 0 || sameTopics(topics, member.topics)) return;
