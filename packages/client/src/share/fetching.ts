@@ -27,11 +27,11 @@ export interface FetchingOptions {
 }
 
 /** Fetches records of a share group from the brokers that lead its partitions. While the consumer has room for records, each broker has one fetch in flight.
- * A second fetch is sent only if the broker has become the leader of another partition meanwhile. A new assignment waits for the next fetch: in a large
- * group every member that joins changes the assignments of the others, and their extra fetches would overload the brokers. */
+ * A broker gets a second fetch only for a partition that it has begun to lead meanwhile, or for a newly assigned topic. Other changes of the assignment
+ * wait for the next fetch. In a large group every member that joins changes the assignments of the others, so extra fetches would overload the brokers. */
 export class ShareFetcher {
   readonly #options: FetchingOptions;
-  /** The brokers with a fetch in flight, each with the metadata from which its newest fetch was made. */
+  /** By node id, the brokers with a fetch in flight. The value is the metadata of the assigned topics at the time of that broker's newest fetch. */
   readonly #inFlight = new Map<number, ReadonlyMap<Uuid, TopicInfo>>();
   readonly #fetches = new Set<Promise<void>>();
   /** The brokers that may hold record locks for this member. */
@@ -70,11 +70,12 @@ export class ShareFetcher {
       }
     }
     for (const [node, partitions] of byLeader) {
-      const before = this.#inFlight.get(node);
-      // No second fetch is sent if this broker already led all these partitions when the fetch in flight was made.
-      if (partitions.every(({ topicId, partition }) => before?.get(topicId)?.partitions[partition]?.leader === node)) continue;
+      const topicsAtLastFetch = this.#inFlight.get(node);
+      // Skip a broker that has a fetch in flight, if the metadata of that fetch already shows it as the leader of all these partitions.
+      if (partitions.every(({ topicId, partition }) => topicsAtLastFetch?.get(topicId)?.partitions[partition]?.leader === node)) continue;
       const fetch = this.#fetch(node, partitions).finally(() => {
         this.#fetches.delete(fetch);
+        // Keep the entry if it belongs to a newer fetch from the same broker.
         if (this.#inFlight.get(node) === topics) this.#inFlight.delete(node);
         this.refresh();
       });

@@ -5,9 +5,10 @@ import type { Environment } from "../commands/context.ts";
 import { partitionName, writeEvent } from "../cluster/events.ts";
 import { changePartition, minInSyncOf, type PartitionChange } from "./partition-change.ts";
 
-/** A leaderless partition waits for its candidates (`lastEligible`): the replicas that were last known to have all committed records. A candidate that
- * returns and may have lost records reports where its log ends (`reports`). Returns how many candidates have reported; "enough" means at least
- * min.insync.replicas (P21 in docs/invariants.md). */
+/** A leaderless partition waits for its candidates (`lastEligible`): the replicas that were last known to have all committed records. When a replica
+ * comes back and may have lost records, it reports where its log ends (`reports`).
+ * @returns how many candidates have reported: "all"; "enough", which is at least min.insync.replicas of them (P21 in docs/invariants.md); or "too few",
+ * which is also the result for a partition that has a leader */
 function recoveryStage(state: State, environment: Environment, partition: pb.PartitionRecord): "too few" | "enough" | "all" {
   const { reports, lastEligible, leader } = partition;
   const reportCount = reports.filter(({ nodeId }) => lastEligible.includes(nodeId)).length;
@@ -16,12 +17,12 @@ function recoveryStage(state: State, environment: Environment, partition: pb.Par
   return reportCount >= Math.min(minInSyncOf(state, environment, partition), lastEligible.length) ? "enough" : "too few";
 }
 
-/** Elects the replica with the longest log when all candidates may lack acknowledged records, and writes an event about the possible loss. The
- * longest log is the one with the latest epoch and then the highest end offset; a damaged log counts up to its first damage. Replicas that lost records
- * earlier take part too, because a longer log contains everything that was committed in the others. Candidates that are not elected truncate to the new
- * leader's log.
+/** Elects the replica with the longest reported log, and writes an event that acknowledged records may be lost. The other replicas then truncate to the
+ * new leader's log. The longest log is the one with the latest epoch and then the highest end offset; a damaged log counts up to its first damage.
+ * The winner need not be a candidate. It may have lost records earlier, but if its log is the longest, it has every committed record that the others have.
  * @param draft the log entry that the controller is building
- * @param isWaitOver elect now, even if reports are missing or the broker with the longest log is not live
+ * @param isWaitOver false: all candidates must have reported, and the broker with the longest log must be live. True: "enough" reports suffice, and
+ * only the logs of live brokers are compared.
  * @returns null when no replica can be elected yet */
 export function electLongestLog(
   draft: Draft,
@@ -46,8 +47,8 @@ export function electLongestLog(
   return change;
 }
 
-/** Whether the partition may get a leader that lacks acknowledged records if no better one appears in time: enough candidates have reported where their logs
- * end, or the topic allows unclean elections. */
+/** Whether {@link electAfterWait} should be tried if the partition stays leaderless. That requires either enough reports from its candidates, or a live
+ * replica and a topic that allows unclean elections. */
 export function canElectUnclean(state: State, environment: Environment, partition: pb.PartitionRecord): boolean {
   if (recoveryStage(state, environment, partition) !== "too few") return true;
   return allowsUncleanElection(state, environment, partition) && liveReplicas(state, partition).length > 0;
@@ -66,9 +67,9 @@ export function electAfterWait(draft: Draft, environment: Environment, partition
 export function electUnclean(draft: Draft, environment: Environment, partition: pb.PartitionRecord, why: string): PartitionChange | null {
   const live = liveReplicas(draft.state, partition);
   const [longest] = partition.reports.filter(({ nodeId }) => live.includes(nodeId)).sort(longestLogFirst);
-  const forced = longest?.nodeId ?? live.find((nodeId) => !partition.adding.includes(nodeId)) ?? live[0];
-  if (forced === undefined) return null;
-  const change = changePartition(draft, environment, partition, { forced });
+  const elected = longest?.nodeId ?? live.find((nodeId) => !partition.adding.includes(nodeId)) ?? live[0];
+  if (elected === undefined) return null;
+  const change = changePartition(draft, environment, partition, { forced: elected });
   if (change) writeLossEvent(draft, change, why, longest);
   return change;
 }

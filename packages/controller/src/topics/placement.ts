@@ -10,8 +10,8 @@ interface Candidate {
   preferred: number;
 }
 
-/** Chooses brokers for `count` new partitions, the preferred leader first. Live brokers come before others, then racks without a replica of the
- * partition, then brokers with few replicas. The preferred leader is the chosen broker that is preferred leader of the fewest partitions. */
+/** Chooses `factor` brokers for each of `count` new partitions; {@link nextReplica} has the criteria.
+ * @returns the node ids for each partition. The first is its preferred leader: of the chosen brokers, the one that has this role least often so far. */
 export function placeReplicas(state: State, count: number, factor: number): number[][] {
   const candidates = candidatesOf(state, state.brokers.notDraining());
   return Array.from({ length: count }, (_, partition) => {
@@ -55,7 +55,8 @@ function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candid
     .sort((a, b) => a.broker.nodeId - b.broker.nodeId);
 }
 
-/** @param startIndex the index at which to begin among equal candidates, so that the same brokers are not always chosen together */
+/** Picks the best candidate that is not chosen yet. The criteria, most important first: it is live; no chosen broker is in its rack; it has few replicas.
+ * @param startIndex where the search begins. The first of equal candidates wins, so varying this keeps the same brokers from always being chosen together. */
 function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidate[], startIndex: number): Candidate | undefined {
   const rackTaken = ({ broker }: Candidate): boolean => broker.rack !== "" && chosen.some((other) => other.broker.rack === broker.rack);
   const isBetter = (a: Candidate, b: Candidate): boolean => {

@@ -7,28 +7,29 @@ import { completePendingOffsets } from "./pending-offsets.ts";
 
 const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionState;
 
-/** Commits or aborts a producer's transaction. A repeated request waits until the leaders of all its partitions have written the marker.
+/** Commits or aborts a producer's transaction. The first request decides the outcome. Its reply has `ending: true` if the leaders of the transaction's
+ * partitions have yet to write their markers. The request may then be repeated, and the repetition waits for those markers.
  * `context.draft` is the next entry of the controllers' log: a record written to it changes `draft.state` at once.
  * @throws RetryLaterError to have the command retried later; ProtocolError INVALID_TXN_STATE, and the errors of {@link transactionOf} */
 export function endTransaction(context: Context, { producer, commit, raiseEpoch }: pb.EndTransactionCommand): pb.EndTransactionReply {
   const { draft } = context;
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot end a transaction: the request names no producer");
   const existing = draft.state.transactions.get(producer.transactionalId);
-  // A producer still has its former epoch if the response to its first request was lost, or if the cluster aborted its transaction, for instance on a
-  // timeout. With `raiseEpoch` it may continue, because this response tells it the current epoch. Without `raiseEpoch` it would not learn that, so it is
-  // fenced.
+  // The request may carry the producer's former epoch: an earlier reply was lost, or the cluster has aborted the transaction, for instance on a timeout.
+  // Accept it as a repetition if it asks for the outcome that was already decided. It must also have `raiseEpoch`, because only then does the producer
+  // take its new epoch from the reply. `transactionOf` fences all other requests with the former epoch.
   const sameOutcome: readonly pb.TransactionState[] = commit ? [COMMITTING, COMMITTED] : [ABORTING, ABORTED];
   const isRepeated = raiseEpoch && existing && isFormerIdentity(existing, producer) && sameOutcome.includes(existing.state);
   const record = isRepeated ? existing : transactionOf(context, producer);
-  // `ending` in the reply means that the outcome is decided, but not all partitions have written their marker yet.
   if (record.state === ONGOING) {
     const ended = endTransactionOf(draft, record, { commit, raiseEpoch });
     if (isEnding(ended)) context.endingTransactions.addWaitingBroker(record.producerId, context.nodeId);
     return { ending: isEnding(ended), ...identityOf(ended) };
   }
+  // No transaction is open. A new abort then concerns a transaction that only the producer knows of so far.
   if (raiseEpoch && !isRepeated && !commit) return abortEmptyTransaction(context, record);
   if (record.state === (commit ? COMMITTING : ABORTING)) {
-    // `mayWait` is false once the command has waited long enough; the reply then says `ending`.
+    // Wait for the markers by having the command retried. Once it has waited long enough, `mayWait` is false, and the reply says `ending`.
     if (context.mayWait) throwStillEnding(context, record);
     return { ending: true, ...identityOf(record) };
   }
@@ -74,6 +75,7 @@ export function endTransactionOf(
 ): pb.TransactionRecord {
   const { transactionalId, producerId, producerEpoch, number } = record;
   completePendingOffsets(draft, transactionalId, o.commit);
+  // Partitions of deleted topics need no marker.
   const partitions = record.partitions.filter(({ topicId }) => draft.state.topics.get(uuidFromBytes(topicId)) !== undefined);
   if (partitions.length > 0) {
     // `number` counts the transactions within one producer epoch, so it is 0 when the epoch is raised.

@@ -7,7 +7,7 @@ import type { TurnScheduler } from "./turn-scheduler.ts";
 const format: FileFormat = { magic: "OTTLAMRK", version: 1 };
 const SLOT_BYTES = MARK_BYTES * 2;
 const GROW_SLOTS = 64;
-/** Changed slots that are at most this far apart are written together. */
+/** Changed slots with at most this many bytes between them are written with one write. */
 const JOIN_BYTES = 2048;
 
 interface Slot {
@@ -32,6 +32,7 @@ export class MarkFile {
   /** The byte positions of the free slots. */
   #free: number[] = [];
   #dirty: Slot[] = [];
+  /** The calls of {@link set} that wait for the dirty slots to be written. */
   #waiting: { resolve: () => void; reject: (error: unknown) => void }[] = [];
   /** Set when a sync failed. Nothing is written afterwards, because it is unknown what the file contains. */
   #failure: Error | null = null;
@@ -43,7 +44,7 @@ export class MarkFile {
     this.#turn = turn;
   }
 
-  /** Opens the file. If its header is damaged, a new one is started, and recovery uses the recovery points instead of the marks.
+  /** Opens the file. If its header is damaged, the file is emptied. Recovery then has no marks, and uses the recovery point in each log's saved state.
    * @throws NewerFormatError */
   static async open(disk: Disk, path: string, turn: TurnScheduler, logger: Logger): Promise<MarkFile> {
     const file = await disk.open(path, "create");
@@ -124,6 +125,7 @@ export class MarkFile {
 
   async #allocate(name: string): Promise<Slot> {
     while (this.#free.length === 0) await this.#grow();
+    // Another call may have allocated a slot for this log while the file grew.
     const existing = this.#slots.get(name);
     if (existing !== undefined) return existing;
     const at = this.#free.pop();
@@ -157,8 +159,9 @@ export class MarkFile {
     for (let at = this.#image.length - SLOT_BYTES; at >= SLOT_BYTES; at -= SLOT_BYTES) {
       const copies = [at, at + MARK_BYTES].map((copy) => decodeMark(this.#image.subarray(copy, copy + MARK_BYTES)));
       const [one, other] = copies;
-      // The valid copy with the higher sequence number counts. A slot without a valid copy is free.
+      // The valid copy with the higher sequence number counts. An invalid copy is null.
       const newest = other === null || other === undefined || (one && one.sequence > other.sequence) ? one : other;
+      // A slot is free if it has no valid copy, or if its log has already been loaded from another slot.
       if (newest === null || newest === undefined || this.#slots.has(newest.name)) {
         this.#free.push(at);
         continue;
@@ -181,7 +184,7 @@ export class MarkFile {
         const from = dirty[i]?.at ?? 0;
         let until = from + SLOT_BYTES;
         for (i++; i < dirty.length && (dirty[i]?.at ?? 0) - until <= JOIN_BYTES; i++) until = (dirty[i]?.at ?? 0) + SLOT_BYTES;
-        // The part is copied, because the image may change during the write.
+        // The bytes are copied, because the image may change during the write.
         writes.push(this.#file.write([this.#image.slice(from, until)], from));
       }
       await Promise.all(writes);

@@ -20,8 +20,9 @@ interface Cut {
   readonly maxTimestamp: number;
 }
 
-/** Truncates the log durably. The durable mark, the stored position up to which the log is synced, is lowered first; otherwise the removed batches
- * would look like damage after a power failure. No write may be pending, and nothing may be appended meanwhile.
+/** Durably removes the batch that contains `offset`, and all later ones. No write may be pending, and nothing may be appended meanwhile.
+ * The durable mark is the stored position up to which the log is synced. Recovery treats batches that are missing below the mark as damage, so a mark
+ * above the cut is lowered before anything is removed.
  * @returns the new durable mark */
 export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   // `shared` belongs to all logs of the directory. `marks` stores their durable marks, and `files` is the pool of open files.
@@ -38,7 +39,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   segment.sizeBytes = segment.writtenBytes = end.position;
   segment.maxTimestamp = segment.writtenMaxTimestamp = maxTimestamp;
   segment.modifiedMs = core.shared.clock.wallMs();
-  // The cache is cut before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
+  // Cut the cache before lowering `writtenOffset`: the cache needs the old value to tell which of the removed batches were written.
   cache.cut(core.cached, end.offset);
   segment.endOffset = core.writtenOffset = core.cached.writtenOffset = end.offset;
   segment.bytesCoveredByIndexFiles = -1; // Unknown.
@@ -66,14 +67,14 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
       files.release(open);
     }
   }
-  if (end.offset > core.durable.offset) await syncBefore(core, segment);
+  if (end.offset > core.durable.offset) await syncEarlierSegments(core, segment);
   await marks.set(core.name, end);
   return end;
 }
 
-/** Syncs the segments before the last one. A truncation above the durable mark raises the mark, so batches that a relaxed flush policy left in the page
- * cache must reach the disk first. */
-async function syncBefore(core: LogCore, last: Segment): Promise<void> {
+/** Syncs the segments from the one with the durable mark up to, but excluding, `last`. A truncation sets the mark to the new end of the log, which may be
+ * above the old mark. The batches in between may still be only in the page cache, and must be synced before the mark covers them. */
+async function syncEarlierSegments(core: LogCore, last: Segment): Promise<void> {
   const { disk, files, syncNames } = core.shared;
   for (const segment of core.segments) {
     if (segment === last || !segment.onDisk || segment.base < core.durable.segmentBase) continue;
@@ -91,7 +92,8 @@ async function syncBefore(core: LogCore, last: Segment): Promise<void> {
   core.needsDirectorySync = false;
 }
 
-/** The cut for an offset in the batch that contains the start offset of the log. The start offset never decreases, so the log becomes empty. */
+/** The cut that empties the log: a new segment at the start offset. It replaces a cut that would lie before the start offset, which never decreases,
+ * or before the first segment. */
 function emptyCut(core: LogCore): Cut {
   const segment = Segment.empty(core.startOffset, core.settings.indexIntervalBytes);
   return { segment, end: markAtSegmentStart(core.startOffset), maxTimestamp: -1 };
@@ -108,18 +110,18 @@ async function findCutPastDamage(core: LogCore, offset: number): Promise<Cut> {
 /** Finds the place to truncate. Returns null if the scan meets an invalid batch outside the known damaged ranges. */
 async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
   // The batch boundaries within a damaged range are unknown, so a cut inside one moves to its beginning.
-  const lost = core.damage.find((range) => range.from < offset && offset < range.until);
-  const at = lost?.from ?? offset;
-  const segment = core.segmentAt(at);
-  // The offset is in a gap at the start of the log.
-  if (at < segment.base) return emptyCut(core);
-  const start = { offset: segment.base, position: 0, timestampBefore: -1 };
-  if (at === segment.base || !segment.onDisk) return { segment, end: markAtSegmentStart(segment.base), maxTimestamp: -1 };
-  // The scan starts before the last batch that remains, because its header is needed for the mark.
-  const entry = (await indexOf(core, segment)).floor(at - 1 - segment.base);
+  const damagedRange = core.damage.find((range) => range.from < offset && offset < range.until);
+  const cutOffset = damagedRange?.from ?? offset;
+  const segment = core.segmentAt(cutOffset);
+  // The offset lies before the first segment, so no batch remains.
+  if (cutOffset < segment.base) return emptyCut(core);
+  const segmentStart = { offset: segment.base, position: 0, timestampBefore: -1 };
+  if (cutOffset === segment.base || !segment.onDisk) return { segment, end: markAtSegmentStart(segment.base), maxTimestamp: -1 };
+  // The new mark holds the header checksum of the last batch that remains. So the scan must read that batch, and starts at or before `cutOffset - 1`.
+  const entry = (await indexOf(core, segment)).floor(cutOffset - 1 - segment.base);
   const from =
     entry === null
-      ? start
+      ? segmentStart
       : { offset: segment.base + entry.relativeOffset, position: entry.position, timestampBefore: entry.timestampBefore };
   const open = await core.shared.files.acquire(core.filePath(segment), "write");
   try {
@@ -127,7 +129,8 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
     const window = new Window(open.file, segment.writtenBytes);
     let { offset: next, position, timestampBefore } = from;
     let headerCrc: number | null = null;
-    while (next < at && position < segment.writtenBytes) {
+    while (next < cutOffset && position < segment.writtenBytes) {
+      // Skip a known damaged range that begins here.
       const range = core.damage.find(
         (damaged) => damaged.segmentBase === segment.base && damaged.startPosition === position && damaged.from === next,
       );
@@ -144,7 +147,7 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
           ? batch
           : verifyBatch(batch, { offset: next, epochs: core.epochs, epochsKnownUntil: core.endOffset, lastEpoch: -1 });
       if (typeof header === "string" || typeof batch === "string") return null;
-      if (header.lastOffset >= at) break;
+      if (header.lastOffset >= cutOffset) break;
       next = header.lastOffset + 1;
       position += header.sizeBytes;
       timestampBefore = Math.max(timestampBefore, header.maxTimestamp);

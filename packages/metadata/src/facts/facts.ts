@@ -10,7 +10,7 @@ type Removal = Extract<Kind, `remove${string}` | `forget${string}`>;
 /** A metadata record that sets a value, as opposed to one that removes values. The latest facts under all keys make up the current state. */
 export type Fact = Extract<AnyRecord, { case: Exclude<Kind, Removal> }>;
 
-/** Keys begin with a digit or letter so that, in byte order, each fact comes after those it refers to: brokers, topics, partitions and so on. */
+/** A key such as `2/broker/1`. Its first character is chosen so that, in byte order, a fact comes after those it refers to: a partition after its topic. */
 export type FactKey = string;
 
 /** The change of one key; null stands for no value. `before` is needed to undo the change. */
@@ -20,7 +20,7 @@ export interface Change {
   readonly after: Fact | null;
 }
 
-/** The change of one fact, as passed to {@link FactRow.updateTables}. */
+/** The change of one fact, as passed to {@link FactHandler.updateTables}. */
 export interface FactChange<Value> {
   readonly key: FactKey;
   /** The new value, or the last one of a removed fact. */
@@ -31,31 +31,31 @@ export interface FactChange<Value> {
   readonly after: Value | null;
 }
 
-/** The handler for one kind of fact, a row of {@link FactRows}: how the fact is keyed, merged and indexed. */
+/** How one kind of fact is keyed, merged and indexed. */
 export interface FactRow<Value, Tables> {
   key(value: Value): FactKey;
-  /** Computes the new value from the previous one, for records that do not simply replace it. Returns null to remove the fact. */
+  /** Computes the fact's new value from its previous value and the record. Returns null to remove the fact. Without `next`, the record is the new value. */
   next?(before: Value | null, record: Value): Value | null;
   /** Adds the changed fact to the tables, or removes it from them. */
   updateTables(change: FactChange<Value>, tables: Tables): void;
 }
 
-/** The keys of the facts that a record removes, in the order of removal. */
-type RemovalRow<Value, Tables> = (value: Value, tables: Tables) => Iterable<FactKey>;
+/** Returns the keys of the facts that a record removes, in the order of removal. */
+type RemovalHandler<Value, Tables> = (value: Value, tables: Tables) => Iterable<FactKey>;
 
-/** How each kind of record is applied, one row per kind. */
+/** How each kind of record is applied. */
 export type FactRows<Tables, K extends Kind = Kind> = {
-  readonly [k in K]: k extends Removal ? RemovalRow<ValueOf<k>, Tables> : FactRow<ValueOf<k>, Tables>;
+  readonly [k in K]: k extends Removal ? RemovalHandler<ValueOf<k>, Tables> : FactRow<ValueOf<k>, Tables>;
 };
 
 /** All facts by key, and tables that index them, such as topics by name. Controllers keep all facts; brokers keep only the cluster's metadata. */
 export class Facts<Tables extends { readonly topics: Topics }> {
   readonly #byKey = new Map<FactKey, Fact>();
-  readonly #rows: Partial<FactRows<Tables>>;
+  readonly #handlers: Partial<FactRows<Tables>>;
   readonly #tables: Tables;
 
-  constructor(rows: Partial<FactRows<Tables>>, tables: Tables) {
-    this.#rows = rows;
+  constructor(handlers: Partial<FactRows<Tables>>, tables: Tables) {
+    this.#handlers = handlers;
     this.#tables = tables;
   }
 
@@ -65,19 +65,19 @@ export class Facts<Tables extends { readonly topics: Topics }> {
   }
 
   /** Computes the changes that a record causes, without applying them.
-   * @throws Error for a record of a kind that has no row: a node that cannot replay the log must stop */
+   * @throws Error for a record of a kind that has no handler: a node that cannot replay the log must stop */
   changesOf(record: AnyRecord): Change[] {
-    const row = record.case && this.#rows[record.case];
-    if (!row)
+    const handler = record.case && this.#handlers[record.case];
+    if (!handler)
       throw new Error(
         `Cannot replay a metadata record of type ${record.case ?? "unknown to this version"}: run the version of Ottla that wrote it, or a newer one`,
       );
-    // A row that is a function belongs to a removal record, and returns the keys to remove.
-    if (typeof row === "function") {
-      const keys = (row as RemovalRow<typeof record.value, Tables>)(record.value, this.#tables);
+    // The handler of a removal record is a function that returns the keys to remove. Keys that have no fact cause no change.
+    if (typeof handler === "function") {
+      const keys = (handler as RemovalHandler<typeof record.value, Tables>)(record.value, this.#tables);
       return Array.from(keys, (key) => ({ key, before: this.#byKey.get(key) ?? null, after: null })).filter(({ before }) => before);
     }
-    const { key: keyOf, next } = row as FactRow<typeof record.value, Tables>;
+    const { key: keyOf, next } = handler as FactRow<typeof record.value, Tables>;
     const key = keyOf(record.value);
     const before = this.#byKey.get(key) ?? null;
     const value = next ? next(before?.value ?? null, record.value) : record.value;
@@ -90,8 +90,8 @@ export class Facts<Tables extends { readonly topics: Topics }> {
     if (!fact) return;
     if (after) this.#byKey.set(key, after);
     else this.#byKey.delete(key);
-    const row = this.#rows[fact.case] as FactRow<Fact["value"], Tables>;
-    row.updateTables({ key, value: fact.value, before: before?.value ?? null, after: after?.value ?? null }, this.#tables);
+    const handler = this.#handlers[fact.case] as FactRow<Fact["value"], Tables>;
+    handler.updateTables({ key, value: fact.value, before: before?.value ?? null, after: after?.value ?? null }, this.#tables);
   }
 }
 
@@ -101,7 +101,8 @@ export function put<Key, Value>(table: Map<Key, Value>, key: Key, value: Value |
   else table.set(key, value);
 }
 
-/** Copies the byte arrays of a decoded record, which are views that would keep the whole message in memory. Facts about a topic share one copy of its id. */
+/** Copies a decoded record, because its byte arrays are views that would keep the whole received message in memory.
+ * The id of a known topic is not copied: all facts about the topic share one array. */
 function detachedCopy<Value extends object>(value: Value, topics: Topics): Value {
   const copy = { ...value } as Record<string, unknown>;
   for (const name in copy) {

@@ -69,7 +69,8 @@ function pageIntervalMs(withinMs: number): number {
   return Math.max(1, Math.ceil(withinMs / 2));
 }
 
-/** How long a record is stored. A record may arrive late by `withinMs` plus the grace period, and match one that is older by another `withinMs`. */
+/** How long a page is stored, counted from the start of its interval. A record may arrive late by `withinMs` plus the grace period, and match one that is
+ * older by another `withinMs`. One interval is added, because the records of a page may be that much later than its start. */
 function retentionMs(withinMs: number, graceMs: number): number {
   return 2 * withinMs + graceMs + pageIntervalMs(withinMs);
 }
@@ -130,15 +131,15 @@ class JoinWorker<V, W, R, K> {
     if (expiredBeforeMs <= 0) return;
     // The keys of pages begin with the start of their interval, so the scan finds the pages that start before `expiredBeforeMs`.
     for (const [side, { store }] of this.#pagesBySide.entries())
-      for await (const [at, page] of store.scan(null, startBytes(expiredBeforeMs))) {
-        store.set(at, null);
+      for await (const [pageKey, page] of store.scan(null, startBytes(expiredBeforeMs))) {
+        store.set(pageKey, null);
         if (sides[side]?.emitsUnmatched !== true) continue;
-        // If a step fails, `attempt` undoes the state changes and the output of this one emission.
-        for (const kept of page) if (!kept.isMatched) this.#context.attempt(() => this.#emitUnmatched(side, at.key as K, kept));
+        // If emitting a record throws, here or in a later step, `attempt` undoes the state changes and the output of that one record.
+        for (const kept of page) if (!kept.isMatched) this.#context.attempt(() => this.#emitUnmatched(side, pageKey.key as K, kept));
       }
   }
 
-  /** Stored records before this time have expired. */
+  /** Pages whose interval starts before this time have expired. */
   get #expiredBeforeMs(): number {
     const { withinMs, graceMs } = this.#options;
     return this.#time.now - retentionMs(withinMs, graceMs);
@@ -149,12 +150,12 @@ class JoinWorker<V, W, R, K> {
     const { withinMs } = this.#options;
     const isMatch = (kept: WaitingRecord): boolean => Math.abs(kept.timestamp - timestamp) <= withinMs;
     const matches: WaitingRecord[] = [];
-    for (const [at, page] of pages.between(key, timestamp - withinMs, timestamp + withinMs)) {
+    for (const [pageKey, page] of pages.between(key, timestamp - withinMs, timestamp + withinMs)) {
       const found = page.filter(isMatch);
       matches.push(...found);
       if (found.some(({ isMatched }) => !isMatched))
         pages.store.set(
-          at,
+          pageKey,
           page.map((kept) => (isMatch(kept) ? { ...kept, isMatched: true } : kept)),
         );
     }

@@ -62,6 +62,7 @@ class WatchedRequests {
   readonly #watched: WatchOptions;
   /** The handlers of the responses that are intercepted, by correlation id. */
   readonly #responseHandlers = new Map<number, ResponseHandler>();
+  /** The end of the queue of responses. Null until a response has to be intercepted: before that, responses are sent directly. */
   #lastSent: Promise<void> | null = null;
   #hasSoftwareName = false;
 
@@ -123,7 +124,7 @@ class WatchedRequests {
       case "lost-answer":
         this.#responseHandlers.set(correlationId, async (answer) => {
           const { body } = kafka.decodeResponse(api, apiVersion, Buffer.concat(answer));
-          // This fault is meant to lose the answer to a successful request. After an error, it is queued again for the next request.
+          // Only the response to a successful request is lost. An error response is delivered, and the fault is queued again for the next request.
           if (!hasError(body)) return connection.close(injectedClose);
           this.#watched.faults.requeue(injected);
           return connection.send(answer);
@@ -163,8 +164,8 @@ class WatchedRequests {
 }
 
 /** Removes dead brokers from a Metadata response, as if the cluster had noticed at once. This is for kafkajs only.
- * kafkajs drops a lost broker by itself, so a response that still lists the broker would be a second change of its broker list. At each change kafkajs
- * restarts all fetches, which takes up to 5 s, and a disconnect during that time blocks its process for good.
+ * Whenever its list of brokers changes, kafkajs restarts all fetches. That takes up to 5 s, and a disconnect during that time blocks its process for good.
+ * kafkajs removes a lost broker from its list by itself. A response that still had the broker would add it again, and so cause a second restart.
  * Other clients need the real list: librdkafka drops the records that wait for a broker that is no longer listed. */
 function withoutDeadBrokers(metadata: kafka.MetadataResponse, isRunning: (nodeId: number) => boolean): kafka.MetadataResponse {
   const brokers = metadata.brokers.filter(({ nodeId }) => isRunning(nodeId));
@@ -207,7 +208,8 @@ function withCoordinator(body: unknown, coordinator: { readonly nodeId: number; 
   return { ...replaced(answer), coordinators: answer.coordinators.map(replaced) };
 }
 
-/** An ApiVersions request that replaces a refused request. The error is sent in place of its response, which keeps the responses in request order. */
+/** A harmless ApiVersions request, which the broker gets instead of a request that must fail with an injected error. The broker's response to it is
+ * replaced by the error, so the error reaches the client in request order. */
 function placeholderRequest({ correlationId, clientId }: kafka.RequestHeader): Uint8Array {
   return Buffer.concat(kafka.encodeRequest(kafka.apis.apiVersions, 0, { correlationId, clientId }, {}));
 }

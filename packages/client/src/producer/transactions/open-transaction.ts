@@ -36,8 +36,8 @@ export class OpenTransaction implements Transaction {
   #operations = 0;
   /** The error of the first operation that failed. */
   failure: { readonly error: unknown } | null = null;
-  /** The promise of the last operation. If the user's callback returns this very promise, an exactly-once consumer does not await it, because the commit
-   * waits for all operations anyway. */
+  /** The promise of the last operation. An exactly-once consumer compares it with the result of the user's callback. If they are the same promise, the
+   * consumer goes on to the next record without waiting, because the commit waits for all operations anyway. */
   latest: Promise<unknown> | null = null;
 
   constructor(options: OpenTransactionOptions) {
@@ -97,7 +97,7 @@ export class OpenTransaction implements Transaction {
   }
 
   #runOperation<T>(action: string, run: () => Promise<T>): Promise<T> {
-    // The message of this error reads "Cannot send: this transaction is over: …".
+    // After a failure, every operation rejects with that first error. Otherwise a late one gets "Cannot send: this transaction is over: …".
     if (this.failure === null && this.#isComplete)
       return Promise.reject(new ClosedError(action, "this transaction", "over: its callback has returned without waiting for this call"));
     const done = this.failure === null ? run() : Promise.reject(this.failure.error);

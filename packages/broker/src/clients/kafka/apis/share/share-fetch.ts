@@ -30,12 +30,13 @@ export async function handleShareFetch(
   const member = body.memberId ?? "";
   try {
     checkMember(parts, context, group, member);
-    // The epoch counts requests in the order of their arrival, so the session must be advanced before the first await.
+    // Each request must carry the next session epoch. Advance the session before the first await, so that the epochs are checked in the order of arrival.
     const session = advanceSession(sessions, context, body);
     const acknowledged = await acknowledge(broker, request);
     // The fetch may wait long for records, so the memory of the request's bytes is released first.
     pending.releaseMessage();
     if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, parts, group, member);
+    // A request fetches nothing if it closes the session, renews the locks of acquired records (`isRenewAck`), or asks for 0 records.
     const wantsRecords = body.shareSessionEpoch !== FINAL_EPOCH && !body.isRenewAck && body.maxRecords > 0;
     // `pacedFetch` delays a response that has only errors, so that clients do not retry in a busy loop.
     const partitions = wantsRecords
@@ -94,6 +95,7 @@ function responsesOf(
 }
 
 /** Opens or continues the share session of a fetch, depending on its epoch. For FINAL_EPOCH it only looks the session up; the caller ends it.
+ * The session also ends when `signal` aborts, which means that the client has disconnected.
  * @throws ProtocolError INVALID_REQUEST, and as {@link ShareSessions.next} */
 function advanceSession(sessions: ShareSessions, { signal }: RequestContext, body: kafka.ShareFetchRequest): ShareSession {
   const { shareSessionEpoch: epoch, topics, forgottenTopicsData } = body;
