@@ -73,21 +73,23 @@ export async function* readKafka({ bootstrap, security, ...range }: KafkaRange):
   }
 }
 
-/** Reads a range with a consumer of @platformatic/kafka. Time bounds are checked against the timestamp of each record, because ListOffsets may return
- * too early an offset for a time: that of a transaction marker. A marker carries the time of the commit, so records after it can have older timestamps. */
+/** Reads a range with a consumer of @platformatic/kafka.
+ * For a time, ListOffsets may return the offset of a transaction marker. A marker carries the time of the commit, so the records after it can still be older
+ * than the requested time. Therefore the timestamps of the records decide where a range of times begins and ends. */
 export async function* readRange(
   consumer: KafkaConsumer,
   { topics, from, until, signal, warn }: Omit<KafkaRange, "bootstrap" | "security">,
 ): AsyncGenerator<ConsumerRecord, void> {
   const [starts, ends] = [await offsetsAt(consumer, topics, from), await offsetsAt(consumer, topics, until)];
-  const latest = until.kind === "time" ? await offsetsAt(consumer, topics, { kind: "end" }) : ends;
+  const logEnds = until.kind === "time" ? await offsetsAt(consumer, topics, { kind: "end" }) : ends;
   /** The exclusive end offset of each partition that is not finished yet, keyed by "topic partition". */
   const pendingEnds = new Map<string, bigint>();
   for (const [topic, offsets] of ends)
     for (const [partition, listed] of offsets.entries()) {
-      const last = latest.get(topic)?.[partition] ?? listed;
-      // Records older than `until` may follow the listed offset (see above), so read on to the log end, unless only that one offset is left.
-      const end = listed + 1n < last ? last : listed;
+      const logEnd = logEnds.get(topic)?.[partition] ?? listed;
+      // If offsets follow the listed one, they may hold records older than `until`. Then allow reading up to the log end: the loop below stops at the first
+      // record that reaches `until`. If none follow, stop before the listed offset, which holds a marker or a record that is too new.
+      const end = listed + 1n < logEnd ? logEnd : listed;
       if (end > (starts.get(topic)?.[partition] ?? 0n)) pendingEnds.set(`${topic} ${partition}`, end);
     }
   if (pendingEnds.size === 0) return;
@@ -102,27 +104,27 @@ export async function* readRange(
     maxWaitTime: 200,
   });
   const messages = stream[Symbol.asyncIterator]();
-  /** The partitions in which a record has reached the time of `from`. */
-  const begun = new Set<string>();
+  /** The partitions that have reached `from`. For a time, that takes one record at or after that time; older records that follow it are included. */
+  const inRange = new Set<string>();
   /** The offset after the last record that has arrived, for each partition. */
-  const reached = new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]));
+  const nextOffsets = new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]));
   while (pendingEnds.size > 0 && !signal.aborted) {
     const next = await nextOrTimeout(messages.next(), signal);
     if (next === null || next.done === true) break;
     const message = next.value;
     const partitionKey = `${message.topic} ${message.partition}`;
-    reached.set(partitionKey, message.offset + 1n);
-    if (from.kind !== "time" || message.timestamp >= from.timestamp) begun.add(partitionKey);
+    nextOffsets.set(partitionKey, message.offset + 1n);
+    if (from.kind !== "time" || message.timestamp >= from.timestamp) inRange.add(partitionKey);
     if (until.kind === "time" && message.timestamp >= until.timestamp) pendingEnds.delete(partitionKey);
     const end = pendingEnds.get(partitionKey);
-    if (end !== undefined && message.offset < end && begun.has(partitionKey)) yield recordOf(message);
+    if (end !== undefined && message.offset < end && inRange.has(partitionKey)) yield recordOf(message);
     if (end !== undefined && message.offset + 1n >= end) pendingEnds.delete(partitionKey);
   }
   await stream.close();
   if (signal.aborted) return;
   for (const [partitionKey, end] of pendingEnds) {
-    const offset = reached.get(partitionKey) ?? end;
-    // A single offset without a record is the marker of a transaction.
+    const offset = nextOffsets.get(partitionKey) ?? end;
+    // A single missing offset needs no warning: it is taken to be a transaction marker.
     if (end - offset > 1n)
       warn(
         `${partitionKey.replace(" ", "-")} returned no records for offsets ${offset} to ${end - 1n} within ${IDLE_MS} ms. Unless they belong to aborted or open transactions, they are missing from the capture: run it again`,

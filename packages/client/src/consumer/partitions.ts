@@ -28,8 +28,8 @@ export class Partitions {
   readonly #ready: ReadyPartitions;
   #all: Partition[] = [];
   #allPaused = false;
-  /** The pause state of each partition that the program has named in `pause` or `resume`, by label. Kept while the partition is assigned to another
-   * consumer. */
+  /** Whether each partition that the application has named in `pause` or `resume` is paused, by label (`orders-0`). An entry is kept even while its
+   * partition is assigned to another consumer. */
   readonly #pausedByLabel = new Map<string, boolean>();
   #failure: Error | null = null;
   /** Ends the wait of `next` or `waitForWake`. */
@@ -110,6 +110,7 @@ export class Partitions {
   /** Called when partitions have a position, or may be fetched again. */
   start(partitions: readonly Partition[]): void {
     for (const partition of partitions) {
+      // With `until: "end"`, a partition that starts beyond its end offset is still fetched once, to find out whether the log was truncated.
       partition.startsBeyondEnd = partition.endOffset !== null && partition.fetchOffset > partition.endOffset;
       this.#ready.add(partition);
     }
@@ -117,7 +118,8 @@ export class Partitions {
     this.#wake();
   }
 
-  /** Waits for the next records, from the partitions in turn. Returns null at the end, or when the signal has aborted (see {@link wake}).
+  /** Waits for the next records, from the partitions in turn. Returns null when `until: "end"` is reached, the consumer closes or `signal`
+   * has aborted. An abort of `signal` does not end the wait by itself: call {@link wake} too.
    * A cursor holds decoded records of one partition and the index of the next one to deliver.
    * @throws ConsumeError when a partition cannot continue: `seek` may help */
   async next(signal?: AbortSignal): Promise<Cursor | null> {
@@ -181,16 +183,16 @@ export class Partitions {
   /** Pauses or resumes the chosen partitions, or all, including those that are added later.
    * @throws ConsumeError for a partition that is not assigned */
   pause(chosen: readonly TopicPartition[] | undefined, paused: boolean): void {
-    // A partition that was paused and is with another consumer now may be resumed too.
-    const isWithOtherConsumer = (label: string): boolean =>
+    // `find` throws for a partition that is not assigned. Exempt the resuming of a partition that was paused here and has since moved to another consumer.
+    const resumesUnassigned = (label: string): boolean =>
       !paused && this.#pausedByLabel.has(label) && !this.#all.some((each) => each.label === label);
-    const present = chosen?.filter(({ topic, partition }) => !isWithOtherConsumer(`${topic}-${partition}`)).map((each) => this.find(each));
+    const assigned = chosen?.filter(({ topic, partition }) => !resumesUnassigned(`${topic}-${partition}`)).map((each) => this.find(each));
     if (chosen === undefined) {
       this.#allPaused = paused;
       this.#pausedByLabel.clear();
     }
     for (const { topic, partition } of chosen ?? []) this.#pausedByLabel.set(`${topic}-${partition}`, paused);
-    for (const partition of present ?? this.#all) {
+    for (const partition of assigned ?? this.#all) {
       partition.paused = paused;
       if (!paused) this.markReady(partition);
     }
@@ -235,17 +237,18 @@ export class Partitions {
     const { generation, fetchOffset, topic, partition: number } = partition;
     partition.hasFetchOffset = false;
     try {
-      // The leader together with its epoch, to notice a change below.
-      const leadership = cluster.metadata.leadership(topic.id, number);
+      const leaderAndEpoch = cluster.metadata.leadership(topic.id, number);
       const { leader = -1 } = cluster.metadata.partition(topic.id, number) ?? {};
-      // OFFSET_OUT_OF_RANGE may come from a former leader that was paused, while the new leader has the offset. A failed refresh needs no handling, because the
-      // next request then fails too. `refreshWithout` asks a broker other than that leader, if there is one.
+      // The error may come from a stalled broker that does not know yet that it is no longer the leader. So first refresh the metadata from another broker,
+      // if there is one. A failed refresh needs no handling, because the next request then fails too.
       await abortable(cluster.metadata.refreshWithout(leader), signal).catch(() => {});
+      // `resetOffset` returns `fetchOffset` itself if the log contains that offset after all.
       const offset = await resetOffset(cluster, partition, settings.offsetReset, settings.isolation, signal);
       if (partition.generation !== generation) return;
       this.#fetcher.onBufferFreed(partition.reset(offset));
-      // The offset is in range and the leader is unchanged. So the fetch failed only because the leader does not know the epoch of the last fetched record.
-      if (offset === fetchOffset && cluster.metadata.leadership(topic.id, number) === leadership) partition.forgetEpochs();
+      // If the offset is in range and the leader is unchanged, the fetch failed because the leader does not know the epoch of the last fetched record. Stop
+      // sending that epoch, or the next fetch would fail too.
+      if (offset === fetchOffset && cluster.metadata.leadership(topic.id, number) === leaderAndEpoch) partition.forgetEpochs();
       this.#wake();
     } catch (error) {
       if (signal.aborted || partition.generation !== generation) return;
@@ -253,11 +256,12 @@ export class Partitions {
     }
   }
 
-  /** Called when the log was truncated after this consumer had read from it: continues at the first lost offset, which may hold other records now. */
+  /** Called when the leader's log diverges from the fetched records, because it was truncated. Reads again from there: the offsets may hold other records now.
+   * @param offset where the last fetched leader epoch ends in the leader's log; if the log lacks that epoch, where the one before it ends */
   #truncated(partition: Partition, offset: number): void {
     const { cluster, settings } = this.#options;
     const { topic, partition: number, label, fetchOffset: from } = partition;
-    // The log may have lost a whole leader epoch and still be longer than the offset. Then it is unknown which of the records were replaced.
+    // `offset` can be at or after the fetch offset if the log lacks the last fetched epoch. Then it is unknown which records were replaced: just continue.
     const isLossKnown = offset < from;
     if (isLossKnown && settings.offsetReset === "none") {
       const why = `the cluster has lost records that were already read, from offset ${offset} on, and offsetReset is none`;
@@ -272,7 +276,7 @@ export class Partitions {
         { topic: topic.name, partition: number, from, to: offset },
         "the cluster has lost records that were already read; continuing with the records that replaced them",
       );
-    // The seek discards the buffer, so it goes back to `position` if records before `offset` are not delivered yet.
+    // The seek discards the buffered records. So as not to skip any, never seek beyond `position`, the next offset to deliver.
     this.#fetcher.onBufferFreed(partition.seek(Math.min(offset, partition.position)));
     this.#wake();
   }

@@ -44,8 +44,8 @@ function Part({ graph, boxWidth, ...program }: PictureProps & { graph: Graph; bo
   const { steps } = program;
   const arrowheadId = useId();
   const sizes = graph.boxes.map((box) => sizeOf(box, steps, boxWidth));
-  const shape = JSON.stringify(sizes);
-  const { boxes, arrows, width, height } = useMemo(() => layOut(sizes, graph.arrows, GAPS), [graph, shape]);
+  const sizesKey = JSON.stringify(sizes);
+  const { boxes, arrows, width, height } = useMemo(() => layOut(sizes, graph.arrows, GAPS), [graph, sizesKey]);
   return (
     <div class="picture" style={{ width: `${width}rem`, height: `${height}rem` }}>
       <svg viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
@@ -76,10 +76,10 @@ function Part({ graph, boxWidth, ...program }: PictureProps & { graph: Graph; bo
 
 function TopicBox({ id, topic, steps, lags }: PictureProps & { topic: string }): JSX.Element {
   const readers = steps.filter(({ reads }) => reads === topic);
-  // The program's internal topics are shown without the program id that begins their names.
-  // A step of the kind "from" reads an internal topic.
+  // Only internal topics, through which the program repartitions records, are read by steps of the kind "from". Their names begin with the program id,
+  // which is not shown.
   const isInternal = readers.some(({ kind }) => kind === "from");
-  // The topic's rate is that of its first reader, or without a reader the sum of all its writers.
+  // Every reader sees all records, so the first one gives the topic's rate. If the topic has no reader, the rates of its writers are added up.
   const rates = (readers.length > 0 ? readers.slice(0, 1) : steps.filter(({ writes }) => writes === topic)).flatMap(
     ({ perSecond }) => perSecond ?? [],
   );
@@ -138,7 +138,7 @@ function inReadingOrder(boxes: readonly Point[]): (readonly [at: number, corner:
   return [...boxes.entries()].sort(([, one], [, other]) => one.y - other.y || one.x - other.x);
 }
 
-/** The SVG path of an arrow: straight within a layer, and curved between layers. */
+/** The SVG path of an arrow: a straight line where the next point has the same x, and otherwise an S-curve. */
 function curve(points: readonly Point[]): string {
   return points
     .map(({ x, y }, at) => {

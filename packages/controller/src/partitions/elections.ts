@@ -10,8 +10,8 @@ import { electLongestLog } from "./unclean-election.ts";
  * leaderless until one of the replicas that were in sync or eligible returns. Eligible replicas (`elr`, KIP-966) are out of sync but have
  * all committed records.
  * @param draft the log entry that the controller is building
- * @param uncleanReportOf returns a report (last epoch and log end) if the broker's replica is unclean, that is, may lack acknowledged records; otherwise
- * null. An unclean replica stops being eligible (P9 in docs/invariants.md), and its report is kept in the partition's `reports`. */
+ * @param uncleanReportOf returns null unless the broker's replica is unclean, that is, may lack acknowledged records. For an unclean replica it returns a
+ * report of where the log ends, by which an unclean election can later find the longest log. */
 export function removeFromIsr(
   draft: Draft,
   environment: Environment,
@@ -23,6 +23,8 @@ export function removeFromIsr(
   for (const partition of partitions) {
     const report = uncleanReportOf(partition);
     const isInSync = partition.isr.includes(nodeId) || partition.leader === nodeId;
+    // Even if the replica is out of sync, a report changes the partition in two cases. An eligible replica must stop being eligible (P9 in
+    // docs/invariants.md), and a new report must be stored.
     const reportChangesPartition =
       report !== null && (partition.elr.includes(nodeId) || !partition.reports.some((known) => sameReport(known, report)));
     if (!isInSync && !reportChangesPartition) continue;
@@ -39,8 +41,8 @@ export function electWhereLeaderless(draft: Draft, environment: Environment, bro
   const changes: PartitionChange[] = [];
   for (const partition of [...leaderless]) {
     if (!partition.replicas.includes(broker.nodeId)) continue;
-    // Asked for no particular change, `changePartition` elects a live eligible replica. If that changes nothing, the replica with the longest reported
-    // log may be elected, but not while reports are missing or its broker is not live.
+    // With an empty request, `changePartition` elects a live eligible replica if there is one. If it changes nothing, try the unclean replica with the
+    // longest log. Until the wait is over, that election requires that all candidates have reported, and that the broker with the longest log is live.
     const isWaitOver = false;
     const change = changePartition(draft, environment, partition, {}) ?? electLongestLog(draft, environment, partition, isWaitOver);
     if (change) changes.push(change);
@@ -58,7 +60,7 @@ export function electPreferredLeaders(draft: Draft, environment: Environment, is
   for (const partition of [...partitions.imbalanced]) {
     const [preferred] = partition.replicas;
     const broker = preferred === undefined ? undefined : brokers.get(preferred);
-    // `lastResortLeaders` are the brokers whose metadata lags or whose disk is nearly full.
+    // A `draining` broker is having its replicas moved away. `lastResortLeaders` are the brokers whose metadata lags or whose disk is nearly full.
     if (!broker || broker.draining || environment.lastResortLeaders.has(broker.nodeId) || !isSettled(broker.nodeId)) continue;
     if (!partition.isr.includes(broker.nodeId) || partition.removing.includes(broker.nodeId)) continue;
     const change = changePartition(draft, environment, partition, { leader: broker.nodeId });
@@ -89,7 +91,8 @@ export function hasSuccessors({ partitions }: State, environment: Environment, n
   return false;
 }
 
-/** Updates the eligible replicas after min.insync.replicas has changed: only a partition with too few in-sync replicas has any (P11 in docs/invariants.md). */
+/** Called after min.insync.replicas has changed. Clears the eligible replicas of the partitions that now have enough in-sync replicas (P11 in
+ * docs/invariants.md). `changePartition` derives that from an empty request. */
 export function updateEligibleReplicas(draft: Draft, environment: Environment, partitions: Iterable<pb.PartitionRecord>): void {
   for (const partition of [...partitions]) if (partition.elr.length > 0) changePartition(draft, environment, partition, {});
 }

@@ -46,8 +46,8 @@ export class MemoryFramedConnection implements FramedConnection {
     this.#assembler = new FrameAssembler(this.#scratch, {
       maxFrameBytes: options.maxFrameBytes,
       budget: options.largeFrameBudget,
+      // `onFrame` gets a message that took several reads; `onGroup` gets the messages that arrived complete with one read.
       onFrame: (frame) => this.#queue.push(frame),
-      // A group is the messages that arrived complete with one read.
       onGroup: (group) => this.#queue.pushGroup(group),
       onMalformed: (head) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: options.describeMalformed(head) }),
       onNoMemory: (bytes) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: noMemoryFor(bytes) }),
@@ -98,18 +98,19 @@ export class MemoryFramedConnection implements FramedConnection {
     this.#close(reason, () => this.#session.close(reason));
   }
 
-  #close(reason: Reason, end: () => void): void {
+  #close(reason: Reason, closeSession: () => void): void {
     if (this.#localCloseReason !== null) return;
     this.#localCloseReason = reason;
     this.#assembler.end();
     this.#wakeReader?.();
-    // Large messages that nobody will read now give their memory back to the budget.
+    // Nobody will read the queued messages now, so release what the large ones have reserved: their size, but at most the whole budget.
     const { largeFrameBudget } = this.#options;
     for (const { byteLength } of this.#queue.discard())
       if (byteLength > LARGE_FRAME_BYTES) largeFrameBudget.give(Math.min(byteLength, largeFrameBudget.limit));
-    end();
+    closeSession();
   }
 
+  /** Feeds the byte stream to the assembler as a socket would: copies as much as fits into its read buffer, and then reports the byte count. */
   async #read(): Promise<void> {
     for await (const bytes of this.#session.frames) {
       for (let at = 0; at < bytes.byteLength && this.#localCloseReason === null;) {

@@ -5,9 +5,10 @@ import type { Effects, Entry, Envelope, Load, Message, ReadAnswer, Suspension, V
  * are not on disk yet. */
 export class Outbox {
   #nextPersistId = 1;
-  /** The writes of earlier steps that are not on disk yet, sorted by id. `lastIndex` is the last entry of the write, 0 without one. */
-  #writing: { readonly id: number; readonly vote: boolean; lastIndex: number }[] = [];
+  /** The writes of earlier steps that are not on disk yet, sorted by id. `lastIndex` is the last entry of the write, 0 if it has no entries. */
+  #writing: { readonly id: number; readonly hasVote: boolean; lastIndex: number }[] = [];
 
+  // The effects of the current step.
   #vote: { readonly term: number; readonly votedFor: Voter | null } | null = null;
   #truncateFrom: number | null = null;
   #entries: Entry[] = [];
@@ -18,14 +19,12 @@ export class Outbox {
   #reads: ReadAnswer[] = [];
   #transferFailed = false;
   #suspended: Suspension | null = null;
-  #lost: number | null = null;
+  #lostLeadershipTerm: number | null = null;
 
   /** Whether the newest term or vote is not on disk yet. */
   get votePending(): boolean {
-    return this.#vote !== null || this.#writing.some((write) => write.vote);
+    return this.#vote !== null || this.#writing.some((write) => write.hasVote);
   }
-
-  // The methods from here to `lost` each record one effect of the current step.
 
   vote(term: number, votedFor: Voter | null): void {
     this.#vote = { term, votedFor };
@@ -38,6 +37,7 @@ export class Outbox {
   truncateFrom(index: number): void {
     assert(this.#entries.length === 0 && this.#truncateFrom === null, () => `second truncation in one step, at ${index}`);
     this.#truncateFrom = index;
+    // Pending writes may contain truncated entries. `persisted` must not report those as on disk, because other entries will take their indexes.
     for (const write of this.#writing) write.lastIndex = Math.min(write.lastIndex, index - 1);
   }
 
@@ -77,11 +77,11 @@ export class Outbox {
 
   /** Reports that this node has lost the leadership that it had in `term`. */
   lost(term: number): void {
-    this.#lost = term;
+    this.#lostLeadershipTerm = term;
   }
 
   /** Called when the write with this id and all before it are on disk.
-   * @returns the last entry that they wrote, 0 without one */
+   * @returns the index of the last entry that they wrote, 0 if they wrote none */
   persisted(id: number): number {
     let lastIndex = 0;
     for (let write = this.#writing[0]; write !== undefined && write.id <= id; write = this.#writing[0]) {
@@ -96,9 +96,9 @@ export class Outbox {
    * @param leading the term in which this node has just become ready to lead, or null */
   take(committed: Effects["committed"], leading: Effects["leading"]): Effects {
     // If all writes are on disk already, the messages that would wait for them are sent at once.
-    const hasPendingWrites = this.#unsaved || this.#writing.length > 0;
+    const hasPendingWrites = this.#stepNeedsWrite || this.#writing.length > 0;
     const effects: Effects = {
-      persist: this.#unsaved
+      persist: this.#stepNeedsWrite
         ? {
             id: this.#nextPersistId++,
             vote: this.#vote,
@@ -110,7 +110,7 @@ export class Outbox {
       messagesAfterPersist: hasPendingWrites ? this.#messagesAfterPersist : [],
       loads: this.#loads,
       snapshots: this.#snapshots,
-      lost: this.#lost,
+      lost: this.#lostLeadershipTerm,
       committed,
       leading,
       reads: this.#reads,
@@ -119,7 +119,7 @@ export class Outbox {
     };
     if (effects.persist !== null) {
       const { id, vote, entries } = effects.persist;
-      this.#writing.push({ id, vote: vote !== null, lastIndex: entries.at(-1)?.index ?? 0 });
+      this.#writing.push({ id, hasVote: vote !== null, lastIndex: entries.at(-1)?.index ?? 0 });
     }
     this.#vote = null;
     this.#truncateFrom = null;
@@ -131,11 +131,11 @@ export class Outbox {
     this.#reads = [];
     this.#transferFailed = false;
     this.#suspended = null;
-    this.#lost = null;
+    this.#lostLeadershipTerm = null;
     return effects;
   }
 
-  get #unsaved(): boolean {
+  get #stepNeedsWrite(): boolean {
     return this.#vote !== null || this.#truncateFrom !== null || this.#entries.length > 0;
   }
 }

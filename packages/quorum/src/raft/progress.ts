@@ -22,12 +22,13 @@ export interface Progress {
   inFlightBytes: number;
   /** Ticks since the follower last answered in this term. */
   silentTicks: number;
-  /** Ticks without progress while appends are in flight. After an election timeout they count as lost. */
+  /** Ticks without progress while appends are in flight. After an election timeout the appends count as lost. */
   stalledTicks: number;
   /** The latest heartbeat round (`Leadership.round`) that the follower has answered. */
   round: number;
   /** Set when the follower seems to lack entries that it had acknowledged. `matchIndex` is what it had acknowledged by then, and `round` is the
-   * heartbeat round that was started to check. Only a reply to that round or a later one confirms the loss, because it cannot be a delayed old message. */
+   * heartbeat round that was started to check. A reply to an earlier round may just be delayed, so only a reply to this round or a later one
+   * confirms the loss. */
   doubt: { readonly round: number; readonly matchIndex: number } | null;
   /** The highest commit index that the follower can know from the messages sent to it. */
   commitSent: number;
@@ -52,14 +53,14 @@ export function newProgress(peer: Voter, nextIndex: number, silentTicks: number)
   };
 }
 
-/** Called when the follower lacks the entry before the appended ones. Each further refusal goes back twice as far, so that few round trips find the last
- * common entry even in long logs.
- * @param matchIndex the highest entry that may be common
+/** Called when the follower lacks the entry before the appended ones. Moves `nextIndex` back to just after the follower's hint. Repeated refusals
+ * go back a further 1, 3, 7, … entries, so that few round trips find the last common entry even in long logs.
+ * @param hintIndex the highest entry that may be common, according to the follower
  * @param firstSendableIndex the lowest entry that can be sent */
-export function onAppendRefused(progress: Progress, matchIndex: number, firstSendableIndex: number): void {
-  const extra = 2 ** Math.min(progress.refusals, 30) - 1;
+export function onAppendRefused(progress: Progress, hintIndex: number, firstSendableIndex: number): void {
+  const backoff = 2 ** Math.min(progress.refusals, 30) - 1;
   progress.refusals++;
-  startProbing(progress, Math.max(firstSendableIndex, Math.min(matchIndex + 1, progress.nextIndex) - extra));
+  startProbing(progress, Math.max(firstSendableIndex, Math.min(hintIndex + 1, progress.nextIndex) - backoff));
 }
 
 /** Stops sending entries until the follower has got a snapshot, because it needs entries that were trimmed. */

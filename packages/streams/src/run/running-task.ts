@@ -4,7 +4,7 @@ import type { Task } from "./task.ts";
 
 export interface TaskInput {
   readonly input: Input;
-  /** The topic's name, for an internal topic without the program's id. */
+  /** The topic's name. For an internal topic, the prefix with the program's id is left out. */
   readonly name: string;
   /** Whether its records are processed before those of the task's other inputs, whatever their timestamps. */
   readonly isReadFirst: boolean;
@@ -37,12 +37,14 @@ export class RunningTask {
     return this.inputs.some(({ input }) => input.isBehind);
   }
 
-  /** The time of the record that {@link work} would process next; Infinity if there is none, or if an earlier one may still arrive. */
+  /** The time of the record that {@link work} would process next. Infinity if there is none, or if an earlier one may still arrive; -Infinity if its input
+   * is read first. */
   get nextMs(): number {
     return this.#next()?.ms ?? Infinity;
   }
 
-  /** The time of the earliest record that has arrived, even if the task has to wait for the records of another input; Infinity if there is none. */
+  /** The earliest time among the next records of the inputs, even while the task waits for an input that is behind; Infinity if there is no such record.
+   * Inputs that are read first do not count. */
   get earliestBufferedMs(): number {
     return Math.min(...this.#heads.map((head) => (head.from.isReadFirst || head.from.input.isEmpty ? Infinity : head.ms)));
   }
@@ -85,23 +87,24 @@ export class RunningTask {
 class Head {
   readonly from: TaskInput;
   readonly #task: Task;
-  #record: ConsumerRecord | null = null;
-  #ms = -Infinity;
-  #latestMs = -Infinity;
+  /** Caches the time of the next record, so that it is extracted only once. */
+  #cachedRecord: ConsumerRecord | null = null;
+  #cachedMs = -Infinity;
+  #latestProcessedMs = -Infinity;
 
   constructor(task: Task, from: TaskInput) {
     this.#task = task;
     this.from = from;
   }
 
-  /** The time of the next record; -Infinity if there is none, or if the input is read first, whatever the times. */
+  /** The time of the next record; -Infinity if there is none. An input that is read first always has -Infinity, so that no time limit holds it back. */
   get ms(): number {
     return this.from.isReadFirst || this.from.input.isEmpty ? -Infinity : this.#nextMs();
   }
 
   /** The latest time of the processed records and of the next one. */
   get reachedMs(): number {
-    return Math.max(this.#latestMs, this.from.input.isEmpty ? -Infinity : this.#nextMs());
+    return Math.max(this.#latestProcessedMs, this.from.input.isEmpty ? -Infinity : this.#nextMs());
   }
 
   process(): void {
@@ -109,7 +112,7 @@ class Head {
     const record = input.peek();
     if (record === null) return;
     const ms = this.#nextMs();
-    if (ms > this.#latestMs) this.#latestMs = ms;
+    if (ms > this.#latestProcessedMs) this.#latestProcessedMs = ms;
     this.#task.process(name, record);
     input.shift();
   }
@@ -117,10 +120,10 @@ class Head {
   #nextMs(): number {
     const { input, name } = this.from;
     const record = input.peek();
-    if (record !== null && record !== this.#record) {
-      this.#record = record;
-      this.#ms = this.#task.timeOf(name, record);
+    if (record !== null && record !== this.#cachedRecord) {
+      this.#cachedRecord = record;
+      this.#cachedMs = this.#task.timeOf(name, record);
     }
-    return this.#ms;
+    return this.#cachedMs;
   }
 }

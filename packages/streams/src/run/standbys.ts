@@ -36,6 +36,7 @@ interface Standby extends TaskId {
   readonly copies: readonly StoreCopy[];
   /** The total lag of the copies, in changelog records; Infinity while it is not known. */
   lag: number;
+  /** Set once the lag has been below {@link READY_LAG}. It stays set if the lag grows again. */
   isReady: boolean;
 }
 
@@ -74,7 +75,8 @@ export class Standbys implements AsyncDisposable {
     return this.#serialized(async () => {
       const others = this.#all.filter((each) => each.stage !== stage || each.partition !== partition);
       if (others.length === this.#all.length) return;
-      // This stops the other standbys too. The next periodic check restarts them: restarting them here would delay a process that takes over many tasks.
+      // All standbys share one reader, so the others stop too. The next periodic check restarts them:
+      // restarting them here would delay a process that takes over many tasks.
       await this.#stop();
       this.#all = others;
     });
@@ -111,7 +113,9 @@ export class Standbys implements AsyncDisposable {
     await this.#serialized(async () => {
       const tasks = wanted.filter((task) => !isOwn(task));
       const hasSameTasks = tasks.length === this.#all.length && tasks.every(hasCopy);
-      if (!hasSameTasks || (this.#reader === null && tasks.length > 0)) await this.#startCopying(tasks);
+      // There is no reader after a failure, or after `release`.
+      const needsRestart = this.#reader === null && tasks.length > 0;
+      if (!hasSameTasks || needsRestart) await this.#startCopying(tasks);
     });
     await this.#measureLag();
     // A task is named here by its first store and its partition.
@@ -141,6 +145,7 @@ export class Standbys implements AsyncDisposable {
       copies.map(({ source }) => ({ ...source, at: "latest" })),
       { signal: this.#ending.signal },
     );
+    // `begin` sets `copy.offset`: to the position of the local state if that state is still usable, else to 0.
     for (const [at, copy] of copies.entries()) await copy.begin(ends[at]?.offset ?? 0);
     const reader = ottla.consumer({ assign: copies.map(({ source, offset }) => ({ ...source, offset })) });
     this.#reader = reader;
@@ -157,15 +162,15 @@ export class Standbys implements AsyncDisposable {
     if (!this.#ending.signal.aborted) logger.warn({ program: settings.id, error: messageOf(error) }, text);
   }
 
-  /** Applies the changelog records to the copies until `reader` is closed. `copy.source` is the changelog partition of a copy. `copy.take` applies records
-   * and stores the offset after them as the position of the copy. */
+  /** Applies the changelog records to the copies until `reader` is closed. `copy.source` is the changelog partition of a copy. `copy.applyRecords` also
+   * stores its second argument, the next offset to read, as the position of the copy. */
   async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreCopy[]): Promise<void> {
     const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
     await forEachPipelined(reader.batches(), async (batch) => {
       await bySource.get(partitionName(batch))?.applyRecords(batch.records, (batch.records.at(-1)?.offset ?? 0) + 1);
     });
-    // Store the positions again with the current time. Otherwise `StoreCopy.begin` would discard a copy as outdated just because its last change is some days
-    // old.
+    // A position is stored with the time of writing, and `StoreCopy.begin` discards a copy whose position is days old. So store each position once more, or
+    // an up-to-date copy of a quiet changelog would be discarded.
     for (const copy of copies) {
       const offset = await reader.position(copy.source).catch(() => -1);
       await copy.applyRecords([], Math.max(offset, copy.offset));

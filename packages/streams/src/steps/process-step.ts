@@ -47,8 +47,8 @@ interface Entry<S> {
   readonly waitsUntil?: number;
 }
 
-/** A record that is deferred until an earlier alarm of its key has fired. The alarm cannot fire yet, because other processes may still write records with
- * earlier timestamps. */
+/** A record that waits until stream time reaches its timestamp, because an earlier alarm of its key must fire first. Stream time is held back while other
+ * processes may still write earlier records to this step's input, and so the alarm cannot fire yet. */
 interface DeferredRecord {
   /** The encoded value, as latin1 text. */
   readonly value: string;
@@ -58,8 +58,11 @@ interface DeferredRecord {
   readonly offset?: number;
 }
 
-/** An entry in the store of due work: 1 for an alarm, or a deferred record. */
-type Due = 1 | DeferredRecord;
+/** The stored value of an alarm, which needs no data besides its store key. */
+const ALARM = 1;
+
+/** Work that waits for a stream time. */
+type Scheduled = typeof ALARM | DeferredRecord;
 
 /** Creates the step of `Stream.process`: runs the user's functions with state and alarms (stream-time timers) for each key.
  * @param values the codec of the input values */
@@ -67,22 +70,28 @@ export function processStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Cod
   const { name } = options;
   const state = withNonFiniteNumbers(options.state ?? stateCodec<S>());
   const entries: StoreDefinition<Entry<S>, K> = { name, meaning: "state of a step", key: keys, value: entryCodec(state) };
-  const alarms: StoreDefinition<Due, Windowed<K>> = { name: `${name}-alarms`, meaning: "alarms", key: windowedKey(keys), value: json() };
+  const schedule: StoreDefinition<Scheduled, Windowed<K>> = {
+    name: `${name}-alarms`,
+    meaning: "alarms",
+    key: windowedKey(keys),
+    value: json(),
+  };
   const times = streamTimeStore(name);
   return new Step({
     kind: "process",
     inputs: [input],
-    stores: [entries, alarms, times],
+    stores: [entries, schedule, times],
     open(context) {
-      const time = context.openTime(times, () => work.runDue());
-      const work: ProcessWorker<V, S, W, K> = new ProcessWorker(
+      // The callback runs when stream time has advanced.
+      const time = context.openTime(times, () => worker.runDue());
+      const worker: ProcessWorker<V, S, W, K> = new ProcessWorker(
         options,
         { keys, values, states: state },
         context,
-        [context.store(entries), context.store(alarms)],
+        [context.store(entries), context.store(schedule)],
         time,
       );
-      return work;
+      return worker;
     },
   });
 }
@@ -97,9 +106,9 @@ class ProcessWorker<V, S, W, K> {
   readonly #options: OwnStepOptions<V, S, W, K>;
   readonly #context: StepContext;
   readonly #entries: Store<Entry<S>, K>;
-  /** Alarms and deferred records of all keys, ordered by time. Their keys reuse the type of a window's key: `start` is the time, and `end` is 0 for an
+  /** Alarms and deferred records of all keys, ordered by time. The store keys reuse the type of a window's key: `start` is the time, and `end` is 0 for an
    * alarm, or a positive sequence number for a deferred record. */
-  readonly #due: Store<Due, Windowed<K>>;
+  readonly #schedule: Store<Scheduled, Windowed<K>>;
   readonly #time: StepTime;
   readonly #codecs: ProcessCodecs<V, S, K>;
 
@@ -107,13 +116,13 @@ class ProcessWorker<V, S, W, K> {
     options: OwnStepOptions<V, S, W, K>,
     codecs: ProcessCodecs<V, S, K>,
     context: StepContext,
-    [entries, due]: readonly [Store<Entry<S>, K>, Store<Due, Windowed<K>>],
+    [entries, schedule]: readonly [Store<Entry<S>, K>, Store<Scheduled, Windowed<K>>],
     time: StepTime,
   ) {
     this.#options = options;
     this.#context = context;
     this.#entries = entries;
-    this.#due = due;
+    this.#schedule = schedule;
     this.#time = time;
     this.#codecs = codecs;
   }
@@ -124,7 +133,7 @@ class ProcessWorker<V, S, W, K> {
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
     this.#time.observe(timestamp);
     this.#fireAlarms(key, Math.min(timestamp, this.#time.now));
-    // A record can be ahead of stream time only while stream time is held back for upstream tasks.
+    // A record is ahead of stream time only while stream time is held back; see `DeferredRecord`.
     if (timestamp > this.#time.now && this.#mustDefer(key, timestamp)) return this.#defer(record, key);
     this.#call(key, timestamp, headers, (moment) => this.#options.each(value, moment, record));
   }
@@ -133,14 +142,15 @@ class ProcessWorker<V, S, W, K> {
   async runDue(): Promise<void> {
     for (;;) {
       // The user's functions may set alarms that are already due, so the scan repeats until it finds nothing.
-      const due: [Windowed<K>, Due][] = [];
-      for await (const each of this.#due.scan(null, startBytes(this.#time.now + 1))) due.push(each);
+      const due: [Windowed<K>, Scheduled][] = [];
+      // Store keys begin with their time, so this range has everything up to and including the stream time.
+      for await (const each of this.#schedule.scan(null, startBytes(this.#time.now + 1))) due.push(each);
       if (due.length === 0) return;
       due.sort(([one], [other]) => one.start - other.start || one.end - other.end);
       for (const [at, item] of due) {
-        this.#due.set(at, null);
+        this.#schedule.set(at, null);
         // `attempt` undoes the state changes and the output of its function if a step fails.
-        if (item === 1) this.#context.attempt(() => this.#fireAlarms(at.key, at.start));
+        if (item === ALARM) this.#context.attempt(() => this.#fireAlarms(at.key, at.start));
         else this.#processDeferred(at, item);
       }
     }
@@ -156,10 +166,10 @@ class ProcessWorker<V, S, W, K> {
     const { source } = this.#context;
     const entry = this.#entries.get(key) ?? { state: null, alarms: [] };
     this.#entries.set(key, { ...entry, waitsUntil: Math.max(timestamp, entry.waitsUntil ?? 0) });
-    // Several records of a key may have the same time.
+    // `end` is a sequence number that keeps apart records with the same key and time. It starts from the offset, so that they stay in order.
     let end = 1 + (source?.offset ?? 0);
-    while (this.#due.get({ key, start: timestamp, end }) !== null) end++;
-    this.#due.set(
+    while (this.#schedule.get({ key, start: timestamp, end }) !== null) end++;
+    this.#schedule.set(
       { key, start: timestamp, end },
       {
         value: textOf(this.#codecs.values.encode(value)),
@@ -201,22 +211,23 @@ class ProcessWorker<V, S, W, K> {
       key,
       timestamp,
       now: Math.max(timestamp, this.#time.now),
-      // The user's function may modify the state in place, so it gets a copy if the former value is still needed, for example to undo a failed record.
+      // The user's function may modify the state in place. It gets a copy if the former value must be kept, for example to undo a failed record.
       state: state !== null && this.#context.keepsFormer ? copyOf(state, this.#codecs.states) : state,
       emit: (value) => this.#context.forward({ key, value, timestamp, headers }),
       wakeAt: (at) => {
         const start = Math.max(0, Math.floor(at));
         alarmTimes.add(start);
-        this.#due.set({ key, start, end: 0 }, 1);
+        this.#schedule.set({ key, start, end: 0 }, ALARM);
       },
     };
     // Throws if the user's function returns a promise.
     synchronous(run(moment), `process "${this.#options.name}"`);
     const after = { state: moment.state, alarms: [...alarmTimes].sort((one, other) => one - other) };
-    // `waitsUntil` is kept while a deferred record is still to come. An entry with nothing left in it is deleted, if one was stored.
-    if (waitsUntil > this.#time.now) this.#entries.set(key, { ...after, waitsUntil });
+    const hasDeferredRecords = waitsUntil > this.#time.now;
+    if (hasDeferredRecords) this.#entries.set(key, { ...after, waitsUntil });
     else if (after.state === null && after.alarms.length === 0) {
-      if (state !== null || alarms.length > 0 || waitsUntil > 0) this.#entries.set(key, null);
+      const wasStored = state !== null || alarms.length > 0 || waitsUntil > 0;
+      if (wasStored) this.#entries.set(key, null);
     } else this.#entries.set(key, after);
   }
 }

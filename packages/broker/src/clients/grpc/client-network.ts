@@ -52,12 +52,12 @@ export class ClientNetwork implements Network {
   }
 
   /** Dials the broker that the attribute `ottla-node-id` names, by default this one.
-   * @param _address the address for clients outside the cluster, which is not used: brokers reach each other at `node.listeners` */
-  async dial(_address: Address, name: string, { attributes, signal }: DialOptions): Promise<Session> {
+   * @param _address ignored: it is the broker's address for clients, but brokers reach each other at `node.listeners` */
+  async dial(_address: Address, clientService: string, { attributes, signal }: DialOptions): Promise<Session> {
     const { nodeId, client, hasEnded } = this.#options;
     if (hasEnded()) throw rejection("SASL_AUTHENTICATION_FAILED", "its token has expired, or its user was deleted");
-    const service = relayedServices[name];
-    if (service === undefined) throw new NetworkError({ kind: "refused", message: `Brokers do not relay ${name}` });
+    const service = relayedServices[clientService];
+    if (service === undefined) throw new NetworkError({ kind: "refused", message: `Brokers do not relay ${clientService}` });
     const broker = attributes["ottla-node-id"] === undefined ? nodeId : Number(attributes["ottla-node-id"]);
     const session = await (broker === nodeId ? this.#dialOwn(service, client) : this.#dialOther(broker, service, client, signal));
     this.#sessions.add(session);
@@ -100,8 +100,8 @@ export class ClientNetwork implements Network {
     try {
       return await dialNode(endpoint, broker, service, { ...attributes(), ...relayedAttributes(client) }, signal);
     } catch (error) {
-      // The broker does not know the service, so it runs an earlier release.
       if (!(error instanceof NetworkError) || error.reason.code !== "UNSUPPORTED_ENDPOINT_TYPE") throw error;
+      // UNSUPPORTED_ENDPOINT_TYPE means that the other broker does not know the service.
       throw rejection(
         "UNSUPPORTED_ENDPOINT_TYPE",
         `Broker ${broker} runs an earlier release, which does not accept requests relayed by other brokers; upgrade it`,

@@ -47,7 +47,7 @@ export class FollowerSession {
       limits: new CatchUpLimits(nodeId, clock, rates),
       clock,
       isAttached: (attachment) => this.#isAttached(attachment),
-      ended: (attachment) => this.#stop(attachment),
+      ended: (attachment) => this.#detachIfAttached(attachment),
       unreadable: (attachment, error) => void this.#handleReadFailure(attachment, error),
     });
   }
@@ -97,10 +97,10 @@ export class FollowerSession {
     const leader = find(topicId, request.partition)?.leader ?? null;
     const registeredEpoch = brokerEpoch();
     if (leader === null || leader.epoch < request.leaderEpoch || registeredEpoch === null || registeredEpoch < request.brokerEpoch) {
-      // The follower knows newer metadata than this broker, which will soon get them too.
+      // The follower has newer metadata than this broker: about the partition's leader, or about its own registration. Wait for them.
       return this.#retryLater(key, request);
     }
-    // `leader.record` is the partition's metadata.
+    // Refuse a request with an outdated epoch, or from a broker that is not a replica according to `leader.record`, the partition's metadata.
     if (leader.epoch > request.leaderEpoch || registeredEpoch !== request.brokerEpoch || !leader.record.replicas.includes(nodeId)) {
       const epochs = `leader epoch ${request.leaderEpoch} and broker epoch ${request.brokerEpoch}; the leader has ${leader.epoch} and ${registeredEpoch}`;
       return this.#refuse(
@@ -128,9 +128,10 @@ export class FollowerSession {
   }
 
   /** Tells the follower how to continue, and begins to send the partition if the follower need not change its log first. */
-  #answer(key: string, request: pb.AttachPartition, leader: Leader, found: AttachAnswer): void {
+  #answer(key: string, request: pb.AttachPartition, leader: Leader, byEpochs: AttachAnswer): void {
     const { replica, epoch: leaderEpoch } = leader;
-    const answer = resetIfTombstonesMissed(found, request, replica.log);
+    // The follower must start anew if compaction has removed tombstones that it never got, because it may still have the records that they deleted.
+    const answer = resetIfTombstonesMissed(byEpochs, request, replica.log);
     const id = { topicId: request.topicId.slice(), partition: request.partition, leaderEpoch };
     if (answer.kind === "diverged")
       return this.#send(encodeFrame("diverged", { partitions: [{ ...id, epoch: answer.epoch, endOffset: answer.endOffset }] }));
@@ -138,17 +139,18 @@ export class FollowerSession {
     // After a reset the follower deletes its log, begins an empty one at `offset`, and attaches again.
     const startAnew = answer.kind === "reset";
     if (startAnew && offset > 0) {
-      // The producers' state is not valid while the log recovers.
+      // The follower will lack the records before `offset`, so it needs a snapshot of the producer state. None can be taken while this log is being
+      // truncated or has failed.
       if (!replica.producers.matchesLog) return this.#retryLater(key, request);
       this.#send(encodeFrame("producers", { ...id, offset }, [replica.producers.snapshotAt(offset)]));
     }
     const { nodeId } = this.#options;
-    // No proposal of an in-sync set may come between this decision and #startSending, so there must be no await between them.
     // `maximal` is the committed ISR together with a proposed one (KIP-497); `elr` are the eligible leader replicas (KIP-966).
     const isElectable = leader.inSync.maximal.includes(nodeId) || leader.record.elr.includes(nodeId);
-    // `outOfSync` allows the follower to truncate a damaged log. It is false while the follower could be elected, or may have records that this leader has
-    // lost. `askForNext` also requests such records.
+    // `askForNext` returns whether the follower may have records that this leader has lost, and requests them.
     const isNeededForRepair = request.damaged && this.#repair.askForNext(key, leader, Math.min(request.endOffset, offset));
+    // `outOfSync` tells the follower that the leader does not rely on it, so it may truncate a damaged log. Do not await before `#startSending` has noted
+    // the damage: the follower could be proposed for the ISR meanwhile.
     const outOfSync = !isNeededForRepair && !isElectable;
     const { highWatermark } = replica;
     const { tombstonesRemovedTo } = replica.log;
@@ -166,7 +168,8 @@ export class FollowerSession {
   }
 
   #startSending(key: string, topicId: Uint8Array, request: pb.AttachPartition, leader: Leader, offset: number): void {
-    // These describe the follower's log. `relaxed`: the follower has durably noted that a crash may cost it records that it has not synced.
+    // These describe the follower's log. `relaxed` means that its unsynced records may count as replicated, because it has noted on disk that a crash
+    // may lose them.
     const { startOffset, relaxed, damaged, refusesWrites } = request;
     const remoteReplica = leader.inSync.attach(this.#options.nodeId, request.brokerEpoch, {
       endOffset: Math.min(request.endOffset, offset),
@@ -201,7 +204,7 @@ export class FollowerSession {
           { broker: this.#options.nodeId, err: refusal },
           `Follower ${this.#options.nodeId} reported progress that is impossible`,
         );
-        this.#stopAndRefuse(attachment, refusal);
+        this.#detachAndRefuse(attachment, refusal);
       } else if (attachment.hasMore) this.#sender.ready(attachment);
     }
     this.#sender.onFramesAcknowledged(framesTaken);
@@ -216,21 +219,22 @@ export class FollowerSession {
     const attachment = this.#attachments.get(key);
     // If the follower is detached, it will attach again, and the leader then repeats its repair request.
     if (attachment === undefined) return;
-    if (failure) this.#stopAndRefuse(attachment, failure.error);
+    if (failure) this.#detachAndRefuse(attachment, failure.error);
     else this.#repair.askForNext(key, leader, attachment.remote.endOffset);
   }
 
-  /** Called when the next records of a partition cannot be read, because the log has lost them or the disk fails. */
+  /** Called when the next records of a partition cannot be read. If they are lost for good, tells the follower to skip that gap. After any other
+   * failure, such as a disk error, refuses the partition. */
   async #handleReadFailure(attachment: Attachment, error: unknown): Promise<void> {
     try {
       const gap = await buildGapMessage(attachment, error);
       if (!this.#isAttached(attachment)) return;
-      if (gap === null) return this.#stopAndRefuse(attachment, error);
-      this.#stop(attachment);
+      if (gap === null) return this.#detachAndRefuse(attachment, error);
+      this.#detachIfAttached(attachment);
       // The follower attaches again once its log has skipped the gap.
       this.#send(encodeFrame("gap", gap));
     } catch (failure) {
-      if (this.#isAttached(attachment)) this.#stopAndRefuse(attachment, failure);
+      if (this.#isAttached(attachment)) this.#detachAndRefuse(attachment, failure);
     }
   }
 
@@ -238,7 +242,7 @@ export class FollowerSession {
     return this.#attachments.get(attachment.key) === attachment;
   }
 
-  #stop(attachment: Attachment): void {
+  #detachIfAttached(attachment: Attachment): void {
     if (this.#isAttached(attachment)) this.#detach(attachment.key);
   }
 
@@ -259,10 +263,10 @@ export class FollowerSession {
   }
 
   /** Stops sending one partition; the others continue. The follower attaches again, and logs a warning itself if it stays stuck. */
-  #stopAndRefuse(attachment: Attachment, error: unknown): void {
+  #detachAndRefuse(attachment: Attachment, error: unknown): void {
     const { replica, epoch: leaderEpoch } = attachment.leader;
     const { logger, nodeId } = this.#options;
-    this.#stop(attachment);
+    this.#detachIfAttached(attachment);
     logger.debug(
       { partition: replica.name, broker: nodeId, leaderEpoch, err: error },
       `Stopped sending ${replica.name} to follower ${nodeId} until it attaches again`,

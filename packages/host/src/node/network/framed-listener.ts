@@ -31,9 +31,10 @@ export class FramedListener implements Listener {
     this.#accept = accept;
     this.#options = options;
     this.#isHostClient = isHostClient;
-    // The null argument says that the protocol has no ALPN name. The limit is checked again after a handshake, because only admitted sockets count.
+    const alpnName = null;
     this.#handshakes = options.tls
-      ? new Handshakes(options.tls, null, (socket, certificate) => {
+      ? new Handshakes(options.tls, alpnName, (socket, certificate) => {
+          // Check again: sockets count only once they are admitted, so others may have reached the limit during this handshake.
           if (this.#enforceConnectionLimit(socket)) this.#admit(socket, certificate);
         })
       : null;

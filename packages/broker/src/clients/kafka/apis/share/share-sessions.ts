@@ -55,7 +55,7 @@ export class ShareSessions {
   readonly #partitionsMax: number;
   readonly #onLost: (group: string, member: string) => void;
   readonly #sessions = new Map<string, ShareSession>();
-  #partitions = 0;
+  #totalPartitions = 0;
 
   /** @param options.slots limit on the number of sessions
    * @param options.onLost called when a member disconnects without having closed its session */
@@ -116,19 +116,19 @@ export class ShareSessions {
     const session = this.#sessions.get(key);
     if (!session) return;
     session.unbind();
-    this.#partitions -= session.size;
+    this.#totalPartitions -= session.size;
     this.#sessions.delete(key);
   }
 
   #change(session: ShareSession, added: readonly SharedPartition[], forgotten: readonly SharedPartition[]): void {
-    if (this.#partitions + added.filter((each) => !session.has(each)).length > this.#partitionsMax)
+    if (this.#totalPartitions + added.filter((each) => !session.has(each)).length > this.#partitionsMax)
       throw new ProtocolError(
         "SHARE_SESSION_LIMIT_REACHED",
-        `The share sessions of this broker have ${this.#partitions} partitions already`,
+        `The share sessions of this broker have ${this.#totalPartitions} partitions already`,
       );
-    this.#partitions -= session.size;
+    this.#totalPartitions -= session.size;
     session.change(added, forgotten);
-    this.#partitions += session.size;
+    this.#totalPartitions += session.size;
   }
 
   #bindToConnection(session: ShareSession, connection: AbortSignal): void {
