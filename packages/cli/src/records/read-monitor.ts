@@ -11,17 +11,17 @@ const LEADER_TIMEOUT_MS = 5_000;
 export interface ReadMonitorOptions {
   readonly ottla: Ottla;
   readonly assigned: readonly TopicPartition[];
-  /** The offsets at which `ottla consume` stops reading. Null with `--follow`: reading has no end, and unavailable leaders are waited for. */
+  /** The end offsets, at which `ottla consume` stops reading, and which partitions are finished. Null with `--follow`, where reading has no end. */
   readonly ends: Ends | null;
   readonly terminal: Terminal;
-  /** The group whose members share the partitions. Offsets committed by the group count as read. */
+  /** The group, if the consumer is a member of one. Other members may read some of the partitions, so the group's committed offsets show the progress. */
   readonly sharedBy?: string | undefined;
   /** The next offset that the consumer reads. It may be past the last delivered record, because transaction markers take up offsets too. */
   readonly position: (partition: TopicPartition) => Promise<number>;
 }
 
-/** Yields the batches of a consumer. While none arrive it checks the partitions, because a consumer itself waits silently for leaders that are gone
- * and for records that were deleted.
+/** Yields the batches of a consumer, and checks the partitions while no batch arrives. Without these checks the consumer would wait silently when a
+ * leader is gone, or when the remaining records were deleted.
  *
  * Iteration ends when no record is left before the end offsets.
  * @throws AdminError when there are end offsets, and the leader of an unfinished partition does not respond */
@@ -94,16 +94,17 @@ class ReadMonitor {
 
   async #recordsLeft(ends: Ends, signal: AbortSignal): Promise<boolean> {
     // `endOffsetOf` is the exclusive end offset of a partition, or 0 once it is finished.
-    const open = this.#assigned.filter((one) => ends.endOffsetOf(one) > 0);
+    const unfinished = this.#assigned.filter((one) => ends.endOffsetOf(one) > 0);
     try {
       const [starts, latest] = await Promise.all([
-        offsetsAt(this.#admin, open, "earliest", { signal }),
-        offsetsAt(this.#admin, open, "latest", { signal }),
+        offsetsAt(this.#admin, unfinished, "earliest", { signal }),
+        offsetsAt(this.#admin, unfinished, "latest", { signal }),
       ]);
-      // A partition is finished once its log start offset, the consumer's position or the group's committed offset has reached its end.
+      // A partition is finished if its remaining records were deleted: the log start offset has reached the end offset.
       for (const start of starts) ends.finishIfReached(start, start.offset);
-      if (this.#group === undefined) for (const one of open) ends.finishIfReached(one, await this.#position(one));
-      const committed = this.#group === undefined ? [] : await this.#admin.fetchGroupOffsets(this.#group, open, { signal });
+      // It is also finished if they were read. Without a group the consumer's position shows that; in a group, the committed offset.
+      if (this.#group === undefined) for (const one of unfinished) ends.finishIfReached(one, await this.#position(one));
+      const committed = this.#group === undefined ? [] : await this.#admin.fetchGroupOffsets(this.#group, unfinished, { signal });
       for (const one of committed) ends.finishIfReached(one, one.offset);
       for (const end of latest) throwIfTruncated(end, ends.endOffsetOf(end));
       return !ends.finished;
@@ -114,9 +115,9 @@ class ReadMonitor {
   }
 }
 
-function throwIfTruncated({ topic, partition, offset }: ListedOffset, wanted: number): void {
-  if (offset < wanted)
+function throwIfTruncated({ topic, partition, offset }: ListedOffset, endOffset: number): void {
+  if (offset < endOffset)
     throw new Error(
-      `Partition ${topic}/${partition} now ends at offset ${offset}, but ended at ${wanted} when reading began: records were lost`,
+      `Partition ${topic}/${partition} now ends at offset ${offset}, but ended at ${endOffset} when reading began: records were lost`,
     );
 }

@@ -10,7 +10,7 @@ import { dottedName, valueTypes, type Setting } from "./setting.ts";
 import { topicConfigNames, topicSetting, topicSettings } from "./topic.ts";
 import { inheritedSettings } from "./topic-settings.ts";
 
-/** Describes all settings of a topic, including defaults and settings without effect, as Kafka's tools expect.
+/** Describes all settings of a topic, including defaults and inert settings, as Kafka's tools expect.
  * @param overrides the values stored with the topic, which were checked when they were stored */
 export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<string, string>): DescribedConfig[] {
   const effective = topicSettings(node, overrides);
@@ -24,23 +24,25 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
     const override = overrides.get(name);
     const byDefault = setting.format(setting.default);
     const inherited = key === null ? byDefault : setting.format(fromNode[key]);
-    // The one exception among the settings without effect: flush.messages=1 means flush.policy=commit, unless the topic has its own flush.policy.
-    const viaFlushMessages = name === "flush.policy" && override === undefined && overrides.get("flush.messages") === "1";
+    // flush.messages is inert, with one exception: the value 1 sets flush.policy=commit, unless the topic has its own flush.policy.
+    // When the exception applies, flush.policy is shown as set by the topic, and flush.messages as having an effect.
+    const isSetByFlushMessages = name === "flush.policy" && override === undefined && overrides.get("flush.messages") === "1";
+    const setsFlushPolicy = name === "flush.messages" && override === "1" && !overrides.has("flush.policy");
     return row(name, setting, {
       value: override ?? (key === null ? byDefault : setting.format(effective[key])),
       source:
-        override !== undefined || viaFlushMessages
+        override !== undefined || isSetByFlushMessages
           ? ConfigSource.SOURCE_TOPIC
           : inherited === byDefault
             ? ConfigSource.SOURCE_DEFAULT
             : ConfigSource.SOURCE_STATIC,
       readOnly: false,
-      withoutEffect: key === null && !(name === "flush.messages" && override === "1" && !overrides.has("flush.policy")),
+      withoutEffect: key === null && !setsFlushPolicy,
     });
   });
 }
 
-/** Describes the settings of a node. A duration in a larger unit, such as log.retention.hours, gets a value only if it converts to a whole number. */
+/** Describes the settings of a node, including those for single listeners. */
 export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
   const listenerRows = [...loaded.entries].flatMap(([name, { value }]) => {
     const found = listenerSetting(name);
@@ -55,7 +57,7 @@ export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
     if (entry === undefined) throw new Error(`Cannot describe ${name}: the loaded configuration has no entry for it`);
     const source = entry.source === "default" ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
     const rest = { source, readOnly: true, withoutEffect: false };
-    // `coarser` lists the forms of the same setting in larger units.
+    // `coarser` lists the forms of the same setting in larger units, such as log.retention.hours for log.retention.ms. Each gets its own row.
     const coarser = (setting.coarser ?? []).map((form) =>
       row(form.name, setting, { value: toLargerUnit(entry.value, form.factor), ...rest }),
     );
@@ -85,8 +87,9 @@ export function describeGroupConfig(node: NodeConfig, own: ReadonlyMap<string, s
   return [...groupSettingRows, ...inertGroupSettings].map(([name, setting]: [string, Setting<unknown>]) => {
     const byDefault = setting.format(setting.default);
     const value = effective.get(name) ?? own.get(name) ?? byDefault;
-    const inherited = value === byDefault ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
-    const source = own.has(name) ? ConfigSource.SOURCE_GROUP : inherited;
+    // A value that the group has not set, and that is not the default, comes from the node's configuration.
+    const inheritedSource = value === byDefault ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
+    const source = own.has(name) ? ConfigSource.SOURCE_GROUP : inheritedSource;
     return row(name, setting, { value, source, readOnly: false, withoutEffect: inertGroupSettings.has(name) });
   });
 }

@@ -10,7 +10,7 @@ export function entryBytes(entry: Entry): number {
 /** What this node keeps in memory of its log: where each term begins, the sets of voters, and the newest entries. The caller stores the log itself. */
 export class Entries {
   readonly voterSets: VoterSets;
-  /** The position before `firstIndex`, null when its term is unknown. */
+  /** The index and term of the entry just before `firstIndex`, which is no longer in the log. Null when its term is unknown. */
   #base: LogPosition | null;
   #firstIndex: number;
   #lastIndex: number;
@@ -47,7 +47,8 @@ export class Entries {
   get firstIndex(): number {
     return this.#firstIndex;
   }
-  /** The lowest entry that can be sent to a follower, because the term of the entry before it is known. */
+  /** The lowest entry that can be sent to a follower. An append carries the term of the preceding entry, so the first entry cannot be sent while that
+   * term is unknown. Before entry 1 the term is 0. */
   get firstSendableIndex(): number {
     return this.#firstIndex === 1 || this.#base !== null ? this.#firstIndex : this.#firstIndex + 1;
   }
@@ -164,7 +165,7 @@ export class Entries {
       bytes -= entryBytes(entry);
       count++;
     }
-    // Removing entries copies the rest of the array, so it is done only for at least a quarter of it.
+    // Dropping entries copies the rest of the array, so wait until at least a quarter of the tail can be dropped at once.
     if (count * 4 >= this.#tail.length) this.#drop(count);
   }
 

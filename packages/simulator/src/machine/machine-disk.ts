@@ -78,7 +78,7 @@ export class MachineDisk implements Disk {
       try {
         await file.write(parts, position);
       } catch (error) {
-        // After a power failure or the end of the process the observer is not notified; the disk is read again at the next start.
+        // A write that fails because of a crash is not reported. What has survived is read from the disk when the node starts again.
         if (!this.#hasCrashed()) observer.writeFailed(path, position);
         throw error;
       }

@@ -26,18 +26,17 @@ interface Measurement {
   readonly term: number;
   /** The partitions that the affected node led when the fault began. */
   readonly led: ReadonlySet<string>;
-  /** The partitions of `led` to which clients send. If the node led none, all partitions to which they send. */
-  readonly sentTo: ReadonlySet<string>;
-  /** The targets that are not reached yet. */
-  readonly open: Set<Target>;
-  /** For each log, the longest time that a send has taken since the fault began. */
-  readonly waits: Map<string, number>;
+  /** The partitions whose sends are timed: those of `led` to which clients send. If the node led none, all partitions to which clients send. */
+  readonly timed: ReadonlySet<string>;
+  readonly unreached: Set<Target>;
+  /** By partition, the longest duration of an acknowledged send that began after the fault did. */
+  readonly longestSendMs: Map<string, number>;
   /** How long the controllers have had no leader since the fault began. */
   leaderlessMs: number;
 }
 
-/** Measures how soon the cluster works again after a fault of one node, as long as no other fault interferes (L1 to L7 of docs/invariants.md). A `log` is
- * the key of a partition: its topic id and its number. A {@link Target} is a limit on one recovery time. */
+/** Measures how soon the cluster works again after a fault of one node, as long as no other fault interferes (L1 to L7 of docs/invariants.md).
+ * A {@link Target} is a limit on one recovery time. A partition is identified by a string made of its topic id and its number. */
 export class Liveness {
   /** The results of all measurements so far. */
   readonly figures: Figure[] = [];
@@ -48,10 +47,10 @@ export class Liveness {
   /** How many times a fault has begun or ended. Each of these ends the measurement of the fault before. */
   #faultChanges = 0;
   #activeFaults = 0;
-  /** The logs to which programs have sent. */
+  /** The partitions to which clients have sent. */
   readonly #sentTo = new Set<string>();
-  /** The sends in flight. */
-  readonly #sends = new Set<{ readonly log: string; readonly invokedMs: number }>();
+  /** The sends in flight, oldest first. */
+  readonly #sends = new Set<{ readonly partition: string; readonly invokedMs: number }>();
   /** The measurement in progress. */
   #measurement: Measurement | null = null;
 
@@ -68,18 +67,18 @@ export class Liveness {
 
   /** Called when a send begins.
    * @returns a function to call when the send has succeeded or failed */
-  sendBegins(log: string): () => void {
-    const send = { log, invokedMs: this.#clock.monotonicMs() };
-    this.#sentTo.add(log);
+  sendBegins(partition: string): () => void {
+    const send = { partition, invokedMs: this.#clock.monotonicMs() };
+    this.#sentTo.add(partition);
     this.#sends.add(send);
     return () => this.#sends.delete(send);
   }
 
   /** Called when a send was acknowledged. */
-  sendAcknowledged(log: string, invokedMs: number): void {
+  sendAcknowledged(partition: string, invokedMs: number): void {
     const current = this.#measurement;
     if (current === null || invokedMs < current.beganMs) return;
-    current.waits.set(log, Math.max(current.waits.get(log) ?? 0, this.#clock.monotonicMs() - invokedMs));
+    current.longestSendMs.set(partition, Math.max(current.longestSendMs.get(partition) ?? 0, this.#clock.monotonicMs() - invokedMs));
   }
 
   /** Called when a fault begins. If the cluster was healthy before, measures how soon it recovers.
@@ -87,26 +86,27 @@ export class Liveness {
   async faultBegins(fault: Fault, wasHealthy: boolean): Promise<void> {
     this.#countFaultChange(1);
     const led = this.#ledBy(fault.node);
-    const sentTo = new Set([...this.#sentTo].filter((log) => led.size === 0 || led.has(log)));
+    const timed = new Set([...this.#sentTo].filter((partition) => led.size === 0 || led.has(partition)));
     const targets =
       wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node) }) : [];
-    // If the oldest send has already waited longer than the limit, its client is still backing off from the previous fault, so sends are not measured.
+    // Sends are not measured if there is no partition to time, or if the oldest send has already waited longer than the limit: its client is then still
+    // backing off from the previous fault.
     const waitedMs = this.#clock.monotonicMs() - ([...this.#sends][0]?.invokedMs ?? Infinity);
-    const measurable = targets.filter(({ what, limitMs }) => what !== "longest send" || (sentTo.size > 0 && waitedMs <= limitMs));
+    const measurable = targets.filter(({ what, limitMs }) => what !== "longest send" || (timed.size > 0 && waitedMs <= limitMs));
     if (measurable.length === 0) return;
     const faultChanges = this.#faultChanges;
     const current: Measurement = {
       fault,
       led,
-      sentTo,
+      timed,
       beganMs: this.#clock.monotonicMs(),
       term: this.#decisions.term,
-      open: new Set(measurable),
-      waits: new Map(),
+      unreached: new Set(measurable),
+      longestSendMs: new Map(),
       leaderlessMs: 0,
     };
     this.#measurement = current;
-    while (current.open.size > 0 && this.#clock.monotonicMs() - current.beganMs < MEASURED_FOR_MS) {
+    while (current.unreached.size > 0 && this.#clock.monotonicMs() - current.beganMs < MEASURED_FOR_MS) {
       await delay(this.#clock, POLL_EVERY_MS);
       if (this.#faultChanges !== faultChanges) return;
       this.#measure(current);
@@ -133,7 +133,7 @@ export class Liveness {
     const elapsedMs = this.#clock.monotonicMs() - current.beganMs;
     const controllers = this.#cluster.machines.map((machine) => (machine.serving ? machine.controller?.inspect()?.role : null));
     if (!controllers.includes("leader")) current.leaderlessMs += POLL_EVERY_MS;
-    for (const target of current.open) {
+    for (const target of current.unreached) {
       const ms = this.#resultOf(target, current, elapsedMs);
       const soFarMs = ms ?? this.#soFar(target, current, elapsedMs);
       // The name of a target begins with the two characters of its invariant, such as L4.
@@ -144,7 +144,7 @@ export class Liveness {
         );
       if (ms === null) continue;
       this.figures.push({ target: target.name, limitMs: target.limitMs, ms });
-      current.open.delete(target);
+      current.unreached.delete(target);
     }
   }
 
@@ -152,17 +152,23 @@ export class Liveness {
   #resultOf({ what }: Target, current: Measurement, elapsedMs: number): number | null {
     const { node } = current.fault;
     switch (what) {
+      // The time until the controllers commit in a new term.
       case "next commit":
         return this.#decisions.term > current.term ? elapsedMs : null;
+      // The time until the affected node leads no partition any more.
       case "led elsewhere":
         return this.#ledBy(node).size === 0 ? elapsedMs : null;
+      // The time that the controllers had no leader. It is final once they commit in a new term.
       case "without leader":
         return this.#decisions.term > current.term ? current.leaderlessMs : null;
+      // The longest time that a client waited for an acknowledgement.
       case "longest send": {
-        // Sends to a partition are answered in order, so an answer to a send after the fault means that the delayed ones were answered too.
-        const logs = [...current.sentTo];
+        const timed = [...current.timed];
+        // If the node led partitions, wait until other nodes lead all of them.
         if (this.#ledBy(node).size > 0 && current.led.size > 0) return null;
-        return logs.every((log) => current.waits.has(log)) ? Math.max(...logs.map((log) => current.waits.get(log) ?? 0)) : null;
+        // Wait until each partition has acknowledged a send that began after the fault. It answers in order, so earlier sends were answered too.
+        const allAcknowledged = timed.every((partition) => current.longestSendMs.has(partition));
+        return allAcknowledged ? Math.max(...timed.map((partition) => current.longestSendMs.get(partition) ?? 0)) : null;
       }
     }
   }
@@ -172,17 +178,18 @@ export class Liveness {
     if (what === "without leader") return current.leaderlessMs;
     if (what !== "longest send") return elapsedMs;
     let longest = 0;
-    for (const { log, invokedMs } of this.#sends)
-      if (invokedMs >= current.beganMs && current.sentTo.has(log)) longest = Math.max(longest, current.beganMs + elapsedMs - invokedMs);
+    for (const { partition, invokedMs } of this.#sends)
+      if (invokedMs >= current.beganMs && current.timed.has(partition))
+        longest = Math.max(longest, current.beganMs + elapsedMs - invokedMs);
     return longest;
   }
 
   #ledBy(nodeId: number): Set<string> {
-    return new Set([...this.#decisions.partitions].filter(([, { record }]) => record.leader === nodeId).map(([log]) => log));
+    return new Set([...this.#decisions.partitions].filter(([, { record }]) => record.leader === nodeId).map(([key]) => key));
   }
 
-  /** The node's role among the controllers. Null if fewer than three voters still have the directory id that they were added with, because then the quorum
-   * may need the node for a majority. */
+  /** The node's role among the controllers. Null, which means that nothing is measured, if the node runs no controller or fewer than three voters can vote:
+   * the quorum may then need this node for a majority. A voter cannot vote once it has a new directory id, as after the loss of its disk. */
   #quorumRole(nodeId: number): "leader" | "voter" | null {
     const quorum = this.#cluster.machine(nodeId).controller?.inspect() ?? null;
     const voting = quorum?.voters.filter(

@@ -9,8 +9,8 @@ import type { OpenWindows } from "./open-windows.ts";
 import { type StoredRecord, RecordPages } from "./record-pages.ts";
 import type { WindowShape, WindowWorker } from "./window-table.ts";
 
-/** Sliding windows: one window ends at each record, and another begins 1 ms after the record if a later record falls into it. So there is one window for each
- * set of records that are no further apart than the size. */
+/** Sliding windows (KIP-450). A window covers `sizeMs` and includes both its ends. Each record defines two windows: one ends at its timestamp, and one begins
+ * 1 ms after it. The second is created only if a later record falls into it. */
 export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, keys: Codec<K>, values: Codec<V>): WindowShape<A, V, K> {
   const { sizeMs } = windows;
   // A late record can open a window that contains earlier records, so records are stored for as long as windows are.
@@ -37,6 +37,7 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
     /** The start times of the key's windows from `fromMs` to `toMs`. Some of these windows may have no result. */
     startsOf(stores, key, fromMs, toMs) {
       const starts = new Set<number>();
+      // A record's two windows start `sizeMs` before it and 1 ms after it, so the records to look at lie from `fromMs - 1` to `toMs + sizeMs`.
       for (const [, page] of new RecordPages(stores.store(store), intervalMs).between(key, fromMs - 1, toMs + sizeMs))
         for (const { timestamp } of page) starts.add(Math.max(0, timestamp - sizeMs)).add(timestamp + 1);
       return [...starts].filter((start) => start >= fromMs && start <= toMs).sort((one, other) => one - other);
@@ -86,7 +87,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     // The encoded bytes are stored as latin1 text, because pages are JSON.
     const stored = { timestamp, value: textOf(this.#values.encode(value)) };
     this.#decoded.set(stored, value);
-    // A new window is computed from all stored records in it; an existing one only adds this record.
+    // Update those of the windows that are still open. A new window is computed from all records in it; an existing one only adds this record.
     for (const start of starts)
       if (start >= openFrom)
         this.#windows.change(record, key, start, (before) =>
@@ -100,16 +101,17 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     return true;
   }
 
-  /** Deletes the pages that no window needs any more, after the windows that begin in this range were deleted.
-   * Records in a page, and the windows that contain them, reach up to two window sizes beyond its start. */
+  /** Called after the windows that begin from `fromMs` until `untilMs` were deleted. Deletes the pages of records that are no longer needed. */
   async onWindowsDeleted(fromMs: number, untilMs: number): Promise<void> {
     const { store } = this.#records;
+    // A page spans `sizeMs + 1`, and a new record looks back another `sizeMs + 1` (see `#near`). So pages are kept that much longer than windows.
+    const lagMs = 2 * this.#sizeMs + 2;
     // The key of a page begins with its start time, which `startBytes` encodes.
-    const scanBound = (ms: number): Buffer => startBytes(Math.max(0, ms - 2 * this.#sizeMs - 2));
+    const scanBound = (ms: number): Buffer => startBytes(Math.max(0, ms - lagMs));
     for await (const [pageKey] of store.scan(scanBound(fromMs), scanBound(untilMs))) store.set(pageKey, null);
   }
 
-  /** The stored records that can share a window with a record at `timestamp`, or affect the window that begins right after it; the earliest first. */
+  /** The stored records within `sizeMs + 1` of `timestamp`, the earliest first. The extra millisecond is for the windows that begin 1 ms after a record. */
   #near(key: K, timestamp: number): StoredRecord[] {
     const [from, to] = [timestamp - this.#sizeMs - 1, timestamp + this.#sizeMs + 1];
     return [...this.#records.between(key, from, to)]
@@ -122,7 +124,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     return Math.max(0, timestamp - this.#sizeMs);
   }
 
-  /** @returns null if no record is in the window */
+  /** Aggregates those of `records` that lie in the window at `start`; null if there are none. */
   #resultOf(key: K, records: readonly StoredRecord[], start: number): A | null {
     return records
       .filter(({ timestamp }) => timestamp >= start && timestamp <= start + this.#sizeMs)

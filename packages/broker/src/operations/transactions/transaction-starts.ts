@@ -30,7 +30,7 @@ export class TransactionStarts {
   readonly #queues = new Map<string, Promise<unknown>>();
   readonly #addPartitions = new AddPartitionsBatcher();
 
-  /** Appends a batch once its transaction is known.
+  /** Queues a transactional batch behind its producer's earlier ones, verifies it if necessary, and then calls `append`.
    * @param parts the components of the broker
    * @param append called with the result of the verification, which may be a refusal
    * @returns null when the batch need not wait; `append` is then not called, and the caller appends the batch itself */
@@ -41,19 +41,19 @@ export class TransactionStarts {
     batch: Uint8Array,
     producer: ProducerOfBatch,
     timeoutMs: number,
-    append: (ready: TransactionStart) => T | Promise<T>,
+    append: (start: TransactionStart) => T | Promise<T>,
   ): Promise<T> | null {
     const header = transactionalHeader(batch);
     if (header === null) return null;
     const key = `${partition.topicId}-${partition.index} ${header.producerId}`;
     const previousAppend = this.#queues.get(key);
-    // No verification is needed if the batch continues a transaction that is already open in this partition. The exception is a new leader, which may
-    // not know yet whether that transaction has ended, because its log may lack the end marker.
+    // No verification is needed if the batch continues a transaction that is already open in this partition. But a new leader's log may lack the end
+    // marker of a transaction that has ended. `mayHaveEnded` is true until the controllers have told the new leader which transactions are still open.
     const needsNoVerification = (): boolean =>
       !partition.producers.beginsTransaction(header) && !partition.leader?.mayHaveEnded(header.producerId);
     if (previousAppend === undefined && needsNoVerification()) return null;
     const appended = (previousAppend ?? Promise.resolve()).then(async () => {
-      // An earlier batch has begun the transaction in this partition, so this one needs no verification.
+      // Check again: a batch ahead in the queue may have begun the transaction meanwhile.
       if (needsNoVerification()) return append({ transaction: null, refusal: null });
       const deadlineMs = parts.clock.monotonicMs() + timeoutMs;
       return append(await findTransaction(this.#addPartitions, parts, { ...context, deadlineMs }, partition, header, producer));
@@ -106,7 +106,8 @@ async function findTransaction(
   const producer: pb.TransactionalProducer = { transactionalId, producerId, producerEpoch };
   const topicPartition = { topicId: uuidToBytes(topicId), partitions: [index] };
   try {
-    // A new leader is still asking the controllers whether this producer's open transaction has ended. If it has not, the batch continues it.
+    // A new leader is still asking the controllers whether the transaction that is open in its log has ended. Wait for the answer.
+    // If the transaction is still open, the batch continues it and needs no verification.
     if (leader?.mayHaveEnded(producerId)) {
       await leader.inheritedTransactions.whenAnswered(context.deadlineMs - parts.clock.monotonicMs());
       if (!producers.beginsTransaction(header)) return { transaction: null, refusal: null };
@@ -119,9 +120,9 @@ async function findTransaction(
     const text = `Cannot append to partition ${index} of topic ${topicName} in a transaction: ${error.message}`;
     // In a produce response, clients expect INVALID_PRODUCER_EPOCH when a newer instance has taken over. PRODUCER_FENCED is for calls about transactions.
     if (error.error === "PRODUCER_FENCED") return refuse(new ProtocolError("INVALID_PRODUCER_EPOCH", text, { notAppended: true }));
-    // A retriable error becomes NOT_ENOUGH_REPLICAS, after which every producer resends the batch, in order. INVALID_TXN_STATE (the partition was not added
-    // to the transaction) becomes TRANSACTION_ABORTABLE, after which a producer may abort the transaction and continue.
+    // INVALID_TXN_STATE means that the partition was not added to the transaction. TRANSACTION_ABORTABLE lets the producer abort and continue.
     const name = error.error === "INVALID_TXN_STATE" ? "TRANSACTION_ABORTABLE" : error.error;
+    // Any retriable error becomes NOT_ENOUGH_REPLICAS, because all Kafka producers react to that by resending the batch, in order.
     return refuse(new ProtocolError(error.retriable ? "NOT_ENOUGH_REPLICAS" : name, text, { cause: error, notAppended: true }));
   }
 }

@@ -6,8 +6,8 @@ import type { GroupConsumerOptions } from "../options.ts";
 /** The most topic names that the cluster accepts from one member. */
 const MAX_TOPICS = 10_000;
 
-/** Other members get the partitions of a killed process after this time. A live process that lost its connection has reconnected by then. */
-const DISCONNECT_TIMEOUT_MS = 5_000;
+/** Short, so that other members soon get the partitions of a killed process, but long enough for a live process to reconnect. */
+const DEFAULT_DISCONNECT_TIMEOUT_MS = 5_000;
 
 type Callbacks = Pick<GroupConsumerOptions, "onAssigned" | "onRevoked" | "onLost">;
 
@@ -18,9 +18,9 @@ export interface GroupSettings {
   readonly names: readonly string[];
   /** The codecs of the topics, by their names. */
   readonly codecs: ReadonlyMap<string, Topic<unknown, unknown>>;
-  /** A regular expression in RE2's syntax, which has to match the whole name of a topic; empty without one. */
+  /** The subscription's regular expression as it is sent to the cluster: in RE2's syntax, matching whole topic names. Empty for a list of topics. */
   readonly pattern: string;
-  /** The same expression for JavaScript; null without one. */
+  /** The subscription's regular expression for matching topic names in the client. Null for a list of topics. */
   readonly expression: RegExp | null;
   readonly instanceId: string | undefined;
   /** Whether a static member expects to come back after `close`, so that its partitions stay reserved for it. */
@@ -62,10 +62,15 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
     returns: oneOf("returns", options.returns, true, [true, false]),
     assignor: oneOf("assignor", options.assignor, "", ["uniform", "range"]),
     rebalanceTimeoutMs: wholeNumber("rebalanceTimeoutMs", options.rebalanceTimeoutMs, 300_000, { min: 1_000, max: 86_400_000, unit: "ms" }),
+    // By default a static member has no disconnect timeout, so that it keeps its partitions while it restarts.
     disconnectTimeoutMs:
       options.disconnectTimeoutMs === undefined && instanceId !== undefined
         ? 0
-        : wholeNumber("disconnectTimeoutMs", options.disconnectTimeoutMs, DISCONNECT_TIMEOUT_MS, { min: 500, max: 60_000, unit: "ms" }),
+        : wholeNumber("disconnectTimeoutMs", options.disconnectTimeoutMs, DEFAULT_DISCONNECT_TIMEOUT_MS, {
+            min: 500,
+            max: 60_000,
+            unit: "ms",
+          }),
     callbacks: { ...(onAssigned && { onAssigned }), ...(onRevoked && { onRevoked }), ...(onLost && { onLost }) },
   };
 }
@@ -87,7 +92,7 @@ function checkedTopics(topics: readonly (string | Topic<unknown, unknown>)[]): r
   return topics;
 }
 
-/** Makes an expression that matches a whole name if the given one matches a part of it: the cluster matches whole names, unlike JavaScript. */
+/** In JavaScript an expression may match any part of a name, but the cluster requires it to match the whole name. So it is wrapped in `.*`. */
 function toWholeNamePattern({ source, ignoreCase }: RegExp): string {
   return `${ignoreCase ? "(?i)" : ""}.*(?:${source}).*`;
 }

@@ -41,7 +41,9 @@ export class ExactlyOnceRun {
   readonly #options: ExactlyOnceRunOptions;
   readonly #ending = new AbortController();
   readonly #producer: Producer;
+  /** Failed attempts since the last processed batch. They lengthen the backoff. */
   #failures = 0;
+  /** How many of these failures were transaction timeouts. */
   #timeouts = 0;
 
   constructor(options: ExactlyOnceRunOptions) {
@@ -67,7 +69,8 @@ export class ExactlyOnceRun {
       await cluster.connect(cluster.requestTimeoutMs, signal).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
-      // An empty transaction aborts the one that a former process with this id may have left open. Until then the committed offsets are not known.
+      // A former process with this id may have left a transaction open, whose offsets are still pending. An empty transaction fences that process
+      // and aborts its transaction.
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
       if (!signal.aborted) onFenced(transactionalId);
       while (!signal.aborted) {
@@ -92,11 +95,11 @@ export class ExactlyOnceRun {
       this.#timeouts = 0;
     } catch (error) {
       delivery.undo();
-      // After a seek, or once the group has given the partition to another consumer, this batch is not processed again here.
+      // After a seek, or once the group has given the partition to another consumer, the batch is obsolete: ignore the error and do not retry.
       if (partition.generation !== generation) return;
       if (error instanceof TransactionError && error.outcome === "unknown") {
-        // The group may have committed a later offset than this consumer knows, which automatic commits must not overwrite.
-        // So the processed offset is marked as committed, with an unknown leader epoch (-1).
+        // The transaction may have been committed after all. An automatic commit of `processed`, which is still before this batch, would then move the
+        // group's offset back. Prevent that commit by marking `processed` as committed already (-1: the leader epoch is unknown).
         partition.noteCommitted(partition.processed, -1);
         await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
       }
@@ -113,14 +116,15 @@ export class ExactlyOnceRun {
       let count = 0;
       for (const record of batch.records) {
         const pending = settings.callback(record, tx);
-        // A callback that just returns the promise of its last `tx` call is not awaited: the commit waits for all of them together.
+        // Await the callback, unless it just returns the promise of its last `tx` call (`tx.latest`). The commit waits for all `tx` calls anyway.
         if (isThenable(pending) && !(tx instanceof OpenTransaction && tx.latest === pending)) await pending;
         count++;
         if (partition.stopped || clock.monotonicMs() >= untilMs) break;
       }
+      // Records that the loop did not reach are delivered again, and `partition.position` moves back to the first of them.
       if (partition.generation === generation) delivery.truncateBatch(count);
     }
-    // The transaction calls `commitWithin` to add the offset to itself.
+    // Add the offset after the processed records to the transaction. `commitOffsets` calls `commitWithin` with the producer's id and epoch.
     await tx.commitOffsets({
       commitWithin: (producer) => {
         if (partition.generation === generation) return commits.storeInTransaction(producer, [{ partition, offset: partition.position }]);
@@ -134,11 +138,12 @@ export class ExactlyOnceRun {
   async #resumeAtCommitted(partition: Partition, generation: number): Promise<void> {
     const { commits, source } = this.#options;
     const { signal } = this.#ending;
-    // An empty transaction makes the producer settle the unconfirmed one first, so that the committed offset is final.
+    // Before the producer runs this empty transaction it settles the unconfirmed one, after which the committed offset cannot change any more.
+    // A retriable error is thrown, so that the caller tries again. After any other error, still move to the committed offset.
     await this.#producer
       .transaction(() => {})
       .catch((error: unknown) => {
-        if (!isFinal(error)) throw error;
+        if (!isPermanent(error)) throw error;
       });
     await commits.refreshCommitted([partition], { signal });
     // Throws while an open transaction has pending offsets for the partition.
@@ -163,7 +168,8 @@ export class ExactlyOnceRun {
   async #backOffOrThrow(failure: unknown): Promise<void> {
     const { cluster, transactionalId } = this.#options;
     const ranOutOfTime = failure instanceof TransactionError && failure.error === "TRANSACTION_ABORTABLE";
-    if (isFinal(failure) && (!ranOutOfTime || ++this.#timeouts >= MAX_TIMEOUTS)) throw failure;
+    // A transaction timeout is not a retriable error, but the next attempt may be faster. So it ends the run only after `MAX_TIMEOUTS` of them.
+    if (isPermanent(failure) && (!ranOutOfTime || ++this.#timeouts >= MAX_TIMEOUTS)) throw failure;
     // A transaction timeout is logged as an error, because the callback runs again and repeats its side effects outside the transaction.
     const level = ranOutOfTime ? "error" : "warn";
     cluster.logger[level]({ transactionalId, error: messageOf(failure) }, "a transaction has failed; its records are processed again");
@@ -176,6 +182,6 @@ export class ExactlyOnceRun {
 const membershipErrors: ReadonlySet<ErrorName> = new Set<ErrorName>(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH"]);
 
 /** Whether running the transaction again cannot help. */
-function isFinal(error: unknown): boolean {
+function isPermanent(error: unknown): boolean {
   return !(error instanceof ProtocolError) || !(error.retriable || membershipErrors.has(error.error));
 }

@@ -13,7 +13,7 @@ export interface Cause {
   /** The member that caused the rebalance, null for a change of topics. */
   readonly member: pb.GroupMemberRecord | null;
   readonly reason?: string;
-  /** How long the member's partitions have gone unread, if that does not follow from `kind`. */
+  /** How long the member's partitions have gone unread, for the group's history. By default the session timeout if the member timed out, and else 0. */
   readonly idleMs?: number;
 }
 
@@ -23,12 +23,13 @@ export interface Cause {
 export function assignTargets(draft: Draft, groupId: string, cause: Cause): void {
   const group = draft.state.groups.get(groupId);
   assert(group !== undefined, `cannot assign the partitions of group "${groupId}": it does not exist`);
-  // `record` is the group's replicated metadata. Its `generation` is the group epoch.
+  // `record` is the group's replicated metadata. Its `generation` is the group epoch, and its `protocol` is the name of the assignor.
   const { record, members } = group;
   const targets = targetsOf(draft.state, group);
   const phase = members.size === 0 ? pb.GroupRecord_Phase.EMPTY : pb.GroupRecord_Phase.STABLE;
   const generation = record.generation + 1;
   draft.write({ case: "group", value: { ...record, generation, phase, protocol: assignorOf(group), changedMs: draft.decidedAtMs } });
+  // Counts the partitions that get a new owner, for the group's history.
   let moved = 0;
   for (const member of [...members.values()]) {
     // `consumer` is the member's state under KIP-848, such as its subscription and its target assignment.
@@ -78,6 +79,7 @@ function targetsOf(state: State, group: Group): Map<string, PartitionSet> {
   const topics = [...subscribedIds].sort().flatMap((id): TopicToAssign[] => {
     const topic = state.topics.get(id);
     if (!topic) return [];
+    // The first replica of a partition is its preferred leader.
     return [{ id, racks: topic.partitions.map(({ replicas }) => state.brokers.get(replicas[0] ?? -1)?.rack ?? "") }];
   });
   const assignor = assignors.get(assignorOf(group)) ?? assignors.get(DEFAULT_ASSIGNOR);

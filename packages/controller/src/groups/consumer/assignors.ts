@@ -6,8 +6,9 @@ import { assignByTasks } from "./task-assignor.ts";
 export interface Assignee {
   readonly id: string;
   readonly rack: string;
+  /** The subscribed topics. */
   readonly topics: ReadonlySet<Uuid>;
-  /** The member's current target assignment. */
+  /** The member's target assignment before this run of the assignor. */
   readonly held: PartitionSet;
   /** The tasks of a member that is a process of a stream program; null for other members. */
   readonly tasks: MemberTasks | null;
@@ -21,7 +22,7 @@ export interface MemberTasks {
     /** The partition numbers that the member could take over at once, because it has their state. */
     readonly prepared: ReadonlySet<number>;
   }[];
-  /** Whether the member copies the state of a partition before it takes the partition over. */
+  /** Whether the member keeps standby copies of other members' state. Such a member takes a partition over from another only once it is `prepared`. */
   readonly keepsCopies: boolean;
 }
 
@@ -45,14 +46,15 @@ interface Allocation {
 const uniform: Assignor = (members, topics) => {
   const allocations = members.map((member): Allocation => ({ member, partitions: new PartitionSet() }));
   const subscribers = new Map(topics.map(({ id }) => [id, allocations.filter(({ member }) => member.topics.has(id))]));
-  const taken = keepCurrentOwners(allocations, topics);
+  const kept = keepCurrentOwners(allocations, topics);
+  // Give each remaining partition to the least loaded subscriber. Topics with few subscribers go first, because they leave the least choice.
   const fewestSubscribersFirst = [...topics].sort((a, b) => (subscribers.get(a.id)?.length ?? 0) - (subscribers.get(b.id)?.length ?? 0));
   for (const { id, racks } of fewestSubscribersFirst)
     for (const [partition, rack] of racks.entries())
-      if (!taken.has(id, partition)) leastLoaded(subscribers.get(id) ?? [], rack)?.partitions.add(id, partition);
+      if (!kept.has(id, partition)) leastLoaded(subscribers.get(id) ?? [], rack)?.partitions.add(id, partition);
   const rackOf = new Map(topics.map(({ id, racks }) => [id, racks]));
-  // Each round moves at most one partition per member, the most loaded member first. A member that gave away its whole surplus at once might end up with too
-  // few.
+  // Even out the load in rounds, until nothing moves. In a round each member, the most loaded first, gives away at most one partition: if it gave away
+  // all that it can at once, it might end up with too few. A move helps only between members whose counts differ by at least 2.
   for (let moved = true; moved;) {
     moved = false;
     for (const allocation of [...allocations].sort((one, other) => other.partitions.size - one.partitions.size)) {
@@ -69,19 +71,20 @@ const range: Assignor = (members, topics) => {
   for (const { id, racks } of topics) {
     const subscribers = members.filter((member) => member.topics.has(id)).sort((a, b) => (a.id < b.id ? -1 : 1));
     let next = 0;
+    const partitionCount = racks.length;
     for (const [at, member] of subscribers.entries()) {
-      const extra = at < racks.length % subscribers.length ? 1 : 0;
-      const end = next + Math.floor(racks.length / subscribers.length) + extra;
+      const extra = at < partitionCount % subscribers.length ? 1 : 0;
+      const end = next + Math.floor(partitionCount / subscribers.length) + extra;
       for (; next < end; next++) result.get(member.id)?.add(id, next);
     }
   }
   return result;
 };
 
-/** The name of the assignor for stateful stream programs. It needs metadata.version 6 ({@link LEVEL_OF_TASKS}). */
+/** The name of the assignor for stateful stream programs. It needs metadata.version 6. */
 export const TASKS_ASSIGNOR = "tasks";
 
-/** The assignors by the names that consumers use. The first one is the default. */
+/** The assignors by the names that consumers use. */
 export const assignors: ReadonlyMap<string, Assignor> = new Map([
   ["uniform", uniform],
   ["range", range],
@@ -94,15 +97,15 @@ export const DEFAULT_ASSIGNOR = "uniform";
  * @returns the partitions that kept their owner */
 function keepCurrentOwners(allocations: readonly Allocation[], topics: readonly TopicToAssign[]): PartitionSet {
   const counts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
-  const taken = new PartitionSet();
+  const kept = new PartitionSet();
   for (const { member, partitions } of allocations) {
     for (const [topic, partition] of member.held) {
-      if (!member.topics.has(topic) || partition >= (counts.get(topic) ?? 0) || taken.has(topic, partition)) continue;
-      taken.add(topic, partition);
+      if (!member.topics.has(topic) || partition >= (counts.get(topic) ?? 0) || kept.has(topic, partition)) continue;
+      kept.add(topic, partition);
       partitions.add(topic, partition);
     }
   }
-  return taken;
+  return kept;
 }
 
 /** The member with the fewest partitions; on a tie, one in `rack`. */
@@ -125,8 +128,8 @@ function moveOnePartition(
   rackOf: ReadonlyMap<Uuid, readonly string[]>,
 ): boolean {
   const isInSameRack = ([topic, partition]: [Uuid, number]): boolean => rackOf.get(topic)?.[partition] === from.member.rack;
-  const held = [...from.partitions];
-  for (const [topic, partition] of [...held.filter((each) => !isInSameRack(each)), ...held.filter(isInSameRack)]) {
+  const owned = [...from.partitions];
+  for (const [topic, partition] of [...owned.filter((each) => !isInSameRack(each)), ...owned.filter(isInSameRack)]) {
     const to = leastLoaded(subscribers.get(topic) ?? [], rackOf.get(topic)?.[partition] ?? "");
     if (!to || to.partitions.size + 2 > from.partitions.size) continue;
     from.partitions.delete(topic, partition);

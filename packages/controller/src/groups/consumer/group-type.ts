@@ -7,7 +7,7 @@ import { throwIfShareGroup } from "../members.ts";
 import { commonProtocols, prepareRebalance } from "../rebalance.ts";
 
 // Converts groups between the classic protocol and the consumer protocol (KIP-848). When a consumer-protocol member joins, the classic members stay, and the
-// controllers assign their partitions too. When the last consumer-protocol member has left, the group leader assigns the partitions again.
+// controllers assign their partitions too. When the last consumer-protocol member has left, the group becomes classic again: its leader assigns them.
 // `draft` is the log entry that the controller is building; a record written to it changes `draft.state` at once. `group.record` is the group's metadata.
 
 const { EMPTY, STABLE } = pb.GroupRecord_Phase;
@@ -15,7 +15,7 @@ const { CLASSIC, CONSUMER } = pb.GroupType;
 /** The protocol type of consumer groups, as in Kafka. */
 export const CONSUMER_PROTOCOL = "consumer";
 
-/** Returns the group that a consumer joins. Creates the group or changes its type if necessary.
+/** Returns the group that a consumer-protocol member joins. A missing group is created, and a classic group is converted together with its members.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, as in Kafka, for a group whose members are not consumers */
 export function groupToJoin({ draft }: Context, id: string): Group {
   throwIfShareGroup(draft.state, id);
@@ -42,20 +42,21 @@ export function hasOnlyClassicMembers({ members }: Group): boolean {
  * commit their offsets first. */
 export function becomeClassic(draft: Draft, group: Group): void {
   const { generation } = group.record;
-  const [first] = group.members.values();
+  // A classic group needs a leader, and a protocol (the name of an assignor) that all members support.
+  const [leader] = group.members.values();
   const [protocol = ""] = commonProtocols(group.members.values()) ?? [];
   for (const member of [...group.members.values()]) {
-    // The member may still hold the partitions that it was told to revoke.
+    // `consumer` is the member's state under KIP-848. Its classic assignment includes the partitions that it was told to revoke: it may still hold them.
     const held = [...(member.consumer?.assigned ?? []), ...(member.consumer?.revoking ?? [])];
     const assignment = assignmentBytes(draft.state, held);
     draft.write({ case: "groupMember", value: { ...member, generation, assignment, consumer: undefined } });
   }
-  const value = { ...group.record, type: CLASSIC, phase: STABLE, protocol, leader: first?.memberId ?? "", changedMs: draft.decidedAtMs };
+  const value = { ...group.record, type: CLASSIC, phase: STABLE, protocol, leader: leader?.memberId ?? "", changedMs: draft.decidedAtMs };
   draft.write({ case: "group", value });
   prepareRebalance(draft, group);
 }
 
-/** Encodes an assignment for a client of the classic protocol, which usually gets it from the leader of its group. */
+/** Encodes partitions as an assignment of the classic protocol, in the format that a group leader would send. Leaves out deleted topics. */
 export function assignmentBytes({ topics }: State, held: readonly pb.TopicPartitions[]): Uint8Array {
   const assigned = held.flatMap(({ topicId, partitions }) => {
     const name = topics.get(uuidFromBytes(topicId))?.name;

@@ -31,6 +31,7 @@ export function consumerHeartbeat(context: Context, call: pb.ConsumerHeartbeatCa
   const isFullHeartbeat = call.subscription !== undefined && call.held !== undefined && call.rebalanceTimeoutMs > 0;
   // A member's `generation` is its member epoch.
   const hasChanged = call.memberEpoch !== after.generation || draft.records.length > recordCountBefore;
+  // Long polling: with nothing new to say, hold the answer back until the assignment changes. `mayWait` turns false when the call has waited long enough.
   if (!hasChanged && call.waitMs > 0 && context.mayWait) throw new RetryLaterError(assignmentKey(after));
   return {
     memberId: after.memberId,
@@ -62,11 +63,12 @@ export function reconcileMember({ draft }: Context, groupId: string, memberId: s
 function requireKnownMember({ draft }: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberRecord {
   const group = draft.state.groups.get(call.group);
   const existing = group?.members.get(call.memberId);
+  // The member id is unknown but its instance id is in use: another process has replaced this static member.
   if (!existing && group && call.instanceId !== undefined && staticMember(group, call.instanceId))
     throw fencedInstance(call.group, call.instanceId);
   if (!existing?.consumer) throw unknownMember(call.group, call.memberId);
   const { generation, consumer } = existing;
-  // The answer that raised the epoch may have been lost.
+  // The answer that raised the epoch may have been lost. So the previous epoch is accepted too, if the consumer holds only partitions assigned to it.
   const missedEpochBump = call.memberEpoch === consumer.previousEpoch && !mayHoldUnassigned(call, consumer);
   if (call.memberEpoch !== generation && !missedEpochBump)
     throw new ProtocolError(
@@ -86,9 +88,10 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
   const { draft, config, requester } = context;
   const group = groupToJoin(context, call.group);
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
-  // A static member of the classic protocol does not leave the group when it stops, so a consumer-protocol member may always take over its instance id.
-  // Only classic members have `protocols`. `away` is set when a static member has left temporarily.
-  // With `takesOver` a consumer asks to replace a process whose session has not ended yet.
+  // `former` is the member that has this instance id now. The joining consumer may replace it in three cases:
+  // - `former` is a classic member (only those have `protocols`). These do not leave when they stop, so it may well be gone.
+  // - `former` is `away`: it has left temporarily.
+  // - The consumer sets `takesOver`, to replace a process whose session has not ended yet.
   const isInstanceIdInUse = former?.protocols.length === 0 && former.consumer?.away !== true && !call.takesOver;
   if (former && former.memberId !== call.memberId && isInstanceIdInUse)
     throw new ProtocolError(
@@ -123,7 +126,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
   };
   if (existing) draft.write({ case: "removeGroupMember", value: { group: call.group, memberId: existing.memberId } });
   draft.write({ case: "groupMember", value: member });
-  // A static member that returns with the same subscription and tasks causes no rebalance.
+  // A static member that returns with the same subscription and tasks causes no rebalance, even if its standby copies have changed.
   const isUnchangedRejoin =
     former !== undefined &&
     sameSubscription(former.consumer?.subscription, call.subscription) &&
@@ -132,11 +135,12 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
   return draft.state.groups.get(call.group)?.members.get(call.memberId) ?? member;
 }
 
-/** The user whose ACLs limit which topics the subscription's pattern matches. Topics that are subscribed by name were already authorized by the broker. */
+/** A pattern matches only topics that the user's ACLs allow, so that user is stored with the member as its `reader`. Undefined without a pattern:
+ * the broker has already authorized the topics that are subscribed by name. */
 function readerOf({ draft, requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
   // LEVEL_OF_ACCESS is the metadata version that introduced ACLs.
-  const isLimited = metadataVersionOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
-  return isLimited ? requester?.reader : undefined;
+  const needsReader = metadataVersionOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
+  return needsReader ? requester?.reader : undefined;
 }
 
 function sameReader(one: pb.Reader | undefined, other: pb.Reader | undefined): boolean {
@@ -185,6 +189,7 @@ function updateSubscription(context: Context, call: pb.ConsumerHeartbeatCall, { 
     return;
   const changed = { ...member, rebalanceTimeoutMs, consumer: { ...member.consumer, subscription, rack, tasks, reader } };
   draft.write({ case: "groupMember", value: changed });
+  // A new subscription always bumps the group epoch. New tasks or a new reader do so only if they change some member's target.
   if (!isSameSubscription) assignTargets(draft, group, { kind: SUBSCRIBED, member: changed });
   else if (!isSameTasksAndReader) assignTargetsIfOutdated(draft, group, { kind: SUBSCRIBED, member: changed });
 }
