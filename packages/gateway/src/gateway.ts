@@ -12,7 +12,7 @@ import { sendPageFile } from "./page.ts";
 import { Parameters } from "./parameters.ts";
 import { readRecords } from "./read-records.ts";
 import { ReadingThread } from "./reading-thread.ts";
-import { requireReadOnly } from "./read-only.ts";
+import { throwIfMutating } from "./read-only.ts";
 import { answerRecordCall } from "./record-services.ts";
 import { fail, type Failure, failureOf, refuseMethod, reply, unexpectedFailure } from "./reply.ts";
 import { writeRecords } from "./write-records.ts";
@@ -184,7 +184,7 @@ export class Gateway {
     }
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
     // This always throws, with "Writing records is refused: …".
-    if (this.#options.isReadOnly) requireReadOnly("Writing records");
+    if (this.#options.isReadOnly) throwIfMutating("Writing records");
     const { written, failure } = await writeRecords(client, topic, request, query, signal);
     if (failure === null) reply(response, 200, written);
     else fail(response, failure, written);
@@ -206,7 +206,7 @@ export class Gateway {
 
   async #answerAdmin(method: string, { request, response, url, client, signal }: Exchange): Promise<void> {
     if (request.method !== "POST") return refuseMethod(response, url.pathname, "POST");
-    if (this.#options.isReadOnly) requireReadOnly(method);
+    if (this.#options.isReadOnly) throwIfMutating(method);
     reply(response, 200, { result: await callAdminMethod(client.ottla.admin(), method, await readJsonBody(request, signal)) });
   }
 
@@ -220,7 +220,7 @@ export class Gateway {
     const mayBeMisspeltCall = !isCall && request.method === "POST" && !name.includes("/") && !adminMethods.includes(name);
     if (!isCall && !mayBeMisspeltCall) throw notFoundError(url.pathname, name);
     const call = await readJsonBody(request, signal);
-    if (isReadOnly) requireReadOnly(name, call);
+    if (isReadOnly) throwIfMutating(name, call);
     reply(response, 200, await callByName(client.network, host.clock, name, call, { node, signal }));
   }
 }

@@ -7,7 +7,7 @@ const READ_ONLY_PREFIXES = /^(describe|list|fetch|explain|metadata|plan|groupLag
  * @param name the name of a call or a method
  * @param request the request of a call
  * @throws ProtocolError POLICY_VIOLATION unless the call is read-only */
-export function requireReadOnly(name: string, request: unknown = {}): void {
+export function throwIfMutating(name: string, request: unknown = {}): void {
   // Asking for the metadata of a topic can create it.
   const mayCreateTopic =
     typeof request === "object" && request !== null && "allowAutoCreation" in request && request.allowAutoCreation !== false;

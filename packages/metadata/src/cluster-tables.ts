@@ -6,7 +6,7 @@ import { accessFacts } from "./facts/access.ts";
 import { brokerFacts, Brokers } from "./facts/brokers.ts";
 import { wholeClusterFacts } from "./facts/cluster.ts";
 import { configFacts, ResourceConfigs } from "./facts/configs.ts";
-import type { FactRows } from "./facts/facts.ts";
+import type { FactHandlers } from "./facts/facts.ts";
 import { markerFacts } from "./facts/markers.ts";
 import { topicFacts, Topics } from "./facts/topics.ts";
 
@@ -47,7 +47,7 @@ export const clusterFacts = {
   ...configFacts,
   ...markerFacts,
   ...accessFacts,
-} satisfies Partial<FactRows<ClusterTables>>;
+} satisfies Partial<FactHandlers<ClusterTables>>;
 
 /** Whether brokers get records of this kind. A record of an unknown type counts too, so that brokers report it. */
 export function isClusterRecord({ case: kind }: pb.MetadataRecord["record"]): boolean {

@@ -20,8 +20,18 @@ export { clusterFacts, ClusterTables, isClusterRecord } from "./cluster-tables.t
 // Whether a broker may be in the ISR and lead partitions.
 export { isActive } from "./facts/brokers.ts";
 export { groupConfigRecord } from "./facts/configs.ts";
-// `Facts` holds all facts by key, and a `FactRow` handles one kind of fact. `put` sets or removes an entry of a map; `sortable` formats a number for a key.
-export { type Change, type Fact, type FactChange, type FactKey, type FactRow, type FactRows, Facts, put, sortable } from "./facts/facts.ts";
+// `Facts` holds all facts by key. `put` sets or removes an entry of a map; `sortable` formats a number for a key.
+export {
+  type Change,
+  type Fact,
+  type FactChange,
+  type FactKey,
+  type FactHandler,
+  type FactHandlers,
+  Facts,
+  put,
+  sortable,
+} from "./facts/facts.ts";
 export type { Topic } from "./facts/topics.ts";
 export type { ImageChange } from "./image-change.ts";
 // Each `LEVEL_OF_…` is the level of metadata.version that introduces a feature. `LEVEL_OF_ACCESS` brings credentials, ACLs and quotas, `LEVEL_OF_TASKS` the

@@ -32,13 +32,13 @@ export class LostMarkers {
    * Their next batch may belong to a new transaction, so it must not be appended before the missing marker. */
   async writeMissing(leader: Leader): Promise<void> {
     if (this.#openTransactions(leader).length === 0) return;
-    leader.inheritedTransactions.asked();
+    leader.inheritedTransactions.blockProducers();
     try {
       while (!(await this.#askAndWrite(leader))) await delay(this.#options.clock, ASK_AGAIN_MS, this.#stop.signal);
     } catch (error) {
       if (!this.#stop.signal.aborted) throw error;
     } finally {
-      leader.inheritedTransactions.answered();
+      leader.inheritedTransactions.unblockProducers();
     }
   }
 
@@ -60,7 +60,7 @@ export class LostMarkers {
       if (!(error instanceof ProtocolError)) throw error;
       logger.debug({ err: error }, `Cannot find out yet whether ${name} has lost end markers of transactions; trying again`);
       // The controllers do not support this command until they are upgraded. Producers must not be blocked until then.
-      if (error.error === "UNSUPPORTED_VERSION") leader.inheritedTransactions.answered();
+      if (error.error === "UNSUPPORTED_VERSION") leader.inheritedTransactions.unblockProducers();
       return false;
     }
   }

@@ -125,7 +125,8 @@ async function waitUntilDrained(
     const [hindered] = progress.hindered;
     const stuckText = stuck ? `; ${progress.stuck.length} cannot move: ${stuck.message}` : "";
     const hinderedText = hindered ? `; ${progress.hindered.length} held up: ${hindered.item}, ${hindered.message}` : "";
-    if (progress.replicasLeft > 0) line.show(`Draining broker ${nodeId}: ${progress.replicasLeft} replicas left${stuckText}${hinderedText}`);
+    if (progress.replicasLeft > 0)
+      line.show(`Draining broker ${nodeId}: ${progress.replicasLeft} replicas left${stuckText}${hinderedText}`);
   }
   return last;
 }

@@ -30,7 +30,7 @@ export function chooseDataDirectory(
   { mounts, exists, ownerIfUnwritable }: Pick<Surroundings, "mounts" | "exists" | "ownerIfUnwritable">,
 ): string | null {
   const given = [kafka.take("log.dirs"), kafka.take("log.dir")].flatMap((text) => text?.split(",") ?? []).map((path) => path.trim());
-  if (kafka.isSet("OTTLA_DATA_DIR")) return null;
+  if (kafka.isSetByUser("OTTLA_DATA_DIR")) return null;
   const volume = given.flatMap((path) => mountOf(path, mounts) ?? [])[0] ?? knownDataDirectories.find((path) => mounts.includes(path));
   // If no volume is mounted for Kafka, the data goes to the image's default volume, /data.
   if (volume === undefined || volume === "/data") return null;

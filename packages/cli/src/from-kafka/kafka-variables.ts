@@ -90,12 +90,12 @@ export class KafkaVariables {
     this.#variables.set(name, variable);
     const ottlaVariable = `OTTLA_${name.toUpperCase().replaceAll(".", "_")}`;
     // An `OTTLA_…` variable would take precedence, so remove it if it only holds the image's default.
-    if (!this.isSet(ottlaVariable)) delete this.#env[ottlaVariable];
+    if (!this.isSetByUser(ottlaVariable)) delete this.#env[ottlaVariable];
   }
 
   /** Sets an `OTTLA_…` variable, unless the user has set it. */
   setOttlaIfUnset(variable: `OTTLA_${string}`, value: string): void {
-    if (!this.isSet(variable)) this.#env[variable] = value;
+    if (!this.isSetByUser(variable)) this.#env[variable] = value;
   }
 
   /** Sets an `OTTLA_…` variable, even if the user has set it. */
@@ -104,7 +104,7 @@ export class KafkaVariables {
   }
 
   /** Whether the variable has a value other than the image's default. */
-  isSet(variable: string): boolean {
+  isSetByUser(variable: string): boolean {
     const value = this.#env[variable];
     return value !== undefined && value !== (imageDefaults as Readonly<Record<string, string>>)[variable];
   }

@@ -108,8 +108,7 @@ function tlsSettingsOf(kafka: KafkaVariables, listener: string): ReadonlyMap<str
   const normalized = (name: string): string => name.toLowerCase().replaceAll(/[._-]+/g, ".");
   return new Map(
     kafka.names.flatMap((name) => {
-      const [, owner, setting] =
-        /^listener\.name\.(.+)\.ssl\.(client\.auth|(?:key|keystore|truststore)\..+)$/.exec(normalized(name)) ?? [];
+      const [, owner, setting] = /^listener\.name\.(.+)\.ssl\.(client\.auth|(?:key|keystore|truststore)\..+)$/.exec(normalized(name)) ?? [];
       const value = kafka.get(name);
       return owner === normalized(listener) && setting !== undefined && value !== undefined ? [[setting, value] as const] : [];
     }),

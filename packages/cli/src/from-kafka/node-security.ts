@@ -5,7 +5,7 @@ import { controllerListenerNames, type KafkaVariables, protocolsOf } from "./kaf
 export function throwIfNodesUnsecured(kafka: KafkaVariables): void {
   // Such as "The listener CONTROLLER speaks SSL".
   const securedPhrase = securedInternalListener(kafka);
-  if (securedPhrase === null || kafka.isSet("OTTLA_NODE_SECURITY_PROTOCOL")) return;
+  if (securedPhrase === null || kafka.isSetByUser("OTTLA_NODE_SECURITY_PROTOCOL")) return;
   throw new UsageError(
     `${securedPhrase} between nodes. Ottla's nodes authenticate each other with their own certificates: create them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
   );

@@ -37,7 +37,7 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surro
     ...kafka.list("listeners"),
     ...kafka.list("advertised.listeners"),
   ];
-  if (kafka.isSet("OTTLA_SASL_INITIAL_USERS") || !listenerEntries.some((entry) => /(^|:)SASL_/.test(entry))) return null;
+  if (kafka.isSetByUser("OTTLA_SASL_INITIAL_USERS") || !listenerEntries.some((entry) => /(^|:)SASL_/.test(entry))) return null;
   return "Clients need a password, but no variable defines a user with one: set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS, unless the cluster has users already";
 }
 

@@ -61,7 +61,7 @@ export class FetchResponseHandler {
       if (fetchState.token !== token) continue;
       fetchState.drop();
       // If the fetch went to a preferred read replica, ask the leader next, without a delay. If it went to the leader, back off.
-      if (!fetchState.readReplica.abandon(cluster.host.clock.monotonicMs())) this.backOff(partition);
+      if (!fetchState.readReplica.fallBackToLeader(cluster.host.clock.monotonicMs())) this.backOff(partition);
     }
   }
 
@@ -104,7 +104,7 @@ export class FetchResponseHandler {
     const { cluster, onOutOfRange, onFailed } = this.#options;
     // If the error comes from a preferred read replica, ask the leader instead. Only the leader knows whether an offset is out of range, or whether
     // the partition cannot be read at all.
-    if (partition.fetchState.readReplica.abandon(cluster.host.clock.monotonicMs()))
+    if (partition.fetchState.readReplica.fallBackToLeader(cluster.host.clock.monotonicMs()))
       return cluster.metadata.applyLeaderHint(partition.topic.id, partition.partition, answer.leader);
     const reaction = reactionToFetchError(partition, answer, cluster.host.clock.monotonicMs(), cluster.logger);
     if (reaction === "out-of-range") return onOutOfRange(partition);

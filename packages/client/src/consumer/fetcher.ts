@@ -73,7 +73,7 @@ export class Fetcher {
       const isObsolete = node === readReplica.node ? this.#isUnavailable(node) : leader >= 0 && leader !== node;
       if (node !== null && isObsolete) {
         partition.fetchState.drop(); // the response will be ignored
-        readReplica.abandon(nowMs); // the next fetch goes to the leader
+        readReplica.fallBackToLeader(nowMs); // the next fetch goes to the leader
       }
       const leadership = metadata.leadership(partition.topic.id, partition.partition);
       // The backoff ends at once if the leader or its epoch has changed since the last failure.
@@ -115,7 +115,7 @@ export class Fetcher {
       }
       // Go back to the leader if the choice of a preferred read replica has expired, or that replica is down.
       readReplica.expire(nowMs);
-      if (this.#isUnavailable(readReplica.node)) readReplica.abandon(nowMs);
+      if (this.#isUnavailable(readReplica.node)) readReplica.fallBackToLeader(nowMs);
       const leader = cluster.metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
       const node = readReplica.node ?? leader;
       if (node < 0 || cluster.connection(node) === undefined) {

@@ -32,7 +32,7 @@ export class PreferredReadReplica {
 
   /** Returns to the leader, because the replica has failed or refused.
    * @returns false if the consumer was already fetching from the leader */
-  abandon(nowMs: number): boolean {
+  fallBackToLeader(nowMs: number): boolean {
     if (this.#node === null) return false;
     this.#node = null;
     this.#fromLeaderUntilMs = nowMs + FROM_LEADER_MS;

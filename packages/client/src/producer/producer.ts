@@ -198,11 +198,11 @@ export class Producer implements AsyncDisposable {
     const abort = (): void => {
       topicQueue.remove(call);
       call.abort(signal?.reason);
-      call.admitted?.();
+      call.onWaitEnded?.();
     };
     const stopListening = signal === undefined ? null : onAbort(signal, abort);
-    call.admitted = () => {
-      call.admitted = null;
+    call.onWaitEnded = () => {
+      call.onWaitEnded = null;
       this.#waitingCalls--;
       stopListening?.();
     };

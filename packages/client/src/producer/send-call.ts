@@ -22,7 +22,7 @@ export interface SendCall extends Delivery {
   abort(reason: unknown): void;
   /** A callback that the producer sets while the call waits for metadata or for room in the buffer; otherwise null. It runs when the wait ends: all
    * records are in the buffer or refused, or the call is aborted. */
-  admitted: (() => void) | null;
+  onWaitEnded: (() => void) | null;
 }
 
 /** A call of `Producer.send`, with one record. */
@@ -31,7 +31,7 @@ export class SingleSendCall implements SendCall {
   next = 0;
   readonly startedMs: number;
   readonly failed: (reason: unknown) => void;
-  admitted: (() => void) | null = null;
+  onWaitEnded: (() => void) | null = null;
   #record: Outgoing | null;
   readonly #resolve: (metadata: RecordMetadata) => void;
 
@@ -72,7 +72,7 @@ export class SendAllCall implements SendCall {
   readonly count: number;
   next = 0;
   readonly startedMs: number;
-  admitted: (() => void) | null = null;
+  onWaitEnded: (() => void) | null = null;
   readonly #topic: string;
   readonly #ignoresMetadata: boolean;
   #records: readonly Outgoing[];

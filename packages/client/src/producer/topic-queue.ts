@@ -85,7 +85,7 @@ export class TopicQueue {
   admitWaitingCalls(): void {
     for (let call = this.#calls.first; call !== undefined && this.#admitCall(call); call = this.#calls.first) {
       this.#calls.shift();
-      call.admitted?.();
+      call.onWaitEnded?.();
     }
   }
 
@@ -94,8 +94,7 @@ export class TopicQueue {
     for (let call = this.#calls.first; call !== undefined && call.startedMs <= beforeMs; call = this.#calls.first) {
       this.#calls.shift();
       call.refuse(reason());
-      // The callback `admitted` tells the producer that the call no longer waits, so it also runs for a refused call.
-      call.admitted?.();
+      call.onWaitEnded?.();
     }
   }
 

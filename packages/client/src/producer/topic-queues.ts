@@ -69,12 +69,12 @@ export class TopicQueues {
   /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are acknowledged or have failed. */
   async drained(): Promise<void> {
     const calls = [...this.#topicQueues.values()].flatMap((topicQueue) => [...topicQueue.calls]);
-    // `call.admitted` is a callback that runs once all records of the call are buffered or refused. It is wrapped here, to wait for that.
+    // `call.onWaitEnded` is a callback that runs once all records of the call are buffered or refused. It is wrapped here, to wait for that.
     const admissions = calls.map((call) => {
-      const { admitted } = call;
+      const { onWaitEnded } = call;
       return new Promise<void>((resolve) => {
-        call.admitted = () => {
-          admitted?.();
+        call.onWaitEnded = () => {
+          onWaitEnded?.();
           resolve();
         };
       });

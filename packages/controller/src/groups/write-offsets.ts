@@ -66,7 +66,7 @@ export function removeOffsets(draft: Draft, offsets: readonly GroupPartition[]):
 /** Removes an offset that has a record of its own.
  * @returns whether there was one */
 function removeOwnRecord(draft: Draft, key: GroupPartition): boolean {
-  const hasOwnRecord = draft.state.offsets.hasSingle(key);
+  const hasOwnRecord = draft.state.offsets.hasOwnRecord(key);
   const { group, topicId, partition } = key;
   if (hasOwnRecord) draft.write({ case: "removeOffset", value: { group, topicId, partition } });
   return hasOwnRecord;

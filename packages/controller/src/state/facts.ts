@@ -1,4 +1,4 @@
-import { clusterFacts, type Fact, type FactKey, type FactRow, type FactRows, sortable } from "@ottla/metadata";
+import { clusterFacts, type Fact, type FactKey, type FactHandler, type FactHandlers, sortable } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { groupFacts } from "./groups.ts";
 import { offsetFacts } from "./offsets.ts";
@@ -11,10 +11,10 @@ import { transactionFacts } from "./transactions.ts";
 /** How many events of the cluster the state keeps. Event 1001 has the key of event 1 and so replaces it. */
 const MAX_EVENTS = 1000;
 
-/** How each type of metadata record changes the controllers' state, with one row per type. The state is a map from keys to facts; a fact is a metadata
- * record that sets the value of one key. The row of a fact computes that key and updates the lookup tables. Other records remove facts: their row is a
+/** How each type of metadata record changes the controllers' state: one handler per type. The state is a map from keys to facts; a fact is a metadata
+ * record that sets the value of one key. A fact's handler computes that key and updates the lookup tables. Other records remove facts: their handler is a
  * function that lists the keys to remove. Brokers replay only the types in `clusterFacts`. */
-export const factRows: FactRows<State> = {
+export const factHandlers: FactHandlers<State> = {
   ...clusterFacts,
   ...groupFacts,
   ...offsetFacts,
@@ -48,8 +48,8 @@ export const factRows: FactRows<State> = {
 };
 
 export function factKey(fact: Fact): FactKey {
-  const row = factRows[fact.case] as FactRow<Fact["value"], State>;
-  return row.key(fact.value);
+  const handler = factHandlers[fact.case] as FactHandler<Fact["value"], State>;
+  return handler.key(fact.value);
 }
 
 /** Encodes a fact for the state's digest (its hash), for checkpoints and for snapshots. The key can be derived from the result. */
@@ -61,8 +61,8 @@ export function encodeFact(fact: Fact): Uint8Array {
  * @throws Error for a record that is not a fact */
 export function decodeFact(bytes: Uint8Array): Fact {
   const { record } = pb.MetadataRecord.decode(bytes);
-  // The row of a record that removes facts is a function; the row of a fact is an object.
-  if (record.case === undefined || typeof factRows[record.case] === "function")
+  // The handler of a record that removes facts is a function; the handler of a fact is an object.
+  if (record.case === undefined || typeof factHandlers[record.case] === "function")
     throw new Error(`Cannot load a record of type ${record.case ?? "unknown to this version"} into the state: it does not set a value`);
   return record as Fact;
 }

@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactRows, put, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, put, sortable } from "@ottla/metadata";
 import { assert, pb } from "@ottla/protocol";
 import { Events } from "./events.ts";
 import { Holdings } from "./holdings.ts";
@@ -101,7 +101,7 @@ const eventKey = (group: string, number: number): FactKey =>
   `d/group-event/${group.length}/${group}/${sortable(number % MAX_GROUP_EVENTS)}`;
 
 /** How group records change the state. A record that sets a value (a fact) has a key and updates {@link Groups}; a removal lists the keys to delete. */
-export const groupFacts: FactRows<
+export const groupFacts: FactHandlers<
   State,
   "group" | "groupMember" | "groupEvent" | "removeGroup" | "removeGroupMember" | "removeGroupEvent"
 > = {

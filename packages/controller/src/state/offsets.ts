@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactRows, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, sortable } from "@ottla/metadata";
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
 import { blockOf, changeBlock, changedBlock, offsetAt } from "./offset-blocks.ts";
 import type { State } from "./state.ts";
@@ -33,7 +33,7 @@ export class Offsets {
     return this.#ownRecordCount === 0 ? undefined : (ofTopic?.get(offsetKey(topicId, partition, group)) as pb.OffsetRecord | undefined);
   }
 
-  hasSingle({ group, topicId, partition }: Pick<pb.OffsetRecord, "group" | "topicId" | "partition">): boolean {
+  hasOwnRecord({ group, topicId, partition }: Pick<pb.OffsetRecord, "group" | "topicId" | "partition">): boolean {
     if (this.#ownRecordCount === 0) return false;
     const id = uuidFromBytes(topicId);
     return this.#byTopic.get(id)?.has(offsetKey(id, partition, group)) === true;
@@ -99,7 +99,7 @@ function groupOffsetsKey(topicId: Uuid, block: number, group: string): FactKey {
 
 /** How offset records change the state: the key that each one sets or removes. `next` merges a record into the stored block, and
  * `updateTables` keeps the indexes of {@link Offsets} up to date. */
-export const offsetFacts: FactRows<State, "offset" | "groupOffsets" | "removeOffset"> = {
+export const offsetFacts: FactHandlers<State, "offset" | "groupOffsets" | "removeOffset"> = {
   offset: {
     key: ({ topicId, partition, group }) => offsetKey(uuidFromBytes(topicId), partition, group),
     updateTables: (change, { offsets }) => offsets.change(change),

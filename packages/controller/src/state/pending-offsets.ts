@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactRows, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, sortable } from "@ottla/metadata";
 import { assert, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { offsetKey, putNested } from "./offsets.ts";
 import type { State } from "./state.ts";
@@ -59,7 +59,7 @@ function pendingOffsetKey(transactionalId: string, { group, topicId, partition }
 }
 
 /** How the records of pending offsets change the state: the key that each one sets or removes. */
-export const pendingOffsetFacts: FactRows<State, "pendingOffset" | "removePendingOffset"> = {
+export const pendingOffsetFacts: FactHandlers<State, "pendingOffset" | "removePendingOffset"> = {
   pendingOffset: {
     key: (record) => pendingOffsetKey(record.transactionalId, offsetOf(record)),
     updateTables: (change, { pendingOffsets }) => pendingOffsets.change(change),

@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactRows, put } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, put } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
@@ -31,7 +31,7 @@ export class Replies {
 const replyKey = (nodeId: number, sequence: number): FactKey => `9/reply/${nodeId}/${sequence}`;
 
 /** How reply records change the state: the key that each one sets, or the keys that it removes. A fact is the record that is stored under a key. */
-export const replyFacts: FactRows<State, "reply" | "removeReply"> = {
+export const replyFacts: FactHandlers<State, "reply" | "removeReply"> = {
   reply: { key: ({ nodeId, sequence }) => replyKey(nodeId, sequence), updateTables: (change, { replies }) => replies.change(change) },
   *removeReply({ nodeId, belowSequence }, { replies }) {
     for (const { sequence } of replies.of(nodeId)) if (sequence < belowSequence) yield replyKey(nodeId, sequence);

@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactRows, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, sortable } from "@ottla/metadata";
 import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
@@ -88,7 +88,7 @@ function blockKey({ group, topicId, partition, block }: GroupPartition & Pick<pb
 }
 
 /** How share group records change the state: the key that each one sets, or the keys that it removes. */
-export const shareFacts: FactRows<State, "shareProgress" | "shareBlock" | "removeShareProgress"> = {
+export const shareFacts: FactHandlers<State, "shareProgress" | "shareBlock" | "removeShareProgress"> = {
   shareProgress: { key: progressKey, updateTables: (change, { shareProgress }) => shareProgress.changeProgress(change) },
   shareBlock: {
     key: blockKey,

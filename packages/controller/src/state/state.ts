@@ -2,7 +2,7 @@ import { type Change, ClusterTables, type Fact, type FactKey, Facts } from "@ott
 import { assert, type pb } from "@ottla/protocol";
 import { Digest } from "./digest.ts";
 import { Events } from "./events.ts";
-import { encodeFact, factRows } from "./facts.ts";
+import { encodeFact, factHandlers } from "./facts.ts";
 import { Groups } from "./groups.ts";
 import { Offsets } from "./offsets.ts";
 import { PartitionIndex } from "./partition-index.ts";
@@ -15,8 +15,8 @@ import { Transactions } from "./transactions.ts";
  * key, plus lookup tables for decisions. It changes only by replaying and undoing records, both of which are deterministic, so every controller that replays
  * the same records has the same state and digest. */
 export class State extends ClusterTables {
-  /** `factRows` says, for each type of record, which key it sets or removes and how it updates the lookup tables. */
-  readonly #facts = new Facts<State>(factRows, this);
+  /** `factHandlers` says, for each type of record, which key it sets or removes and how it updates the lookup tables. */
+  readonly #facts = new Facts<State>(factHandlers, this);
   readonly #digest = new Digest();
   readonly partitions = new PartitionIndex();
   readonly groups = new Groups();

@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactRows, put } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, put } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
@@ -54,7 +54,7 @@ export class Transactions {
 const transactionKey = (transactionalId: string): FactKey => `e/transaction/${transactionalId}`;
 
 /** How transaction records change the controller's state, which is a set of keyed records ("facts"): the key that each record sets or removes. */
-export const transactionFacts: FactRows<State, "transaction" | "removeTransaction"> = {
+export const transactionFacts: FactHandlers<State, "transaction" | "removeTransaction"> = {
   transaction: {
     key: ({ transactionalId }) => transactionKey(transactionalId),
     updateTables: (change, { transactions }) => transactions.change(change),

@@ -29,7 +29,7 @@ export async function swapSegments(
   const { base, endOffset } = segment;
   for (const each of oldSegments) await removeIndexFiles(disk, core.path, each.base);
   // From here on readers use the new file.
-  segment.isCompacted = true;
+  segment.hasTemporaryName = true;
   core.segments = core.segments.flatMap((each) => (each === oldSegments[0] ? segment : oldSegments.includes(each) ? [] : each));
   core.damage = damage;
   if (durable !== null) core.durable = durable;
@@ -52,7 +52,7 @@ export async function finishSwap(core: LogCore): Promise<void> {
   const { disk, files } = core.shared;
   const { swap } = core.compaction;
   if (swap === null) return;
-  const segment = core.segments.find(({ base, isCompacted }) => base === swap.base && isCompacted);
+  const segment = core.segments.find(({ base, hasTemporaryName }) => base === swap.base && hasTemporaryName);
   for (const base of await laterOldBases(disk, core.path, swap)) {
     const path = `${core.path}/${segmentName(base)}`;
     files.forget(path);
@@ -74,7 +74,7 @@ export async function finishSwap(core: LogCore): Promise<void> {
       await disk.rename(from, path);
       // A read that began before the swap may have opened the old file again in the meantime.
       await files.forgetAfterPendingOpen(path);
-      segment.isCompacted = false;
+      segment.hasTemporaryName = false;
       core.version++;
     } finally {
       files.release(open);

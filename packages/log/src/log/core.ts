@@ -125,7 +125,7 @@ export class LogCore {
   }
 
   filePath(segment: Segment): string {
-    return `${this.path}/${segment.isCompacted ? compactedName(segment.base) : segmentName(segment.base)}`;
+    return `${this.path}/${segment.hasTemporaryName ? compactedName(segment.base) : segmentName(segment.base)}`;
   }
 
   /** The segment that contains the offset, or the last one before it if the offset is in a gap. */

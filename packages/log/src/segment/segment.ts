@@ -35,7 +35,7 @@ export class Segment {
   /** Whether the segment has a file. */
   onDisk = false;
   /** Whether the file still has the name under which compaction wrote it: {@link compactedName}. */
-  isCompacted = false;
+  hasTemporaryName = false;
   /** Whether the size of the file was compared with `writtenBytes`. */
   sizeChecked = false;
   /** The offset and time index; null while it is not in memory. It is loaded on demand and may be evicted. */

@@ -1,7 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
 import { configKey } from "./configs.ts";
-import { type FactKey, type FactRows, put } from "./facts.ts";
+import { type FactKey, type FactHandlers, put } from "./facts.ts";
 
 /** Every broker that has registered, by node id. */
 export class Brokers extends Map<number, pb.BrokerRecord> {
@@ -31,7 +31,7 @@ export function isActive(broker: pb.BrokerRecord): boolean {
 const brokerKey = (nodeId: number): FactKey => `2/broker/${nodeId}`;
 
 /** How broker records are keyed and applied to the metadata tables. `removeBroker` yields the keys to delete: the broker's settings, then the broker. */
-export const brokerFacts: FactRows<ClusterTables, "broker" | "removeBroker"> = {
+export const brokerFacts: FactHandlers<ClusterTables, "broker" | "removeBroker"> = {
   broker: {
     key: ({ nodeId }) => brokerKey(nodeId),
     // `after` is the new record, or null if the broker was removed; `put` then deletes its entry.

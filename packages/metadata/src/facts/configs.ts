@@ -1,6 +1,6 @@
 import { assert, pb, type Uuid } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
-import type { FactKey, FactRows } from "./facts.ts";
+import type { FactKey, FactHandlers } from "./facts.ts";
 
 const noConfigs: ReadonlyMap<string, string> = new Map();
 
@@ -37,7 +37,7 @@ export function configKey(resourceType: number, resource: string, name: string):
 }
 
 /** How config records are keyed and applied to the metadata tables. A record without a value removes the setting. */
-export const configFacts: FactRows<ClusterTables, "config"> = {
+export const configFacts: FactHandlers<ClusterTables, "config"> = {
   config: {
     key: ({ resourceType, resource, name }) => configKey(resourceType, resource, name),
     // The value to keep under the key; null removes the key.

@@ -32,7 +32,7 @@ export interface FactChange<Value> {
 }
 
 /** How one kind of fact is keyed, merged and indexed. */
-export interface FactRow<Value, Tables> {
+export interface FactHandler<Value, Tables> {
   key(value: Value): FactKey;
   /** Computes the fact's new value from its previous value and the record. Returns null to remove the fact. Without `next`, the record is the new value. */
   next?(before: Value | null, record: Value): Value | null;
@@ -44,17 +44,17 @@ export interface FactRow<Value, Tables> {
 type RemovalHandler<Value, Tables> = (value: Value, tables: Tables) => Iterable<FactKey>;
 
 /** How each kind of record is applied. */
-export type FactRows<Tables, K extends Kind = Kind> = {
-  readonly [k in K]: k extends Removal ? RemovalHandler<ValueOf<k>, Tables> : FactRow<ValueOf<k>, Tables>;
+export type FactHandlers<Tables, K extends Kind = Kind> = {
+  readonly [k in K]: k extends Removal ? RemovalHandler<ValueOf<k>, Tables> : FactHandler<ValueOf<k>, Tables>;
 };
 
 /** All facts by key, and tables that index them, such as topics by name. Controllers keep all facts; brokers keep only the cluster's metadata. */
 export class Facts<Tables extends { readonly topics: Topics }> {
   readonly #byKey = new Map<FactKey, Fact>();
-  readonly #handlers: Partial<FactRows<Tables>>;
+  readonly #handlers: Partial<FactHandlers<Tables>>;
   readonly #tables: Tables;
 
-  constructor(handlers: Partial<FactRows<Tables>>, tables: Tables) {
+  constructor(handlers: Partial<FactHandlers<Tables>>, tables: Tables) {
     this.#handlers = handlers;
     this.#tables = tables;
   }
@@ -77,7 +77,7 @@ export class Facts<Tables extends { readonly topics: Topics }> {
       const keys = (handler as RemovalHandler<typeof record.value, Tables>)(record.value, this.#tables);
       return Array.from(keys, (key) => ({ key, before: this.#byKey.get(key) ?? null, after: null })).filter(({ before }) => before);
     }
-    const { key: keyOf, next } = handler as FactRow<typeof record.value, Tables>;
+    const { key: keyOf, next } = handler as FactHandler<typeof record.value, Tables>;
     const key = keyOf(record.value);
     const before = this.#byKey.get(key) ?? null;
     const value = next ? next(before?.value ?? null, record.value) : record.value;
@@ -90,7 +90,7 @@ export class Facts<Tables extends { readonly topics: Topics }> {
     if (!fact) return;
     if (after) this.#byKey.set(key, after);
     else this.#byKey.delete(key);
-    const handler = this.#handlers[fact.case] as FactRow<Fact["value"], Tables>;
+    const handler = this.#handlers[fact.case] as FactHandler<Fact["value"], Tables>;
     handler.updateTables({ key, value: fact.value, before: before?.value ?? null, after: after?.value ?? null }, this.#tables);
   }
 }

@@ -1,7 +1,7 @@
 import { assert, pb, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
 import { configKey } from "./configs.ts";
-import { type FactChange, type FactKey, type FactRows, put, sortable } from "./facts.ts";
+import { type FactChange, type FactKey, type FactHandlers, put, sortable } from "./facts.ts";
 
 export interface Topic {
   readonly id: Uuid;
@@ -151,7 +151,7 @@ const partitionKey = (id: Uuid, partition: number): FactKey => `4/partition/${id
 const deletedTopicKey = (topicId: Uint8Array): FactKey => `6/deleted-topic/${uuidFromBytes(topicId)}`;
 
 /** How the records of topics and partitions are keyed and applied to the tables. `removeTopic` and `forgetDeletedTopic` return the keys to delete. */
-export const topicFacts: FactRows<ClusterTables, "topic" | "partition" | "removeTopic" | "deletedTopic" | "forgetDeletedTopic"> = {
+export const topicFacts: FactHandlers<ClusterTables, "topic" | "partition" | "removeTopic" | "deletedTopic" | "forgetDeletedTopic"> = {
   topic: {
     key: ({ topicId }) => topicKey(uuidFromBytes(topicId)),
     updateTables({ before, after }, { topics }) {

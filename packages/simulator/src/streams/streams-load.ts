@@ -59,7 +59,9 @@ export class StreamsLoad {
     this.#partitions = 2 + random.below(2);
     await this.#withClient(async (ottla) => {
       // The four input topics, and the output topics.
-      const names = [clicks, purchases, users, readings, ...this.#computations.map(({ topic }) => ({ name: topic }))].map(({ name }) => name);
+      const names = [clicks, purchases, users, readings, ...this.#computations.map(({ topic }) => ({ name: topic }))].map(
+        ({ name }) => name,
+      );
       await ottla.admin().createTopics(names.map((name) => ({ name, partitions: this.#partitions, configs: topicSettings })));
     });
     await this.#writer.start();

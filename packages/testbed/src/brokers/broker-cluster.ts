@@ -3,7 +3,7 @@ import { nodeHost } from "@ottla/host";
 import type { Settings } from "@ottla/node";
 import { AnswerFaults, OWN_CLIENT_ID } from "./answer-faults.ts";
 import { Broker, type BrokerPorts } from "./broker.ts";
-import { watchedSession } from "./client-requests.ts";
+import { withInjectedFaults } from "./client-requests.ts";
 import { FetchedPartitions } from "./fetched-partitions.ts";
 import { watchedConnection } from "./kafka-requests.ts";
 import { OpenClients } from "./open-clients.ts";
@@ -78,7 +78,7 @@ export class BrokerCluster implements AsyncDisposable {
     const clientConnections: ClientConnections = {
       opened: (connection) => clients.opened(connection),
       withFaults: (connection) => watchedConnection(connection, watched),
-      sessionWithFaults: (session) => watchedSession(session, watched),
+      sessionWithFaults: (session) => withInjectedFaults(session, watched),
     };
     const addresses: BrokerPorts[] = [];
     for (let at = 0; at < count; at++) addresses.push({ kafka: await ports.next(), grpc: await ports.next(), node: await ports.next() });

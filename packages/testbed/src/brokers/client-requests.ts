@@ -30,7 +30,7 @@ interface ClientRequest {
 
 /** Wraps a gRPC session of `@ottla/client` to inject the faults that a test has queued in `faults`: errors, and lost or late requests and answers.
  * @returns the session as the broker sees it */
-export function watchedSession(session: Session, { clock, faults }: { readonly clock: Clock; readonly faults: AnswerFaults }): Session {
+export function withInjectedFaults(session: Session, { clock, faults }: { readonly clock: Clock; readonly faults: AnswerFaults }): Session {
   const [decodeRequest, decodeResponse] = [requestDecoders[session.service], responseDecoders[session.service]];
   if (decodeRequest === undefined || decodeResponse === undefined) return session;
   const clientId = session.attributes["ottla-client-id"] ?? null;

@@ -35,7 +35,11 @@ const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
 
 /** The authorization error if the changes set a dead-letter topic to which the client may not write; otherwise null. The right is checked here because the
  * brokers later write to that topic without an authorization check. */
-function deadLetterAuthorizationError(parts: BrokerParts, context: RequestContext, changes: readonly pb.AlterConfig[]): ProtocolError | null {
+function deadLetterAuthorizationError(
+  parts: BrokerParts,
+  context: RequestContext,
+  changes: readonly pb.AlterConfig[],
+): ProtocolError | null {
   for (const { name, value = "" } of changes) {
     if (name !== "errors.deadletterqueue.topic.name" || value === "") continue;
     const refusal = authorizationError(parts, context, requiredRights.produce, "topic", value);

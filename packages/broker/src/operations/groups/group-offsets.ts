@@ -21,7 +21,7 @@ export async function commitOffsets(
   context: RequestContext,
   call: pb.CommitOffsetsCall,
 ): Promise<pb.CommitOffsetsAnswer> {
-  const refusal = commitRefusal(parts, context, call);
+  const refusal = commitAuthorizationError(parts, context, call);
   if (refusal !== null) throw refusal;
   // Throws if the producer id or epoch is negative.
   checkProducer(call.transaction);
@@ -34,7 +34,7 @@ export async function commitOffsets(
 
 /** The authorization error if the client may not commit offsets for the group or in the transaction; otherwise null. The rights on the topics are checked
  * separately. */
-export function commitRefusal(
+export function commitAuthorizationError(
   parts: BrokerParts,
   context: RequestContext,
   { group, transaction }: Pick<pb.CommitOffsetsCall, "group" | "transaction">,

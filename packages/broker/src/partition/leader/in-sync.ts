@@ -126,7 +126,7 @@ export class InSync {
   }
 
   /** Whether one of the replicas of {@link replicasWithRecordsBefore} is attached. */
-  connectedFollowerHasRecordsBefore(offset: number): boolean {
+  attachedFollowerHasRecordsBefore(offset: number): boolean {
     return this.replicasWithRecordsBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.attached === true);
   }
 

@@ -236,7 +236,7 @@ export class Leader {
   end(error: ProtocolError): void {
     this.inSync.end();
     // Resumes the requests that wait for the controllers' answer, which no longer matters.
-    this.inheritedTransactions.answered();
+    this.inheritedTransactions.unblockProducers();
     this.failWaiting(error);
     for (const stream of this.#streams) stream.leadershipEnded();
     this.#streams.clear();

@@ -43,7 +43,7 @@ export class RecordDeletions {
       this.#announce();
     }
     await this.#waitUntil(
-      () => !this.#inSync.connectedFollowerHasRecordsBefore(offset),
+      () => !this.#inSync.attachedFollowerHasRecordsBefore(offset),
       FOLLOWER_DELETE_TIMEOUT_MS,
       () => null,
     );

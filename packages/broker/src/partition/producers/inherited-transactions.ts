@@ -18,12 +18,12 @@ export class InheritedTransactions {
   }
 
   /** Call this when the controllers are asked. */
-  asked(): void {
+  blockProducers(): void {
     this.#isAwaitingReply = true;
   }
 
   /** Call this when the controllers have answered, or when the answer no longer matters. */
-  answered(): void {
+  unblockProducers(): void {
     this.#isAwaitingReply = false;
     for (const resume of [...this.#waiting]) resume();
   }

@@ -19,7 +19,7 @@ export interface AttachmentOwner {
   /** Called when the high watermark or the start of the log has moved. */
   watermarksMoved(attachment: Attachment): void;
   /** Called when the leadership is over. */
-  ended(attachment: Attachment): void;
+  leadershipEnded(attachment: Attachment): void;
 }
 
 /** The leader's state for sending one partition to one follower, in one leader epoch and one session. The leader pushes records: a follower attaches
@@ -69,7 +69,7 @@ export class Attachment implements FollowerStream {
   }
 
   leadershipEnded(): void {
-    this.#owner.ended(this);
+    this.#owner.leadershipEnded(this);
   }
 
   /** Call this when the follower reports its progress.

@@ -47,7 +47,7 @@ export class FollowerSession {
       limits: new CatchUpLimits(nodeId, clock, rates),
       clock,
       isAttached: (attachment) => this.#isAttached(attachment),
-      ended: (attachment) => this.#detachIfAttached(attachment),
+      leadershipEnded: (attachment) => this.#detachIfAttached(attachment),
       unreadable: (attachment, error) => void this.#handleReadFailure(attachment, error),
     });
   }

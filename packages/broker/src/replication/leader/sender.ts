@@ -21,7 +21,7 @@ export interface SenderOptions {
   /** Whether the partition is still being sent to the follower. */
   isAttached(attachment: Attachment): boolean;
   /** Called when the leadership of the partition is over. */
-  ended(attachment: Attachment): void;
+  leadershipEnded(attachment: Attachment): void;
   /** Called when the next records of the partition cannot be read. */
   unreadable(attachment: Attachment, error: unknown): void;
 }
@@ -74,8 +74,8 @@ export class Sender implements AttachmentOwner {
   }
 
   /** Called by an attachment when this broker's leadership of its partition is over. */
-  ended(attachment: Attachment): void {
-    this.#options.ended(attachment);
+  leadershipEnded(attachment: Attachment): void {
+    this.#options.leadershipEnded(attachment);
   }
 
   /** Call this when a partition is no longer sent. */

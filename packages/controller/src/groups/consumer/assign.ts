@@ -72,7 +72,7 @@ function targetsOf(state: State, group: Group): Map<string, PartitionSet> {
     id: memberId,
     rack: consumer?.rack ?? "",
     topics: consumer ? subscribedTopics(state, consumer) : new Set(),
-    held: PartitionSet.of(consumer?.target ?? []),
+    currentTarget: PartitionSet.of(consumer?.target ?? []),
     tasks: consumer?.tasks ? tasksOf(state, consumer.tasks) : null,
   }));
   const subscribedIds = new Set(members.flatMap(({ topics }) => [...topics]));

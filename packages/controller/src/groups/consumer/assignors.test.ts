@@ -16,7 +16,7 @@ function assign(name: string, members: readonly Assignee[], counts: Record<Uuid,
 
 const member = (id: string, held = new PartitionSet(), o: Partial<Assignee> = {}): Assignee => ({
   id,
-  held,
+  currentTarget: held,
   rack: "",
   topics: new Set([T]),
   tasks: null,

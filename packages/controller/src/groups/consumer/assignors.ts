@@ -9,7 +9,7 @@ export interface Assignee {
   /** The subscribed topics. */
   readonly topics: ReadonlySet<Uuid>;
   /** The member's target assignment before this run of the assignor. */
-  readonly held: PartitionSet;
+  readonly currentTarget: PartitionSet;
   /** The tasks of a member that is a process of a stream program; null for other members. */
   readonly tasks: MemberTasks | null;
 }
@@ -99,7 +99,7 @@ function keepCurrentOwners(allocations: readonly Allocation[], topics: readonly 
   const counts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
   const kept = new PartitionSet();
   for (const { member, partitions } of allocations) {
-    for (const [topic, partition] of member.held) {
+    for (const [topic, partition] of member.currentTarget) {
       if (!member.topics.has(topic) || partition >= (counts.get(topic) ?? 0) || kept.has(topic, partition)) continue;
       kept.add(topic, partition);
       partitions.add(topic, partition);

@@ -21,7 +21,7 @@ const member = (id: string, before: Shares = new Map(), o: Partial<Assignee> = {
   id,
   rack: "",
   topics: all,
-  held: before.get(id) ?? new PartitionSet(),
+  currentTarget: before.get(id) ?? new PartitionSet(),
   tasks: { stages: [{ topics: [T, U], prepared: new Set() }], keepsCopies: false },
   ...o,
 });

@@ -71,8 +71,7 @@ export const assignByTasks: Assignor = (members, topics) => {
 function keepCurrentOwners(candidates: ReadonlyMap<Task, readonly Allocation[]>): [Task, readonly Allocation[]][] {
   const free: [Task, readonly Allocation[]][] = [];
   for (const [task, eligible] of candidates) {
-    // `held` is the current target assignment of the member.
-    const owner = eligible.find(({ member }) => task.topics.some((topic) => member.held.has(topic, task.partition)));
+    const owner = eligible.find(({ member }) => task.topics.some((topic) => member.currentTarget.has(topic, task.partition)));
     if (owner === undefined) free.push([task, eligible]);
     else owner.add(task);
   }

@@ -94,11 +94,11 @@ export class ElectionChecks {
     const firstLeader = this.#leaderOf.get(term) ?? node;
     rule(firstLeader === node, "R1 ElectionSafety", () => `nodes ${firstLeader} and ${node} both lead term ${term}`);
     this.#leaderOf.set(term, node);
-    // The new leader must have every entry that was committed in an earlier term (`inTerm`). `committed[i]` is the entry with the index i + 1, and
+    // The new leader must have every entry that was committed in an earlier term. `committed[i]` is the entry with the index i + 1, and
     // `hashes[index]` is the hash of the node's log up to that index.
     const hashes = this.#history.hashes(node);
     for (const [i, entry] of this.#history.committed.entries())
-      if (entry.inTerm < term)
+      if (entry.committedInTerm < term)
         rule(
           hashes[i + 1] === entry.hash,
           "R4 LeaderCompleteness",

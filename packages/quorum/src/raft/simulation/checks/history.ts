@@ -12,7 +12,7 @@ export interface Committed {
   /** The hash of the log up to this entry. */
   readonly hash: number;
   /** The term of the leader that committed it first. */
-  readonly inTerm: number;
+  readonly committedInTerm: number;
   /** The new voters, if this entry changes them. */
   readonly voters: Voters | null;
 }

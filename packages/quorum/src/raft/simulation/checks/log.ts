@@ -80,8 +80,8 @@ export class LogChecks {
           () => `node ${node} commits an entry ${index} that differs from the one committed earlier`,
         );
         const entry = committedEntry === undefined ? voter.disk.entryAt(index) : undefined;
-        // The first node that commits an entry adds it to the history. `inTerm` is the term in which the entry was committed.
-        if (entry !== undefined) committed.push({ term: entry.term, hash, inTerm: term, voters: entry.voters });
+        // The first node that commits an entry adds it to the history.
+        if (entry !== undefined) committed.push({ term: entry.term, hash, committedInTerm: term, voters: entry.voters });
       }
     }
     const { index, hash } = voter.applied;

@@ -19,7 +19,7 @@ export function findTopic({ image }: BrokerParts, version: number, { name, topic
 /** The authorization error for a topic that a request identifies by name or id; null if the client has the needed right. An unknown id is not refused,
  * because that reveals nothing.
  * @param needed the rights that the operation requires */
-export function topicRefusal(
+export function topicAuthorizationError(
   parts: BrokerParts,
   context: RequestContext,
   needed: TopicRequirement,

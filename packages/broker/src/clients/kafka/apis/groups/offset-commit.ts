@@ -2,12 +2,12 @@ import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
 import type { Topic } from "@ottla/metadata";
 import type { RequestContext } from "../../../../operations/context.ts";
-import { commitRefusal } from "../../../../operations/groups/group-offsets.ts";
+import { commitAuthorizationError } from "../../../../operations/groups/group-offsets.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupError, memberOf, itemError } from "./group-errors.ts";
-import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
+import { findTopic, topicAuthorizationError, unknownTopicError } from "./find-topic.ts";
 
 /** Size limit of one command to the controllers. It stays well below their own limit of 4 MiB for the state changes and replies of one command. */
 const COMMAND_BYTES = 1 << 20;
@@ -72,11 +72,11 @@ export async function commitTopics<T extends TopicToCommit>(
   checkItemCount(api, requested, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countErrorAndGetCode(metrics, api, version, error);
   // The authorization error if the client lacks the rights for the group or the transactional id, else null. Rights for topics are checked below.
-  const requestRefusal = commitRefusal(parts, context, commit);
+  const requestRefusal = commitAuthorizationError(parts, context, commit);
   const toCommit: OffsetToCommit[] = [];
   const topics = requested.map((named) => {
     const topic = find(named);
-    const refusal = requestRefusal ?? topicRefusal(parts, context, requiredRights.commitOffsets, topic, named);
+    const refusal = requestRefusal ?? topicAuthorizationError(parts, context, requiredRights.commitOffsets, topic, named);
     const partitions = named.partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
       const partitionExists = topic?.partitions[partitionIndex] !== undefined;
       const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopicError(version, topic));

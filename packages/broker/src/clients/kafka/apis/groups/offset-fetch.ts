@@ -8,7 +8,7 @@ import { checkItemCount } from "../limits.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { groupContext, groupError, memberOf } from "./group-errors.ts";
 import { EARLIEST } from "./offset-commit.ts";
-import { findTopic, topicRefusal, unknownTopicError } from "./find-topic.ts";
+import { findTopic, topicAuthorizationError, unknownTopicError } from "./find-topic.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
 
 /** The first versions of OffsetFetch that can name several groups, and that have an error code for a whole group. */
@@ -125,7 +125,7 @@ class OffsetFetchAnswers {
     // A number is a placeholder for an offset to look up: it is the index in `toFetch`, and in the response of the controllers.
     const answers = topics.map((named) => {
       const topic = findTopic(parts, this.#version, named);
-      const refusal = topicRefusal(parts, this.#context, requiredRights.fetchOffsets, topic, named);
+      const refusal = topicAuthorizationError(parts, this.#context, requiredRights.fetchOffsets, topic, named);
       // Only an unknown topic id is an error. An unknown name or partition is answered as "nothing committed".
       const unknown = topic === undefined && unknownTopicError(this.#version, topic) === "UNKNOWN_TOPIC_ID";
       const partitions = named.partitionIndexes.map((partition): Partition | number => {
