@@ -13,3 +13,16 @@ test("a waiting open goes on when other opens fail and free their places", async
   expect((await clock.run(failing)).every(({ status }) => status === "rejected")).toBe(true);
   expect((await clock.run(last)).path).toBe("/d/last");
 });
+
+test("a file that has just been opened is not closed to make room for another, whenever that one is asked for", async () => {
+  for (let turns = 0; turns < 40; turns += 1) {
+    const { disk, clock } = memoryHost();
+    await clock.run(disk.makeDirectory("/d"));
+    const file = await clock.run(disk.open("/d/first", "create"));
+    const files = new OpenFiles(Object.assign(Object.create(disk) as typeof disk, { open: async () => file }), 1, () => {});
+    const first = files.acquire("/d/first", "create");
+    for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
+    void files.acquire("/d/second", "create");
+    expect(await first, `after ${turns} turns`).toBe(files.acquireIfOpen("/d/first"));
+  }
+});

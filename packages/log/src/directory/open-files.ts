@@ -58,9 +58,7 @@ export class OpenFiles {
     const opening = this.#openNow(path, mode);
     this.#opening.set(path, opening);
     try {
-      const open = await opening;
-      open.users++;
-      return open;
+      return await opening;
     } finally {
       this.#opening.delete(path);
     }
@@ -127,7 +125,8 @@ export class OpenFiles {
       const open: OpenFile = {
         path,
         file: await this.retryIfOutOfFiles(() => this.#disk.open(path, mode)),
-        users: 0,
+        // The caller counts as a user from the start, or another open could evict the file before the caller has it.
+        users: 1,
         unsynced: false,
         closesOnRelease: false,
       };
