@@ -69,7 +69,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
       if (topicError !== null) done.set(request, topicError);
       else if (failure !== undefined && isStorageRetryOver && failure.error === "KAFKA_STORAGE_ERROR") done.set(request, failure);
       else if (failure !== undefined && (isLastAttempt || !failure.retriable))
-        done.set(request, isLastAttempt ? timeoutError(request, timeoutMs, failure) : failure);
+        done.set(request, failure.retriable ? timeoutError(request, timeoutMs, failure) : failure);
     }
     pending = pending.filter((request) => !done.has(request));
     if (pending.length === 0) return inOrder(requests, done);

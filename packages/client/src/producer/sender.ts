@@ -119,8 +119,11 @@ export class Sender {
       if (batch?.encoded == null) continue;
       // The queue may have more batches, so it goes to the end of the set.
       this.#ready.add(queue);
-      // MAX_RECORD_BYTES is the hard limit for all batches of a request together. A batch that would exceed it stays in its queue for a later request.
-      if (batches.length > 0 && bytes + batch.encoded.length > MAX_RECORD_BYTES) break;
+      // MAX_RECORD_BYTES is the hard limit for all batches of a request together. A batch that would exceed it begins the next request.
+      if (batches.length > 0 && bytes + batch.encoded.length > MAX_RECORD_BYTES) {
+        this.#ready = new Set([queue, ...this.#ready]);
+        break;
+      }
       bytes += batch.encoded.length;
       batches.push({ queue, batch, attempt: ++batch.attempt });
       batch.inFlight = true;

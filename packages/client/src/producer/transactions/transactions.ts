@@ -45,7 +45,8 @@ export class Transactions {
     const before = this.#last;
     let end = (): void => {};
     // The next call waits for `before` as well as for this call, because this call may give up and end while an earlier transaction is still open.
-    this.#last = Promise.all([before, new Promise<void>((resolve) => (end = resolve))]);
+    // The result is dropped, or each promise would keep those of all earlier transactions in memory.
+    this.#last = Promise.all([before, new Promise<void>((resolve) => (end = resolve))]).then(() => {});
     try {
       await this.#waitForTurn(before, signal);
       await this.#options.id.begin(signal);
