@@ -74,3 +74,17 @@ test("a member that reads to an offset ends there, and leaves the rest to the ne
   const second = consume("part", "-g", "part");
   expect([await second.code, second.lines().length]).toEqual([0, 2]);
 });
+
+test("--from end skips the records of a topic that exists, also after a wait for another one", async () => {
+  await node.ottla.admin().createTopic({ name: "early", partitions: 2 });
+  await send("early");
+  const from = sent;
+  const reader = consume("early", "late", "--from", "end", "--follow");
+  await expect.poll(reader.errors).toContain("Topic late does not exist yet");
+  await node.ottla.admin().createTopic({ name: "late", partitions: 2 });
+  await send("late");
+  await expect.poll(reader.lines).toEqual(expect.arrayContaining(everything(from)));
+  reader.interrupt();
+  await reader.code;
+  expect(reader.lines().toSorted()).toEqual(everything(from));
+});

@@ -197,16 +197,16 @@ async function findPartitions(
 ): Promise<{ partitions: readonly PartitionToRead[]; readLimit: Awaited<ReturnType<typeof endsOf>> | null }> {
   const { to, isolation } = request;
   const { terminal, signal } = context;
-  const hasWaited = to === null && (await waitForTopics(ottla, request.topics, context));
+  const newTopics = to === null ? await waitForTopics(ottla, request.topics, context) : [];
   const partitions = await partitionsOf(ottla, request, signal);
   // The ends are fixed before reading begins, so that records that arrive meanwhile do not move them.
   const readLimit = to === null ? null : await endsOf(ottla, partitions, to, { signal, isolation });
-  // Ignore --from end if the command had to wait for a topic to be created. All records of that topic are new, and none should be skipped.
-  const from = hasWaited && request.from?.kind === "end" ? undefined : request.from;
+  const { from } = request;
   if (from === undefined) return { partitions, readLimit };
   const starts = await startsOf(ottla, partitions, from, { signal, isolation }, (text) => terminal.error(`${text}\n`));
   const withStarts = partitions.map((partition, at) => {
-    const offset = starts[at];
+    // All records of a topic that the command had to wait for are new, so --from end skips none of them.
+    const offset = from.kind === "end" && newTopics.includes(partition.topic) ? undefined : starts[at];
     return offset === undefined ? partition : { ...partition, offset };
   });
   return { partitions: withStarts, readLimit };

@@ -103,6 +103,8 @@ function entityOf(options: Options): { readonly type: "topics" | "brokers" | "us
     );
   if (type !== "brokers" && options.has("alter") && !options.has("entity-name"))
     throw new UsageError("--entity-name must be specified with --alter");
+  if (options.has("alter") && !options.has("entity-name") && !options.has("entity-default"))
+    throw new UsageError("--alter needs --entity-name for one broker, or --entity-default for all brokers");
   return { type, name: options.get("entity-name") };
 }
 

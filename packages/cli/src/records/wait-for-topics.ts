@@ -8,16 +8,26 @@ const POLL_INTERVAL_MS = 500;
 const REPEAT_MS = 60_000;
 
 /** Waits until all topics exist.
- * @returns whether any topic was missing at first */
-export async function waitForTopics(ottla: Ottla, topics: readonly string[], { terminal, signal }: CommandContext): Promise<boolean> {
+ * @returns the topics that were missing at first */
+export async function waitForTopics(
+  ottla: Ottla,
+  topics: readonly string[],
+  { terminal, signal }: CommandContext,
+): Promise<readonly string[]> {
   let reportedMs: number | null = null;
+  let missing: readonly string[] | null = null;
   for (;;) {
     try {
       await ottla.admin().describeTopics(topics, { signal });
       if (reportedMs !== null) terminal.error("Reading begins\n");
-      return reportedMs !== null;
+      return missing ?? [];
     } catch (error) {
       if (signal.aborted || !(error instanceof ProtocolError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw error;
+      if (missing === null) {
+        const existing = await ottla.admin().listTopics({ signal });
+        // A topic that the error names was missing, even if it has been created since.
+        missing = topics.filter((topic) => !existing.includes(topic) || error.message.includes(`"${topic}"`));
+      }
       if (reportedMs === null || performance.now() - reportedMs >= REPEAT_MS) {
         const { message } = error;
         for (const name of topics.filter((topic) => message.includes(`"${topic}"`)))
