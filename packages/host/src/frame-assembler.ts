@@ -157,7 +157,7 @@ export class FrameAssembler {
     // If `end` ran just after the budget was granted, it did not see this reservation. Call it again to release the bytes.
     if (this.#ended) return this.end();
     this.#allocateFrame(size, start);
-    this.#options.onResumed();
+    if (!this.#ended) this.#options.onResumed();
   }
 
   #allocateFrame(size: number, start: Uint8Array): void {

@@ -162,6 +162,6 @@ function checkEpoch({ draft, member }: Context, group: string, { topicId, partit
   if (holdsPartition && member.generation === memberRecord.consumer.previousEpoch) return;
   throw new ProtocolError(
     "STALE_MEMBER_EPOCH",
-    `Member "${member.memberId}" of group "${group}" is in epoch ${memberRecord.generation}, not ${member.generation}, and does not hold the partition`,
+    `Member "${member.memberId}" of group "${group}" is in epoch ${memberRecord.generation}, not ${member.generation}${holdsPartition ? "" : ", and does not hold the partition"}`,
   );
 }

@@ -76,7 +76,8 @@ export class ProgramProcess {
       while (isUp && !this.#stop.signal.aborted) {
         const nextFault = this.#wait(this.#haveFaultsEnded ? Number.MAX_SAFE_INTEGER : 1_000 + random.below(15_000));
         await Promise.race([ended, nextFault]);
-        if (isUp && !this.#haveFaultsEnded) isUp = await this.#injectFault();
+        // The program may also exit during the fault, so a fault that it survives must not set `isUp` again.
+        if (isUp && !this.#haveFaultsEnded && !(await this.#injectFault())) isUp = false;
       }
       if (isUp) await this.#app?.close();
       this.#endCount += 1;
@@ -95,7 +96,7 @@ export class ProgramProcess {
     const host = machine.begin();
     const delayMs = this.#haveFaultsEnded ? 0 : (delaysMs[random.below(delaysMs.length)] ?? 0);
     cluster.delay(machine.hostName, delayMs);
-    this.#note(`starts life ${endCount + 1}, ${delayMs} ms away`);
+    this.#note(`starts (start number ${endCount + 1}) with a network delay of ${delayMs} ms`);
     try {
       if (this.#losesDisk) await host.disk.removeDirectory(STATE_DIRECTORY);
       this.#losesDisk = false;
