@@ -1,5 +1,5 @@
 import { Ottla } from "@ottla/client";
-import { LEVEL_OF_ACCESS, LEVEL_OF_SHARE_GROUPS, LEVEL_OF_TRANSACTIONS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS, METADATA_VERSION_WITH_SHARE_GROUPS, METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { kafka } from "@ottla/protocol";
 import { KafkaWire } from "../compat/rig/wire.ts";
 
@@ -57,9 +57,9 @@ export async function served({ bootstrap, kafkaBootstrap }: Addresses): Promise<
     offsets: Object.fromEntries(partitions.map((partition, at) => [nameOf(partition), [starts[at]!.offset, ends[at]!.offset]])),
     committed: Object.fromEntries(await Promise.all(groups.map(async ({ group }) => [group, await committedBy(ottla, group)]))),
     ...(await membersOf(kafkaBootstrap[0] ?? "")),
-    ...((await hasLevel({ bootstrap }, LEVEL_OF_TRANSACTIONS)) ? await transactionsOf(ottla) : {}),
-    ...((await hasLevel({ bootstrap }, LEVEL_OF_ACCESS)) ? await accessOf(ottla) : {}),
-    ...((await hasLevel({ bootstrap }, LEVEL_OF_SHARE_GROUPS)) ? await sharedBy(ottla) : {}),
+    ...((await hasLevel({ bootstrap }, METADATA_VERSION_WITH_TRANSACTIONS)) ? await transactionsOf(ottla) : {}),
+    ...((await hasLevel({ bootstrap }, METADATA_VERSION_WITH_ACLS)) ? await accessOf(ottla) : {}),
+    ...((await hasLevel({ bootstrap }, METADATA_VERSION_WITH_SHARE_GROUPS)) ? await sharedBy(ottla) : {}),
     records: await recordsOf(
       ottla,
       topics.map(({ name }) => name),

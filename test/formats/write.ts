@@ -1,7 +1,7 @@
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Ottla } from "@ottla/client";
-import { LEVEL_OF_ACCESS, LEVEL_OF_SHARE_GROUPS, LEVEL_OF_TRANSACTIONS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS, METADATA_VERSION_WITH_SHARE_GROUPS, METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { encodeBatchSync, kafka } from "@ottla/protocol";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { NodeProcess } from "../../scripts/support/node-process.ts";
@@ -30,9 +30,9 @@ await using node = await NodeProcess.start({
 });
 await fill(node.bootstrap);
 await joinGroups(node);
-if (await hasLevel(node, LEVEL_OF_TRANSACTIONS)) await transact(node);
-if (await hasLevel(node, LEVEL_OF_ACCESS)) await admit(node);
-if (await hasLevel(node, LEVEL_OF_SHARE_GROUPS)) await share(node);
+if (await hasLevel(node, METADATA_VERSION_WITH_TRANSACTIONS)) await transact(node);
+if (await hasLevel(node, METADATA_VERSION_WITH_ACLS)) await admit(node);
+if (await hasLevel(node, METADATA_VERSION_WITH_SHARE_GROUPS)) await share(node);
 await writeFile(join(folder, "served.json"), `${JSON.stringify(await served(node), null, 2)}\n`);
 const { code } = await node.stop();
 if (code !== 0) throw new Error(`The node ended with ${code}: ${node.errors}`);

@@ -34,17 +34,17 @@ export {
 } from "./facts/facts.ts";
 export type { Topic } from "./facts/topics.ts";
 export type { ImageChange } from "./image-change.ts";
-// Each `LEVEL_OF_…` is the level of metadata.version that introduces a feature. `LEVEL_OF_ACCESS` brings credentials, ACLs and quotas, `LEVEL_OF_TASKS` the
-// assignor for stream processing, and `LEVEL_OF_MANY_GROUPS` the batching of a group's offsets and of heartbeats.
+// Each `LEVEL_OF_…` is the level of metadata.version that introduces a feature. `METADATA_VERSION_WITH_ACLS` brings credentials, ACLs and quotas, `METADATA_VERSION_WITH_TASKS` the
+// assignor for stream processing, and `METADATA_VERSION_WITH_MANY_GROUPS` the batching of a group's offsets and of heartbeats.
 export {
-  LEVEL_OF_ACCESS,
-  LEVEL_OF_CONSUMER_GROUPS,
-  LEVEL_OF_GROUPS,
-  LEVEL_OF_NUMBERED_TRANSACTIONS,
-  LEVEL_OF_MANY_GROUPS,
-  LEVEL_OF_SHARE_GROUPS,
-  LEVEL_OF_TASKS,
-  LEVEL_OF_TRANSACTIONS,
+  METADATA_VERSION_WITH_ACLS,
+  METADATA_VERSION_WITH_CONSUMER_GROUPS,
+  METADATA_VERSION_WITH_GROUPS,
+  METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS,
+  METADATA_VERSION_WITH_MANY_GROUPS,
+  METADATA_VERSION_WITH_SHARE_GROUPS,
+  METADATA_VERSION_WITH_TASKS,
+  METADATA_VERSION_WITH_TRANSACTIONS,
   metadataVersions,
   type MetadataVersions,
 } from "./metadata-version.ts";

@@ -8,20 +8,20 @@ export interface MetadataVersions {
 export const metadataVersions: MetadataVersions = { min: 1, max: 8 };
 
 /** From this level on consumer groups may have members. */
-export const LEVEL_OF_GROUPS = 2;
+export const METADATA_VERSION_WITH_GROUPS = 2;
 /** From this level on the controllers may assign the partitions of a group (KIP-848), groups have a history, and committed offsets may have a retention
  * time of their own. */
-export const LEVEL_OF_CONSUMER_GROUPS = 3;
+export const METADATA_VERSION_WITH_CONSUMER_GROUPS = 3;
 /** From this level on there are transactions, and topics are compacted. */
-export const LEVEL_OF_TRANSACTIONS = 4;
+export const METADATA_VERSION_WITH_TRANSACTIONS = 4;
 /** From this level on the log of a partition records a sequence number for each transaction that begins in it. So transactions of one producer epoch
  * can be told apart, even if the log has lost the end marker of one of them. */
-export const LEVEL_OF_NUMBERED_TRANSACTIONS = 5;
+export const METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS = 5;
 /** From this level on, the committed offsets of a group are stored together, and heartbeats of many members are sent together. */
-export const LEVEL_OF_MANY_GROUPS = 5;
+export const METADATA_VERSION_WITH_MANY_GROUPS = 5;
 /** From this level on the controllers offer the assignor "tasks" for stream processing, and store the tasks that members report in heartbeats. */
-export const LEVEL_OF_TASKS = 6;
+export const METADATA_VERSION_WITH_TASKS = 6;
 /** From this level on the cluster keeps credentials of users, ACLs, and quotas. */
-export const LEVEL_OF_ACCESS = 7;
+export const METADATA_VERSION_WITH_ACLS = 7;
 /** From this level on there are share groups, whose members share the records of each partition. */
-export const LEVEL_OF_SHARE_GROUPS = 8;
+export const METADATA_VERSION_WITH_SHARE_GROUPS = 8;

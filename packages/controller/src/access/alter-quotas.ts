@@ -1,4 +1,4 @@
-import { LEVEL_OF_ACCESS, parseAddress } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS, parseAddress } from "@ottla/metadata";
 import { addressQuotaKinds, clientQuotaKinds, type pb, ProtocolError } from "@ottla/protocol";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -20,7 +20,7 @@ const quotaKinds: ReadonlyMap<string, readonly string[]> = new Map<string, reado
  * `draft` is the log entry that the controller is building; `draft.state` includes what has been written to it. */
 export function alterQuotas({ draft }: Context, { changes, validateOnly }: pb.AlterQuotasCall): pb.AlterQuotasAnswer {
   // Quotas need the metadata.version that introduced access control.
-  requireMetadataVersion(draft.state, LEVEL_OF_ACCESS, "Quotas are supported");
+  requireMetadataVersion(draft.state, METADATA_VERSION_WITH_ACLS, "Quotas are supported");
   return {
     outcomes: changes.map((change) =>
       outcomeOf(() => {

@@ -1,5 +1,5 @@
 import { checkUserName, type pb, ProtocolError, SCRAM_ITERATIONS, scramKeys, type ScramMechanism, scramMechanisms } from "@ottla/protocol";
-import { LEVEL_OF_ACCESS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
@@ -10,7 +10,7 @@ const SALT_BYTES_MAX = 256;
 
 /** Sets and removes the SCRAM credentials of users. Each change succeeds or fails independently of the others. */
 export function alterUsers({ draft }: Context, { changes }: pb.AlterUsersCall): pb.AlterUsersAnswer {
-  requireMetadataVersion(draft.state, LEVEL_OF_ACCESS, "User credentials are supported");
+  requireMetadataVersion(draft.state, METADATA_VERSION_WITH_ACLS, "User credentials are supported");
   const changeCounts = new Map<string, number>();
   const keyOf = ({ user, mechanism }: pb.CredentialChange): string => `${mechanism}/${user}`;
   for (const change of changes) changeCounts.set(keyOf(change), (changeCounts.get(keyOf(change)) ?? 0) + 1);

@@ -1,5 +1,5 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
-import { LEVEL_OF_ACCESS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
@@ -14,8 +14,8 @@ const MAX_ACLS = 50_000;
 export function createAcls(context: Context, { acls, force, withIneffective }: pb.CreateAclsCall): pb.CreateAclsAnswer {
   // `draft` is the log entry that the controller is building; its `state` includes the records written so far.
   const { draft } = context;
-  // LEVEL_OF_ACCESS is the first metadata.version with ACLs. The text begins the error message for a cluster that runs an older one.
-  requireMetadataVersion(draft.state, LEVEL_OF_ACCESS, "ACLs are supported");
+  // METADATA_VERSION_WITH_ACLS is the first metadata.version with ACLs. The text begins the error message for a cluster that runs an older one.
+  requireMetadataVersion(draft.state, METADATA_VERSION_WITH_ACLS, "ACLs are supported");
   // `write` throws for a change that would leave no principal that may alter ACLs. `outcomeOf` turns a ProtocolError into the result for that one ACL.
   const write = writerWithoutLockout(context, force);
   return {

@@ -1,5 +1,5 @@
 import type { DeriveKey, Host } from "@ottla/host";
-import { LEVEL_OF_ACCESS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { credentialChanges, type InitialUser, type pb } from "@ottla/protocol";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Proposer } from "../commands/proposer.ts";
@@ -26,8 +26,8 @@ export class InitialUsers {
   /** Called several times a second while this controller leads. */
   tick(): void {
     const { host, users, state, proposer } = this.#options;
-    // Users can be stored only from the metadata.version LEVEL_OF_ACCESS on.
-    const needsUsers = (): boolean => state.credentials.userCount === 0 && metadataVersionOf(state) >= LEVEL_OF_ACCESS;
+    // Users can be stored only from the metadata.version METADATA_VERSION_WITH_ACLS on.
+    const needsUsers = (): boolean => state.credentials.userCount === 0 && metadataVersionOf(state) >= METADATA_VERSION_WITH_ACLS;
     if (users.length === 0 || this.#changes !== null || !needsUsers()) return;
     this.#changes = Promise.all(users.map((user) => credentialChanges(host, user))).then((changes) => changes.flat());
     void this.#changes.then((changes) => {

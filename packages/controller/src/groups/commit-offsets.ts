@@ -1,4 +1,4 @@
-import { LEVEL_OF_CONSUMER_GROUPS, type Topic } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_CONSUMER_GROUPS, type Topic } from "@ottla/metadata";
 import { NO_OFFSET, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -64,8 +64,8 @@ class Commit {
     if (!producer || member) requireMayCommit(context, group, producer !== undefined);
     this.#context = context;
     this.#call = call;
-    // Below the metadata.version LEVEL_OF_CONSUMER_GROUPS, an offset cannot have a retention time of its own. With 0, offsets.retention.minutes applies.
-    this.#retentionMs = metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS ? 0 : retentionMs;
+    // Below the metadata.version METADATA_VERSION_WITH_CONSUMER_GROUPS, an offset cannot have a retention time of its own. With 0, offsets.retention.minutes applies.
+    this.#retentionMs = metadataVersionOf(draft.state) < METADATA_VERSION_WITH_CONSUMER_GROUPS ? 0 : retentionMs;
     this.#mayExceedLimit = draft.state.offsets.count + count > config.offsetsMaxCount;
   }
 

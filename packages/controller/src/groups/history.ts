@@ -1,4 +1,4 @@
-import { LEVEL_OF_CONSUMER_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_CONSUMER_GROUPS } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -29,7 +29,7 @@ export function writeGroupEvent(
   details: Details = {},
 ): void {
   const group = draft.state.groups.get(groupId);
-  if (!group || metadataVersionOf(draft.state) < LEVEL_OF_CONSUMER_GROUPS) return;
+  if (!group || metadataVersionOf(draft.state) < METADATA_VERSION_WITH_CONSUMER_GROUPS) return;
   const event: pb.GroupEvent = {
     number: group.history.last + 1,
     timeMs: draft.decidedAtMs,
@@ -83,7 +83,7 @@ export function inSeconds(ms: number): string {
 /** Returns the events in a group's history.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION */
 export function groupHistory({ draft: { state } }: Context, { group: id }: pb.GroupHistoryCall): pb.GroupHistoryAnswer {
-  requireMetadataVersion(state, LEVEL_OF_CONSUMER_GROUPS, "Group history is supported");
+  requireMetadataVersion(state, METADATA_VERSION_WITH_CONSUMER_GROUPS, "Group history is supported");
   const group = state.groups.get(id);
   // A group that has only committed offsets exists too, with an empty history.
   if (!group && !state.offsets.ofGroup(id)) throw unknownGroup(id);

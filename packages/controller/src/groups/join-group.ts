@@ -1,4 +1,4 @@
-import { LEVEL_OF_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_GROUPS } from "@ottla/metadata";
 import { kafka, pb, ProtocolError } from "@ottla/protocol";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -56,7 +56,7 @@ export function awaitGroup(context: Context, { group: id, memberId, instanceId }
 function checkRequest({ draft, config, allowEmptyGroup }: Context, call: pb.JoinGroupCommand): void {
   checkGroupId(call.group, allowEmptyGroup);
   // Throws if the cluster's metadata.version is too low for groups. The text is the beginning of the error message.
-  requireMetadataVersion(draft.state, LEVEL_OF_GROUPS, "Group membership is supported");
+  requireMetadataVersion(draft.state, METADATA_VERSION_WITH_GROUPS, "Group membership is supported");
   throwIfShareGroup(draft.state, call.group);
   const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = config;
   if (call.sessionTimeoutMs < min || call.sessionTimeoutMs > max)

@@ -1,4 +1,4 @@
-import { LEVEL_OF_GROUPS, LEVEL_OF_MANY_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_GROUPS, METADATA_VERSION_WITH_MANY_GROUPS } from "@ottla/metadata";
 import { NO_OFFSET, pb, uuidFromBytes } from "@ottla/protocol";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Draft } from "../state/draft.ts";
@@ -12,7 +12,7 @@ const LONG_METADATA = 1024;
  * @param draft the entry of the controllers' log that is being built; each record that is written to it changes `draft.state` at once */
 export function writeOffsets(draft: Draft, offsets: readonly pb.OffsetRecord[]): void {
   // The LEVEL_OF constants are values of metadata.version. Below this one there are no blocks: each offset has a record of its own.
-  if (metadataVersionOf(draft.state) < LEVEL_OF_MANY_GROUPS) {
+  if (metadataVersionOf(draft.state) < METADATA_VERSION_WITH_MANY_GROUPS) {
     for (const value of offsets)
       if (value.offset === NO_OFFSET) removeOwnRecord(draft, value);
       else draft.write({ case: "offset", value });
@@ -47,7 +47,7 @@ function hasOffset({ state }: Draft, { group, topicId, partition }: GroupPartiti
  * for expired offsets, so tools can still describe or delete it. */
 export function ensureGroupExists(draft: Draft, group: string): void {
   const { groups, offsets } = draft.state;
-  if (groups.get(group) || offsets.ofGroup(group) || metadataVersionOf(draft.state) < LEVEL_OF_GROUPS) return;
+  if (groups.get(group) || offsets.ofGroup(group) || metadataVersionOf(draft.state) < METADATA_VERSION_WITH_GROUPS) return;
   const record = { group, generation: 0, phase: pb.GroupRecord_Phase.EMPTY, protocolType: "", protocol: "", leader: "" };
   draft.write({ case: "group", value: { ...record, changedMs: draft.decidedAtMs, type: pb.GroupType.CLASSIC } });
 }

@@ -1,4 +1,4 @@
-import { LEVEL_OF_TRANSACTIONS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../commands/context.ts";
@@ -9,7 +9,7 @@ const MAX_ID_LENGTH = 1000;
 
 /** @throws ProtocolError INVALID_REQUEST, UNSUPPORTED_VERSION */
 export function checkTransactionalId(state: State, id: string): void {
-  requireMetadataVersion(state, LEVEL_OF_TRANSACTIONS, "Transactions are supported");
+  requireMetadataVersion(state, METADATA_VERSION_WITH_TRANSACTIONS, "Transactions are supported");
   if (id === "") throw new ProtocolError("INVALID_REQUEST", "A transactional id must not be empty");
   if (id.length > MAX_ID_LENGTH)
     throw new ProtocolError(

@@ -1,4 +1,4 @@
-import { LEVEL_OF_NUMBERED_TRANSACTIONS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
@@ -36,8 +36,9 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
     );
   const number = isOpen ? record.number : record.number + 1;
   // `formerState` keeps how the previous transaction ended, for a partition leader that has lost its marker and asks (findOutcomes).
-  // It is not recorded while the cluster's metadata.version is below LEVEL_OF_NUMBERED_TRANSACTIONS.
-  const lastState = metadataVersionOf(draft.state) < LEVEL_OF_NUMBERED_TRANSACTIONS ? pb.TransactionState.NO_TRANSACTION : record.state;
+  // It is not recorded while the cluster's metadata.version is below METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS.
+  const lastState =
+    metadataVersionOf(draft.state) < METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS ? pb.TransactionState.NO_TRANSACTION : record.state;
   draft.write({
     case: "transaction",
     value: {

@@ -4,17 +4,18 @@ import { quotaKey } from "../access/quotas.ts";
 import type { ClusterTables } from "../cluster-tables.ts";
 import type { FactKey, FactHandlers } from "./facts.ts";
 
-// A fact is the latest metadata record stored under a key. The first character of the key sets the order of the kinds of facts (see FactKey).
-const aclFactKey = ({ acl }: pb.AclRecord): FactKey => `h/acl/${aclKey(ruleOf({ acl }))}`;
+// A fact is the latest metadata record stored under a key. Facts are loaded in key order, and the first letter of a key puts each kind after
+// the kinds that it refers to.
+const aclFactKey = (record: pb.AclRecord): FactKey => `h/acl/${aclKey(aclOf(record))}`;
 const credentialKey = ({ user, mechanism }: pb.RemoveCredentialRecord): FactKey => `i/credential/${mechanism}/${user}`;
 const quotaFactKey = ({ entity }: pb.RemoveQuotaRecord): FactKey => `j/quota/${quotaKey(entity)}`;
 
-/** How the records of ACLs, credentials and quotas are keyed and applied to the tables. `after` is null when a fact is removed. The `remove…`
- * entries return the keys to delete. */
+/** How the records of ACLs, credentials and quotas are keyed and applied to the tables. `after` is the new record, or null if the fact is removed;
+ * `value` is then the removed record. The `remove…` handlers return the keys to delete. */
 export const accessFacts: FactHandlers<ClusterTables, "acl" | "removeAcl" | "credential" | "removeCredential" | "quota" | "removeQuota"> = {
   acl: {
     key: aclFactKey,
-    updateTables: ({ value, after }, { acls }) => (after ? acls.set(ruleOf(value)) : acls.delete(ruleOf(value))),
+    updateTables: ({ value, after }, { acls }) => (after ? acls.set(aclOf(after)) : acls.delete(aclOf(value))),
   },
   removeAcl: (record) => [aclFactKey(record)],
   credential: {
@@ -29,7 +30,7 @@ export const accessFacts: FactHandlers<ClusterTables, "acl" | "removeAcl" | "cre
   removeQuota: (record) => [quotaFactKey(record)],
 };
 
-function ruleOf({ acl }: pb.AclRecord): pb.Acl {
+function aclOf({ acl }: pb.AclRecord): pb.Acl {
   assert(acl !== undefined, "an ACL record has no rule");
   return acl;
 }

@@ -55,6 +55,6 @@ export type {
 export type { ShareGroupDescribeRequest, ShareGroupDescribeResponse } from "./messages/share-groups.ts";
 export type { ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse } from "./messages/share-records.ts";
 // Builds the response that rejects every topic, partition or group of a request with the same error.
-export { refusalOf } from "./refusal.ts";
+export { errorResponseFor } from "./refusal.ts";
 // A tagged field (KIP-482) that the schema does not have.
 export type { UnknownTag } from "./schema.ts";

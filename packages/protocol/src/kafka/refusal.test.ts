@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { apis } from "./apis.ts";
 import { decodeResponse, encodeResponse } from "./codec.ts";
-import { refusalOf } from "./refusal.ts";
+import { errorResponseFor } from "./refusal.ts";
 import type { Api } from "./api.ts";
 
 const error = { code: 6, message: "another broker leads" };
@@ -11,7 +11,7 @@ test("a refused produce request has the error for each partition", () => {
     { name: "orders", partitionData: [{ index: 0 }, { index: 2 }] },
     { name: "payments", partitionData: [{ index: 1 }] },
   ];
-  expect(refusalOf(apis.produce, { acks: -1, topicData }, error)).toMatchObject({
+  expect(errorResponseFor(apis.produce, { acks: -1, topicData }, error)).toMatchObject({
     responses: [
       {
         name: "orders",
@@ -27,7 +27,7 @@ test("a refused produce request has the error for each partition", () => {
 
 test("a refused fetch of offsets names the partitions that were only numbers in the request", () => {
   const groups = [{ groupId: "billing", topics: [{ name: "orders", partitionIndexes: [3, 5] }] }];
-  expect(refusalOf(apis.offsetFetch, { groups }, error)).toMatchObject({
+  expect(errorResponseFor(apis.offsetFetch, { groups }, error)).toMatchObject({
     groups: [
       {
         groupId: "billing",
@@ -40,13 +40,13 @@ test("a refused fetch of offsets names the partitions that were only numbers in 
 
 test("a refused join has the error once, and no members", () => {
   const request = { groupId: "billing", memberId: "a", protocols: [{ name: "range" }] };
-  expect(refusalOf(apis.joinGroup, request, error)).toMatchObject({ errorCode: 6, memberId: "a", members: [] });
+  expect(errorResponseFor(apis.joinGroup, request, error)).toMatchObject({ errorCode: 6, memberId: "a", members: [] });
 });
 
 test("each API has such an answer in each version", () => {
   for (const api of Object.values(apis) as unknown as Api<unknown, unknown>[])
     for (let version = api.versions[0]; version <= api.versions[1]; version++) {
-      const frame = Buffer.concat(encodeResponse(api, version, 1, refusalOf(api, {}, error)));
+      const frame = Buffer.concat(encodeResponse(api, version, 1, errorResponseFor(api, {}, error)));
       expect(decodeResponse(api as Api, version, frame).correlationId, `${api.name} v${version}`).toBe(1);
     }
 });

@@ -12,7 +12,7 @@ const namesInRequests: Readonly<Record<string, readonly string[]>> = {
 
 /** Builds the response that rejects each part of a request with the same error: every topic, partition or group that it names.
  * @param request as {@link decodeRequest} returns it */
-export function refusalOf(api: Api, request: unknown, error: { readonly code: number; readonly message: string }): unknown {
+export function errorResponseFor(api: Api, request: unknown, error: { readonly code: number; readonly message: string }): unknown {
   return refuse(api.response.type, request, error);
 }
 

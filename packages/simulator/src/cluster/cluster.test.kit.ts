@@ -29,8 +29,8 @@ export class TestCluster implements AsyncDisposable {
       racks: false,
       observer: () => ({
         appended: () => {},
-        removed: () => {},
-        dropped: () => {},
+        batchesRemoved: () => {},
+        directoryRemoved: () => {},
         compacted: () => {},
         durable: () => {},
         syncedAfterFailure: () => {},

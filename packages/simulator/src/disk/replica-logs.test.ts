@@ -19,8 +19,8 @@ function observed() {
   const heard: string[] = [];
   const observer: LogObserver = {
     appended: () => {},
-    removed: (_, batches) => heard.push(`removed from ${batches[0]?.baseOffset}`),
-    dropped: () => {},
+    batchesRemoved: (_, batches) => heard.push(`removed from ${batches[0]?.baseOffset}`),
+    directoryRemoved: () => {},
     compacted: (_, from, until) => heard.push(`compacted ${from} to ${until}`),
     durable: () => {},
     syncedAfterFailure: () => {},

@@ -14,9 +14,9 @@ export type Removal = "tail" | "directory" | "failed write";
 export interface LogObserver {
   appended(log: string, added: readonly WrittenBatch[]): void;
   /** Batches were removed, from the end of a log or with the whole log. Removals by compaction are reported by `compacted`. */
-  removed(log: string, removed: readonly WrittenBatch[], how: Removal): void;
+  batchesRemoved(log: string, removed: readonly WrittenBatch[], how: Removal): void;
   /** The directory of a log was removed. */
-  dropped(log: string): void;
+  directoryRemoved(log: string): void;
   /** Called twice for a compacted segment that covers these offsets: when it is synced, and when it replaces the segments that it was made from. */
   compacted(log: string, fromOffset: number, untilOffset: number): void;
   /** Batches were synced. */
@@ -44,7 +44,7 @@ export class ReplicaLogs implements DiskObserver {
     const name = logOf(path);
     if (name === null) return;
     const { added, replaced } = this.#log(name).write(path, position, parts);
-    if (replaced.length > 0) this.#observer.removed(name, replaced, "tail");
+    if (replaced.length > 0) this.#observer.batchesRemoved(name, replaced, "tail");
     if (added.length > 0) this.#observer.appended(name, added);
   }
 
@@ -171,15 +171,16 @@ export class ReplicaLogs implements DiskObserver {
     const name = logOf(path);
     const removed = name === null ? [] : this.#log(name).truncate(path, size);
     // A failed write explains only the loss of unsynced batches. If a durable one is removed too, the removal is reported as "tail".
-    if (name !== null && removed.length > 0) this.#observer.removed(name, removed, removed.some(({ durable }) => durable) ? "tail" : how);
+    if (name !== null && removed.length > 0)
+      this.#observer.batchesRemoved(name, removed, removed.some(({ durable }) => durable) ? "tail" : how);
   }
 
   #drop(name: string): void {
     const log = this.logs.get(name);
     if (log === undefined) return;
     this.logs.delete(name);
-    if (log.batches.length > 0) this.#observer.removed(name, log.batches, "directory");
-    this.#observer.dropped(name);
+    if (log.batches.length > 0) this.#observer.batchesRemoved(name, log.batches, "directory");
+    this.#observer.directoryRemoved(name);
   }
 
   #log(name: string): ReplicaLog {

@@ -67,22 +67,23 @@ export class Invariants {
     return this.#elections.losses;
   }
 
-  /** Returns the observer for the disk of a node. A log that is added to `ledger.changed` is checked by the next {@link step}. Checks skip the part of a
-   * node's log that they have already compared with the committed records; `verifyAgain` makes them compare it again, from the given offset on. */
+  /** Returns the observer for the disk of a node. It marks the logs that have changed, so that the next {@link step} checks them. */
   observer(nodeId: number): LogObserver {
     const ledger = this.#ledger;
     return {
       appended: (log, added) => {
         ledger.changed.add(log);
         const first = added[0];
+        // Each part of a log is compared with the committed records only once. A part that is written anew must be compared again.
         if (first !== undefined) ledger.committedLog(log).verifyAgain(nodeId, first.baseOffset);
         ledger.runCheck(() => this.#appends.wrote(nodeId, log, added));
       },
-      removed: (log, batches, how) => {
+      batchesRemoved: (log, batches, how) => {
         this.#appends.removed(log, batches);
         ledger.runCheck(() => checkTruncation(ledger, nodeId, log, batches, how));
       },
-      dropped: (log) => ledger.committedLog(log).verifyAgain(nodeId, 0),
+      // The removal of the log's batches was checked above. If the log is created again, all of it must be compared again.
+      directoryRemoved: (log) => ledger.committedLog(log).verifyAgain(nodeId, 0),
       durable: (log) => void ledger.changed.add(log),
       compacted: (log, fromOffset, untilOffset) => {
         ledger.changed.add(log);
@@ -110,17 +111,19 @@ export class Invariants {
     this.#ledger.runCheck(() => this.#checkCommitted("P16", log, offset, "delivered"));
   }
 
-  /** Called when a member of the consumer group has received records (G2, G3). */
-  deliveredToWorker(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
+  /** Called when a member of the consumer group has received records. The partition must be assigned to it alone, and the group must skip no
+   * record (G2, G3).
+   * @param mayHaveGaps whether records may be missing, because a fault has destroyed all their copies */
+  deliveredToMember(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
     this.#ledger.runCheck(() => this.decisions.groups.delivered(clientId, log, fromOffset, untilOffset, mayHaveGaps));
   }
 
-  /** Called when a broker has confirmed the acknowledgement of a member of the share group (J2). */
+  /** Called when a broker has confirmed the acknowledgement of a member of the share group. The controllers must have committed it (J2). */
   shareAcknowledgementConfirmed(log: string, offset: number): void {
     this.#ledger.runCheck(() => this.decisions.shared.ackConfirmed(log, offset));
   }
 
-  /** Returns the observer for the record locks of the share group at one leader of a partition (J4). */
+  /** Returns the observer for the record locks of the share group at one leader of a partition. A record is locked by one member at a time (J4). */
   lockObserver(log: string, nowMs: () => number): LockObserver {
     return new RecordLocks(this.nameOf(log), nowMs, (violation) => this.#ledger.report(violation));
   }
@@ -132,8 +135,8 @@ export class Invariants {
     );
   }
 
-  /** Called when a member of a share group that keeps the order of keys begins to process a record (J7). */
-  begunInOrder(log: string, offset: number, key: string): void {
+  /** Called when a member of a share group that keeps the order of keys begins to process a record. Earlier records of that key must be finished (J7). */
+  orderedProcessingBegan(log: string, offset: number, key: string): void {
     this.#ledger.runCheck(() => this.decisions.shared.begunInOrder(log, offset, key, this.#ledger.committedLog(log).startOffset));
   }
 

@@ -104,7 +104,7 @@ export function workersOf({ cluster, random, trace, topic, scenario, invariants 
         invariants.delivered(invariants.logOf(`${topic}-${partition}`), untilOffset - 1);
         // Workers may skip offsets only if records can be lost: unsynced in a power failure, damaged on all replicas, or dropped by an election.
         const mayHaveGaps = scenario.acknowledgesUnsynced || scenario.damage !== null || invariants.losses.length > 0;
-        invariants.deliveredToWorker(clientId, invariants.logOf(`${topic}-${partition}`), fromOffset, untilOffset, mayHaveGaps);
+        invariants.deliveredToMember(clientId, invariants.logOf(`${topic}-${partition}`), fromOffset, untilOffset, mayHaveGaps);
       },
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[scenario.programs + at] ?? "", isCutOff),
     });
@@ -130,7 +130,7 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
       onJob(place, key, value) {
         // Only jobs of aborted transactions have this value, so no member may get one.
         if (value === ABORTED) invariants.abortedRecordAcquired(logOf(place), place.offset);
-        if (scenario.sharersKeepOrder) invariants.begunInOrder(logOf(place), place.offset, key);
+        if (scenario.sharersKeepOrder) invariants.orderedProcessingBegan(logOf(place), place.offset, key);
       },
       // The member has processed the record.
       onWorked: (place) => invariants.decisions.shared.processed(logOf(place), place.offset),

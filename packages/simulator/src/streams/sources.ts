@@ -33,7 +33,7 @@ export function inputSources(): Sources {
 /** Adds an operation to a source. */
 type Step = (source: Source, random: Random, sources: Sources) => Source;
 
-/** Steps that keep the records in the order of their partition. */
+/** Steps that preserve the order of the records within each partition. */
 const inOrder: Readonly<Record<string, Step>> = {
   filter(source, random) {
     const divisor = 2 + random.below(4);
@@ -92,7 +92,7 @@ const all: Readonly<Record<string, Step>> = {
   },
 };
 
-/** The steps that may come before a computation, by what the computation requires of its input.
+/** The steps that may come before a program's final operation, such as a count or a join, grouped by what that operation needs of its input.
  * - `any key`: nothing.
  * - `users`: the key is still the user.
  * - `order`: the records are still in their original order, because the result depends on which of them are late. */
@@ -108,8 +108,8 @@ export function drawSource(from: Source, sources: Sources, random: Random, steps
   return source;
 }
 
-/** Gives the records another key. The program sends them through a repartition topic and reads them back in timestamp order, so the expected records get
- * their new partition and are sorted too. */
+/** Like the step `keyBy`, for an operation whose result depends on partition and order; `keyBy` ignores both in the expected records. The program sends
+ * the records through a repartition topic and reads them back in timestamp order. So the expected records get their new partition here, and are sorted. */
 export function keyedInOrder(source: Source, text: string, keyOf: (event: Event) => string): Source {
   return withStep(source, `keyBy ${text}`, source.stream.keyBy(keyOf), (rows, { partitions }) =>
     rows

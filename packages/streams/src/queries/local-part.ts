@@ -33,20 +33,21 @@ export async function* readHere(table: NamedTable, query: TableQuery, local: Loc
   if (isFound || query.key === null) return;
   // The key was not found here. That proves its absence only if this process has every partition in which the key can be.
   const topics = local.topicsOf(table.stage);
-  const otherCandidates = isPartitionedByKey(table, topics)
-    ? []
-    : Array.from({ length: partitionCount(topics) }, (_, partition) => partition);
-  const missing = [partitionOf(query.key, topics), ...otherCandidates].find((partition) => !stores.has(partition));
+  const keyPartition = partitionOf(query.key, topics);
+  const allPartitions = Array.from({ length: partitionCount(topics) }, (_, partition) => partition);
+  const possiblePartitions = isPartitionedByKey(table, topics) ? [keyPartition] : [keyPartition, ...allPartitions];
+  const missing = possiblePartitions.find((partition) => !stores.has(partition));
   if (missing !== undefined) throw new ElsewhereError(table.name, missing);
 }
 
 /** Whether a key can only be in the partition that {@link partitionOf} returns. That is not so in two cases: the producers of an external topic may use
  * another partitioner, and a table computed from a stream of windowed results is partitioned by the keys without their windows. */
-export function isPartitionedByKey({ table: { parts }, stage }: NamedTable, topics: readonly StageTopic[]): boolean {
-  // `parts` is the table's definition. `keys` is its key codec; a windowed table also has `groupKeys`, the codec of the keys without their windows.
-  const { keys, groupKeys = keys } = parts;
-  // `stage.reads` holds the stage's source steps by topic; a step's own `reads` is the topic that it reads, with its codecs.
-  const hasSameKeyCodec = [...stage.reads.values()].flat().every(({ reads }) => reads?.key.name === groupKeys.name);
+export function isPartitionedByKey({ table: { parts: definition }, stage }: NamedTable, topics: readonly StageTopic[]): boolean {
+  // Queries name a key without its window. Only a windowed table has a separate codec for that.
+  const queryKeyCodec = definition.groupKeys ?? definition.keys;
+  const sourceSteps = [...stage.reads.values()].flat();
+  // If a source topic has another key codec, its records were partitioned by a different key.
+  const hasSameKeyCodec = sourceSteps.every(({ reads: topic }) => topic?.key.name === queryKeyCodec.name);
   return hasSameKeyCodec && topics.every(({ isInternal }) => isInternal);
 }
 

@@ -1,6 +1,6 @@
 import type { Ottla } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
-import type { StoreCopy } from "./store-copy.ts";
+import type { StoreRestorer } from "./store-restorer.ts";
 
 /** The delay before reading the changelog again. A commit marker reaches the changelog shortly after the commit, and the transaction's records cannot be read
  * until then. */
@@ -13,7 +13,7 @@ const RETRY_MS = 20;
 export async function restore(options: {
   readonly ottla: Ottla;
   readonly clock: Clock;
-  readonly copy: StoreCopy;
+  readonly copy: StoreRestorer;
   readonly signal: AbortSignal;
 }): Promise<void> {
   const { ottla, clock, copy, signal } = options;

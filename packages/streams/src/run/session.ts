@@ -21,7 +21,7 @@ import { Purge } from "./purge.ts";
 import type { RunningTask } from "./running-task.ts";
 import { Standbys } from "./standbys.ts";
 import type { StepCounts } from "./step-counts.ts";
-import type { StoreCopy } from "./store-copy.ts";
+import type { StoreRestorer } from "./store-restorer.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
 import { TaskOpener } from "./task-opener.ts";
 import { positionOf, Tasks } from "./tasks.ts";
@@ -187,7 +187,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** The store partitions that are being restored. */
-  get restoring(): readonly StoreCopy[] {
+  get restoring(): readonly StoreRestorer[] {
     return this.#opener.restoring;
   }
 

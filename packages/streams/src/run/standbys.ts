@@ -1,7 +1,7 @@
 import type { Consumer, Ottla, ReceivedRecord } from "@ottla/client";
 import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
 import type { State } from "../state/state.ts";
-import { StoreCopy } from "./store-copy.ts";
+import { StoreRestorer } from "./store-restorer.ts";
 import { partitionName } from "./input.ts";
 import type { Layout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
@@ -33,7 +33,7 @@ export interface StandbysOptions {
 /** The standby copy of the state of a task that runs in another process. */
 interface Standby extends TaskId {
   /** One for each store of the task. */
-  readonly copies: readonly StoreCopy[];
+  readonly copies: readonly StoreRestorer[];
   /** The total lag of the copies, in changelog records; Infinity while it is not known. */
   lag: number;
   /** Set once the lag has been below {@link READY_LAG}. It stays set if the lag grows again. */
@@ -133,10 +133,10 @@ export class Standbys implements AsyncDisposable {
   async #startCopying(tasks: readonly TaskId[]): Promise<void> {
     const { ottla, clock, layout, state } = this.#options;
     await this.#stop();
-    const copiesFor = ({ stage, partition }: TaskId): StoreCopy[] =>
+    const copiesFor = ({ stage, partition }: TaskId): StoreRestorer[] =>
       stage.stores.flatMap(({ name: store }) => {
         const changelog = layout.changelogs.get(store);
-        return changelog === undefined ? [] : [new StoreCopy({ clock, state, part: { store, partition }, changelog })];
+        return changelog === undefined ? [] : [new StoreRestorer({ clock, state, part: { store, partition }, changelog })];
       });
     this.#all = tasks.map((task) => this.#find(task) ?? { ...task, copies: copiesFor(task), lag: Infinity, isReady: false });
     const copies = this.#all.flatMap((each) => each.copies);
@@ -164,12 +164,12 @@ export class Standbys implements AsyncDisposable {
 
   /** Applies the changelog records to the copies until `reader` is closed. `copy.source` is the changelog partition of a copy. `copy.applyRecords` also
    * stores its second argument, the next offset to read, as the position of the copy. */
-  async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreCopy[]): Promise<void> {
+  async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreRestorer[]): Promise<void> {
     const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
     await forEachPipelined(reader.batches(), async (batch) => {
       await bySource.get(partitionName(batch))?.applyRecords(batch.records, (batch.records.at(-1)?.offset ?? 0) + 1);
     });
-    // A position is stored with the time of writing, and `StoreCopy.begin` discards a copy whose position is days old. So store each position once more, or
+    // A position is stored with the time of writing, and `StoreRestorer.begin` discards a copy whose position is days old. So store each position once more, or
     // an up-to-date copy of a quiet changelog would be discarded.
     for (const copy of copies) {
       const offset = await reader.position(copy.source).catch(() => -1);

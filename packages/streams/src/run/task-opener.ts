@@ -12,7 +12,7 @@ import type { Outbox } from "./outbox.ts";
 import { restore } from "./restore.ts";
 import type { StepCounts } from "./step-counts.ts";
 import type { Standbys } from "./standbys.ts";
-import { StoreCopy } from "./store-copy.ts";
+import { StoreRestorer } from "./store-restorer.ts";
 import { Task } from "./task.ts";
 
 export interface TaskOpenerOptions {
@@ -44,14 +44,14 @@ export interface TaskOpenerOptions {
  * creates the task. */
 export class TaskOpener {
   readonly #options: TaskOpenerOptions;
-  readonly #restoring = new Set<StoreCopy>();
+  readonly #restoring = new Set<StoreRestorer>();
 
   constructor(options: TaskOpenerOptions) {
     this.#options = options;
   }
 
   /** The store partitions that are being restored. */
-  get restoring(): readonly StoreCopy[] {
+  get restoring(): readonly StoreRestorer[] {
     return [...this.#restoring];
   }
 
@@ -80,7 +80,7 @@ export class TaskOpener {
     const { ottla, clock, state, layout, signal } = this.#options;
     const changelog = layout.changelogs.get(store);
     if (changelog === undefined) return;
-    const copy = new StoreCopy({ clock, state, part: { store, partition }, changelog });
+    const copy = new StoreRestorer({ clock, state, part: { store, partition }, changelog });
     this.#restoring.add(copy);
     await restore({ ottla, clock, copy, signal }).finally(() => this.#restoring.delete(copy));
   }

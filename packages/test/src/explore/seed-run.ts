@@ -205,8 +205,8 @@ export class SeedRun {
 /** An observer of the brokers' log files that does nothing: the invariants of the logs are checked by Ottla's own simulator runs, not here. */
 const noopObserver = {
   appended: () => {},
-  removed: () => {},
-  dropped: () => {},
+  batchesRemoved: () => {},
+  directoryRemoved: () => {},
   compacted: () => {},
   durable: () => {},
   syncedAfterFailure: () => {},

@@ -140,7 +140,10 @@ class WatchedRequests {
         });
         return frame;
       case "error": {
-        const errorBody = kafka.refusalOf(api, content, { code: errors[fault.error].code, message: "A test has injected this error" });
+        const errorBody = kafka.errorResponseFor(api, content, {
+          code: errors[fault.error].code,
+          message: "A test has injected this error",
+        });
         const answer = kafka.encodeResponse(api as AnyApi, apiVersion, correlationId, errorBody);
         this.#responseHandlers.set(correlationId, () => connection.send(answer));
         return placeholderRequest(header);

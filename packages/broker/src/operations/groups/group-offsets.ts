@@ -1,4 +1,4 @@
-import { LEVEL_OF_MANY_GROUPS, requiredRights } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_MANY_GROUPS, requiredRights } from "@ottla/metadata";
 import { type pb, type ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import {
   runForAuthorized,
@@ -57,7 +57,7 @@ async function relayCommit(
 ): Promise<pb.OffsetOutcome[]> {
   const { group, retentionMs, transaction, member } = call;
   // Below this metadata.version a controller may not know the command that groups the offsets by topic.
-  if (parts.image.metadataVersion < LEVEL_OF_MANY_GROUPS)
+  if (parts.image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS)
     return (await relay(parts, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
   const command = { group, retentionMs, transaction, topics: byTopic(offsets) };
   const { refused } = await relay(parts, context, "commitTopicOffsets", command, { member });

@@ -1,4 +1,4 @@
-import { LEVEL_OF_GROUPS, LEVEL_OF_MANY_GROUPS, requiredRights } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_GROUPS, METADATA_VERSION_WITH_MANY_GROUPS, requiredRights } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import { requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
@@ -11,7 +11,7 @@ import { relay } from "../relay.ts";
 
 /** False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support group membership. */
 export function supportsGroupMembers({ image }: BrokerParts): boolean {
-  return image.metadataVersion >= LEVEL_OF_GROUPS;
+  return image.metadataVersion >= METADATA_VERSION_WITH_GROUPS;
 }
 
 /** The generation that the member has joined or, if `idRequired`, the id with which a new member has to join again. */
@@ -78,7 +78,7 @@ export async function heartbeatGroup(parts: BrokerParts, context: RequestContext
  * @returns the time until the next heartbeat of a consumer. Null means that a full heartbeat must be sent: something has changed for the member, or
  * the cluster's metadata.version has no batched heartbeats. */
 function sendPlainHeartbeat({ image, controllerLink, heartbeats }: BrokerParts, member: pb.MemberHeartbeat): Promise<number | null> | null {
-  if (image.metadataVersion < LEVEL_OF_MANY_GROUPS) return null;
+  if (image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS) return null;
   // Throws if this broker has lost contact with the controllers.
   controllerLink.contact.throwIfLost();
   return heartbeats.send(member);

@@ -1,12 +1,12 @@
-import { LEVEL_OF_SHARE_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import type { BrokerParts } from "../context.ts";
 
 /** @throws ProtocolError UNSUPPORTED_VERSION while the cluster may have nodes that do not know share groups */
 export function requireShareGroups({ image }: Pick<BrokerParts, "image">): void {
-  if (image.metadataVersion < LEVEL_OF_SHARE_GROUPS)
+  if (image.metadataVersion < METADATA_VERSION_WITH_SHARE_GROUPS)
     throw new ProtocolError(
       "UNSUPPORTED_VERSION",
-      `Share groups need metadata.version ${LEVEL_OF_SHARE_GROUPS}, the cluster has ${image.metadataVersion}: once all nodes run this version, "ottla feature upgrade" allows them`,
+      `Share groups need metadata.version ${METADATA_VERSION_WITH_SHARE_GROUPS}, the cluster has ${image.metadataVersion}: once all nodes run this version, "ottla feature upgrade" allows them`,
     );
 }

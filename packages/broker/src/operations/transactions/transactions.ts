@@ -1,4 +1,4 @@
-import { LEVEL_OF_TRANSACTIONS, requiredRights } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_TRANSACTIONS, requiredRights } from "@ottla/metadata";
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { mayList, authorizationErrorByTopicId, requireIdempotentWrite, requireRight } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
@@ -13,9 +13,9 @@ const MARKERS_TIMEOUT_MS = 5_000;
 
 type ProducerIdAndEpoch = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
 
-/** False until the cluster's metadata.version has reached LEVEL_OF_TRANSACTIONS. Until then a controller may run a version without transactions. */
+/** False until the cluster's metadata.version has reached METADATA_VERSION_WITH_TRANSACTIONS. Until then a controller may run a version without transactions. */
 export function hasTransactions({ image }: BrokerParts): boolean {
-  return image.metadataVersion >= LEVEL_OF_TRANSACTIONS;
+  return image.metadataVersion >= METADATA_VERSION_WITH_TRANSACTIONS;
 }
 
 /** Gives a producer an id that was never used before, or, if it is transactional, the id and the next epoch that belong to its transactional id.
@@ -159,6 +159,6 @@ function requireTransactions(parts: BrokerParts): void {
   if (hasTransactions(parts)) return;
   throw new ProtocolError(
     "UNSUPPORTED_VERSION",
-    `Transactions need metadata.version ${LEVEL_OF_TRANSACTIONS}: once every node has this version of Ottla, run ottla feature upgrade`,
+    `Transactions need metadata.version ${METADATA_VERSION_WITH_TRANSACTIONS}: once every node has this version of Ottla, run ottla feature upgrade`,
   );
 }

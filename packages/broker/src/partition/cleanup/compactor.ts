@@ -1,6 +1,6 @@
 import type { Clock, Codecs, Logger, Random, Timer } from "@ottla/host";
 import { type Compacted, CompactionStoppedError, Pace } from "@ottla/log";
-import { type ClusterImage, LEVEL_OF_TRANSACTIONS } from "@ottla/metadata";
+import { type ClusterImage, METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { type BrokerSettings, brokerSettings } from "@ottla/protocol";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
@@ -76,7 +76,7 @@ export class Compactor {
   /** Compacts until no log needs it. A log whose compaction fails is tried again in the next round. */
   async #round(): Promise<void> {
     // Compaction requires the same metadata.version as transactions.
-    if (this.#options.image.metadataVersion < LEVEL_OF_TRANSACTIONS) return;
+    if (this.#options.image.metadataVersion < METADATA_VERSION_WITH_TRANSACTIONS) return;
     const skipped = new Set<Partition>();
     for (;;) {
       const dirty = await this.#dirtyPartitions(skipped);

@@ -102,7 +102,8 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
           : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
       return { ...position, end, lag };
     });
-    // For each row with a lag, ask for its first unread record. The answer tells whether there is one at all, and its timestamp gives the lag in time.
+    // A lag may consist only of transaction markers and aborted records. So build a lookup of each lagging row's first unread record: the result tells
+    // whether there is one, and its timestamp gives the lag in time.
     // `atOffset` asks for the first record at or after an offset; `timestamp` is then ignored.
     const unread = rows.flatMap(({ topic, partition, committed, lag, ...row }) =>
       committed !== null && lag !== null && lag > 0
@@ -117,9 +118,9 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
     );
     const nowMs = cluster.host.clock.wallMs();
     const agesMs = new Map<string, number>();
-    /** The keys of the rows with no committed record left to read. Their lag becomes 0, although transaction markers and aborted records may follow. */
+    /** The keys of the rows that have only transaction markers and aborted records left to read. Their lag is reported as 0. */
     const caughtUp = new Set<string>();
-    // With `ages`, look up every row; an offset or timestamp of -1 in an answer means that there is none.
+    // With `ages` (the lag in time is wanted), run all lookups. Offset -1 means no unread record, timestamp -1 a record without a timestamp.
     // Without `ages`, only `caughtUp` is needed, and `findCaughtUp` finds that with fewer lookups.
     if (ages) {
       for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, { ...limits, timeoutMs }))

@@ -1,4 +1,4 @@
-import { LEVEL_OF_CONSUMER_GROUPS, LEVEL_OF_TASKS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_TASKS } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { requireMetadataVersion } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
@@ -19,7 +19,7 @@ const MAX_INSTANCE_ID_LENGTH = 249;
  * @throws ProtocolError INVALID_GROUP_ID, INVALID_REQUEST, UNSUPPORTED_VERSION, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION */
 export function checkHeartbeat({ draft }: Context, call: pb.ConsumerHeartbeatCall): void {
   checkGroupId(call.group);
-  requireMetadataVersion(draft.state, LEVEL_OF_CONSUMER_GROUPS, "The consumer group protocol (KIP-848) is supported");
+  requireMetadataVersion(draft.state, METADATA_VERSION_WITH_CONSUMER_GROUPS, "The consumer group protocol (KIP-848) is supported");
   const refuse = (why: string): never => {
     throw new ProtocolError("INVALID_REQUEST", `Invalid heartbeat for group "${call.group}": ${why}`);
   };
@@ -48,7 +48,12 @@ export function checkHeartbeat({ draft }: Context, call: pb.ConsumerHeartbeatCal
     if (prepared > MAX_PREPARED) refuse(`it reports ready state for ${prepared} partitions, the limit is ${MAX_PREPARED}`);
   }
   if (assignor === TASKS_ASSIGNOR)
-    requireMetadataVersion(draft.state, LEVEL_OF_TASKS, `The assignor "${TASKS_ASSIGNOR}" is supported`, "UNSUPPORTED_ASSIGNOR");
+    requireMetadataVersion(
+      draft.state,
+      METADATA_VERSION_WITH_TASKS,
+      `The assignor "${TASKS_ASSIGNOR}" is supported`,
+      "UNSUPPORTED_ASSIGNOR",
+    );
   if (assignor !== "" && !assignors.has(assignor))
     throw new ProtocolError("UNSUPPORTED_ASSIGNOR", `There is no assignor "${assignor}": choose ${[...assignors.keys()].join(" or ")}`);
 }

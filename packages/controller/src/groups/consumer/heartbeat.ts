@@ -1,4 +1,4 @@
-import { LEVEL_OF_ACCESS, LEVEL_OF_TASKS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS, METADATA_VERSION_WITH_TASKS } from "@ottla/metadata";
 import { groupConfig, pb, ProtocolError } from "@ottla/protocol";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../../commands/context.ts";
@@ -138,8 +138,9 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
 /** A pattern matches only topics that the user's ACLs allow, so that user is stored with the member as its `reader`. Undefined without a pattern:
  * the broker has already authorized the topics that are subscribed by name. */
 function readerOf({ draft, requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
-  // LEVEL_OF_ACCESS is the metadata version that introduced ACLs.
-  const needsReader = metadataVersionOf(draft.state) >= LEVEL_OF_ACCESS && subscription !== undefined && subscription.pattern !== "";
+  // METADATA_VERSION_WITH_ACLS is the metadata version that introduced ACLs.
+  const needsReader =
+    metadataVersionOf(draft.state) >= METADATA_VERSION_WITH_ACLS && subscription !== undefined && subscription.pattern !== "";
   return needsReader ? requester?.reader : undefined;
 }
 
@@ -154,7 +155,7 @@ function withoutCopies(tasks: pb.Tasks | undefined): pb.Tasks {
 
 /** The tasks that a member of a streams program reports in its heartbeat. They are ignored before the metadata version that introduced them. */
 function tasksOf({ state }: Context["draft"], { tasks }: pb.ConsumerHeartbeatCall): pb.Tasks | undefined {
-  return metadataVersionOf(state) < LEVEL_OF_TASKS ? undefined : tasks;
+  return metadataVersionOf(state) < METADATA_VERSION_WITH_TASKS ? undefined : tasks;
 }
 
 function sameTasks(one: pb.Tasks | undefined, other: pb.Tasks | undefined): boolean {

@@ -1,4 +1,4 @@
-import { LEVEL_OF_ACCESS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { accessOperations, type pb, resourceTypes, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
@@ -84,6 +84,6 @@ test("a consumer that was not limited before is so from its next whole heartbeat
 });
 
 test("controllers of an earlier level get no record that they do not know", () => {
-  const { decisions } = new Consumer(reader, LEVEL_OF_ACCESS - 1);
+  const { decisions } = new Consumer(reader, METADATA_VERSION_WITH_ACLS - 1);
   expect(decisions.state.groups.get("g")?.members.get("a")?.consumer?.reader).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-import { groupConfigRecord, LEVEL_OF_SHARE_GROUPS } from "@ottla/metadata";
+import { groupConfigRecord, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { checkGroupConfig, pb, ProtocolError } from "@ottla/protocol";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
@@ -14,10 +14,10 @@ const MAX_INITIAL_CONFIGS = 20;
 
 /** @throws ProtocolError UNSUPPORTED_VERSION while the cluster may have nodes that do not know share groups */
 export function requireShareGroupSupport({ draft }: Context): void {
-  if (metadataVersionOf(draft.state) < LEVEL_OF_SHARE_GROUPS)
+  if (metadataVersionOf(draft.state) < METADATA_VERSION_WITH_SHARE_GROUPS)
     throw new ProtocolError(
       "UNSUPPORTED_VERSION",
-      `Share groups need metadata.version ${LEVEL_OF_SHARE_GROUPS}: once all nodes run this version, enable them with "ottla feature upgrade"`,
+      `Share groups need metadata.version ${METADATA_VERSION_WITH_SHARE_GROUPS}: once all nodes run this version, enable them with "ottla feature upgrade"`,
     );
 }
 

@@ -1,5 +1,5 @@
 import type { Frame } from "@ottla/host";
-import { LEVEL_OF_SHARE_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { errors, kafka } from "@ottla/protocol";
 import type { BrokerParts } from "../../../../operations/context.ts";
 import { supportsGroupMembers } from "../../../../operations/groups/members.ts";
@@ -30,14 +30,14 @@ const shareGroupApis: ReadonlySet<number> = new Set(
 );
 
 /** Whether the cluster can serve an API. The APIs for group membership, transactions and share groups each need a minimum level of the cluster's
- * metadata.version, such as `LEVEL_OF_SHARE_GROUPS`. */
+ * metadata.version, such as `METADATA_VERSION_WITH_SHARE_GROUPS`. */
 function isOffered(parts: BrokerParts, apiKey: number): boolean {
   const { joinGroup, syncGroup, addPartitionsToTxn, txnOffsetCommit } = kafka.apis;
   // Keys 11 to 14: JoinGroup, Heartbeat, LeaveGroup and SyncGroup.
   if (apiKey >= joinGroup.key && apiKey <= syncGroup.key) return supportsGroupMembers(parts);
   // Keys 24 to 28: AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, WriteTxnMarkers and TxnOffsetCommit.
   if (apiKey >= addPartitionsToTxn.key && apiKey <= txnOffsetCommit.key) return hasTransactions(parts);
-  if (shareGroupApis.has(apiKey)) return parts.image.metadataVersion >= LEVEL_OF_SHARE_GROUPS;
+  if (shareGroupApis.has(apiKey)) return parts.image.metadataVersion >= METADATA_VERSION_WITH_SHARE_GROUPS;
   return true;
 }
 

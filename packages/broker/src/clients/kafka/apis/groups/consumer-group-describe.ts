@@ -2,7 +2,7 @@ import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/
 import { defineApi } from "../../api.ts";
 import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError } from "./group-errors.ts";
+import { groupContext, groupErrorName } from "./group-errors.ts";
 import { stateName } from "./list-groups.ts";
 
 const CLASSIC_MEMBER = 0;
@@ -66,7 +66,7 @@ export const consumerGroupDescribe = defineApi({
         }),
       };
     } catch (error) {
-      const reason = groupError(error);
+      const reason = groupErrorName(error);
       return { groups: groupIds.map((groupId) => failed(groupId, reason)) };
     }
   },

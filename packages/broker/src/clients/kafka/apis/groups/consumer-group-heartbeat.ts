@@ -1,7 +1,7 @@
 import { kafka, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError } from "./group-errors.ts";
+import { groupContext, groupErrorName } from "./group-errors.ts";
 
 /** From this version on members choose their ids themselves. */
 const FIRST_VERSION_WITH_OWN_IDS = 1;
@@ -50,7 +50,7 @@ export const consumerGroupHeartbeat = defineApi({
       };
     } catch (error) {
       const errorMessage = error instanceof ProtocolError ? error.message : null;
-      const errorCode = countErrorAndGetCode(metrics, "ConsumerGroupHeartbeat", version, groupError(error));
+      const errorCode = countErrorAndGetCode(metrics, "ConsumerGroupHeartbeat", version, groupErrorName(error));
       return { errorCode, errorMessage, memberId, memberEpoch: 0, heartbeatIntervalMs: 0 };
     }
   },

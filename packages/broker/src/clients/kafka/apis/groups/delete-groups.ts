@@ -2,7 +2,7 @@ import { type ErrorName, kafka } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError, itemError } from "./group-errors.ts";
+import { groupContext, groupErrorName, itemError } from "./group-errors.ts";
 
 export const deleteGroups = defineApi<kafka.DeleteGroupsRequest, kafka.DeleteGroupsResponse>({
   api: kafka.apis.deleteGroups,
@@ -11,7 +11,7 @@ export const deleteGroups = defineApi<kafka.DeleteGroupsRequest, kafka.DeleteGro
 });
 
 /** Relays the request to the controllers, which store the groups. `itemError` gives Kafka's error for the controllers' code for one group. If the request
- * fails as a whole, every group gets the error from `groupError`, which turns retriable errors into NOT_COORDINATOR. */
+ * fails as a whole, every group gets the error from `groupErrorName`, which turns retriable errors into NOT_COORDINATOR. */
 async function handle(
   { operations, parts, metrics }: KafkaParts,
   { version, context, body: { groupsNames } }: KafkaRequest<kafka.DeleteGroupsRequest>,
@@ -24,7 +24,7 @@ async function handle(
     const { groups } = await operations.call("deleteGroups", groupContext(parts, context), { groups: [...groupsNames] });
     return { results: groups.map(({ group, errorCode }) => result(group, itemError(errorCode))) };
   } catch (error) {
-    const reason = groupError(error);
+    const reason = groupErrorName(error);
     return { results: groupsNames.map((group) => result(group, reason)) };
   }
 }

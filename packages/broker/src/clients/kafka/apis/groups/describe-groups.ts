@@ -4,7 +4,7 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ErrorTexts } from "../error-texts.ts";
 import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError } from "./group-errors.ts";
+import { groupContext, groupErrorName } from "./group-errors.ts";
 import { stateName } from "./list-groups.ts";
 
 /** First version with an error for a group that does not exist. Older versions describe it as a group in the state Dead. */
@@ -49,7 +49,7 @@ async function handle(
       }),
     };
   } catch (error) {
-    const reason = groupError(error);
+    const reason = groupErrorName(error);
     return { groups: groupIds.map((group) => describe(group, "", reason)) };
   }
 }

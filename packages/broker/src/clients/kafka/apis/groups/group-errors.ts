@@ -33,7 +33,7 @@ const temporaryErrors: ReadonlySet<ErrorName> = new Set(["STALE_BROKER_EPOCH", "
 /** The error for a request that the controllers refused as a whole or did not answer. A retriable error becomes NOT_COORDINATOR: every client then
  * looks for the coordinator and retries.
  * @throws the error itself when it is not a ProtocolError */
-export function groupError(error: unknown): ErrorName {
+export function groupErrorName(error: unknown): ErrorName {
   if (!(error instanceof ProtocolError)) throw error;
   return error.retriable || temporaryErrors.has(error.error) ? "NOT_COORDINATOR" : kafkaError(error.error);
 }

@@ -1,7 +1,7 @@
 import { errors, kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
-import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
+import { groupContext, groupErrorName, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** Kafka's Heartbeat request, from a member of a classic group. The operation `heartbeatGroup` passes it to the controllers, which coordinate the groups. */
 export const heartbeat = defineApi({
@@ -13,7 +13,7 @@ export const heartbeat = defineApi({
       await operations.call("heartbeatGroup", groupContext(parts, context), { group: body.groupId, member: memberOf(body) });
       return { errorCode: 0 };
     } catch (error) {
-      const reason = groupError(error);
+      const reason = groupErrorName(error);
       // This error tells members that a rebalance has begun, so it is not counted as a failure.
       if (reason !== "REBALANCE_IN_PROGRESS") metrics.failed("Heartbeat", errors[reason].code);
       // `wireCode` chooses a code that clients of this version of the request know.

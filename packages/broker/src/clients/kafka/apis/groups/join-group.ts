@@ -2,7 +2,7 @@ import { type ErrorName, kafka } from "@ottla/protocol";
 import { hostOf } from "../../../../operations/context.ts";
 import { defineApi } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError, requireNonEmptyGroupId } from "./group-errors.ts";
+import { groupContext, groupErrorName, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** From this version on a new member gets an id first, and has to join again with it (KIP-394). */
 const FIRST_VERSION_REQUIRING_MEMBER_ID = 4;
@@ -65,7 +65,7 @@ export const joinGroup = defineApi({
         })),
       };
     } catch (error) {
-      return failed(groupError(error));
+      return failed(groupErrorName(error));
     }
   },
 });

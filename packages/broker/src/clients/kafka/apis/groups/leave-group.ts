@@ -3,7 +3,7 @@ import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError, itemError, requireNonEmptyGroupId } from "./group-errors.ts";
+import { groupContext, groupErrorName, itemError, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** First version in which several members can leave with one request (KIP-345). */
 const FIRST_WITH_MEMBERS = 3;
@@ -30,7 +30,7 @@ export const leaveGroup = defineApi({
         members: leaving.map(({ memberId, groupInstanceId }, index) => ({ memberId, groupInstanceId, errorCode: codes[index] ?? 0 })),
       };
     } catch (error) {
-      return { errorCode: countErrorAndGetCode(metrics, "LeaveGroup", version, groupError(error)), members: [] };
+      return { errorCode: countErrorAndGetCode(metrics, "LeaveGroup", version, groupErrorName(error)), members: [] };
     }
   },
 });

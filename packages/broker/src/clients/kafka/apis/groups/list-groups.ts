@@ -1,7 +1,7 @@
 import { kafka, type pb } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError } from "./group-errors.ts";
+import { groupContext, groupErrorName } from "./group-errors.ts";
 import { isCoordinatorFor } from "./find-coordinator.ts";
 
 /** Kafka's names, by `pb.GroupType`. */
@@ -38,7 +38,7 @@ async function handle(
       matchesFilter(statesFilter, groupState) && matchesFilter(typesFilter, groupType);
     return { errorCode: 0, groups: listed.filter((group) => isCoordinatedHere(group.groupId) && matchesFilters(group)) };
   } catch (cause) {
-    const reason = groupError(cause);
+    const reason = groupErrorName(cause);
     // The request names no group whose coordinator the client could look for. On COORDINATOR_NOT_AVAILABLE clients retry with this broker.
     const error = reason === "NOT_COORDINATOR" ? "COORDINATOR_NOT_AVAILABLE" : reason;
     return { errorCode: countErrorAndGetCode(metrics, "ListGroups", version, error), groups: [] };

@@ -6,7 +6,7 @@ import { commitAuthorizationError } from "../../../../operations/groups/group-of
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError, memberOf, itemError } from "./group-errors.ts";
+import { groupContext, groupErrorName, memberOf, itemError } from "./group-errors.ts";
 import { findTopic, topicAuthorizationError, unknownTopicError } from "./find-topic.ts";
 
 /** Size limit of one command to the controllers. It stays well below their own limit of 4 MiB for the state changes and replies of one command. */
@@ -102,7 +102,7 @@ export async function commitTopics<T extends TopicToCommit>(
       // Each `answer` is the same object as in `topics`, so this fills in the response. -1 is UNKNOWN_SERVER_ERROR.
       chunk.forEach(({ answer }, at) => (answer.errorCode = code(itemError(offsets[at]?.errorCode ?? -1))));
     } catch (error) {
-      const errorCode = code(groupError(error));
+      const errorCode = code(groupErrorName(error));
       for (const { answer } of chunk) answer.errorCode = errorCode;
     }
   }

@@ -4,7 +4,7 @@ import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError, itemError } from "./group-errors.ts";
+import { groupContext, groupErrorName, itemError } from "./group-errors.ts";
 
 export const offsetDelete = defineApi<kafka.OffsetDeleteRequest, kafka.OffsetDeleteResponse>({
   api: kafka.apis.offsetDelete,
@@ -52,6 +52,6 @@ async function handle(
       })),
     };
   } catch (error) {
-    return { errorCode: code(groupError(error)), topics: [] };
+    return { errorCode: code(groupErrorName(error)), topics: [] };
   }
 }

@@ -6,7 +6,7 @@ import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { countErrorAndGetCode, duplicates } from "../response-errors.ts";
 import { checkItemCount } from "../limits.ts";
 import { PartitionSet } from "../partition-set.ts";
-import { groupContext, groupError, memberOf } from "./group-errors.ts";
+import { groupContext, groupErrorName, memberOf } from "./group-errors.ts";
 import { EARLIEST } from "./offset-commit.ts";
 import { findTopic, topicAuthorizationError, unknownTopicError } from "./find-topic.ts";
 import { NO_TOPIC_ID } from "../topic-names.ts";
@@ -81,7 +81,7 @@ class OffsetFetchAnswers {
       if (group.topics === null) return { topics: await this.#allOffsets(group), errorCode: 0 };
       return { topics: await this.#requestedOffsets(group, group.topics), errorCode: 0 };
     } catch (error) {
-      return this.failed(group, groupError(error));
+      return this.failed(group, groupErrorName(error));
     }
   }
 

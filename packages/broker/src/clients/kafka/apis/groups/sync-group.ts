@@ -1,7 +1,7 @@
 import { kafka } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
+import { groupContext, groupErrorName, memberOf, requireNonEmptyGroupId } from "./group-errors.ts";
 
 /** The longest wait for the assignments of the group's leader. It is only a backstop: the controllers end the rebalance earlier. */
 const TIMEOUT_MS = 10 * 60_000;
@@ -22,8 +22,8 @@ export const syncGroup = defineApi({
       });
       return { errorCode: 0, protocolType, protocolName: protocol, assignment };
     } catch (error) {
-      // `groupError` turns a retriable error into NOT_COORDINATOR, so that the client looks for the coordinator and tries again.
-      const errorCode = countErrorAndGetCode(metrics, "SyncGroup", version, groupError(error));
+      // `groupErrorName` turns a retriable error into NOT_COORDINATOR, so that the client looks for the coordinator and tries again.
+      const errorCode = countErrorAndGetCode(metrics, "SyncGroup", version, groupErrorName(error));
       return { errorCode, protocolType: null, protocolName: null, assignment: new Uint8Array(0) };
     }
   },

@@ -1,7 +1,7 @@
 import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { ErrorTexts } from "../error-texts.ts";
-import { groupContext, groupError } from "../groups/group-errors.ts";
+import { groupContext, groupErrorName } from "../groups/group-errors.ts";
 import { stateName } from "../groups/list-groups.ts";
 import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
@@ -68,7 +68,7 @@ async function handle(
       }),
     };
   } catch (error) {
-    const reason = groupError(error);
+    const reason = groupErrorName(error);
     return { groups: groupIds.map((groupId) => failed(groupId, reason)) };
   }
 }

@@ -1,7 +1,7 @@
 import { kafka, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { groupContext, groupError } from "../groups/group-errors.ts";
+import { groupContext, groupErrorName } from "../groups/group-errors.ts";
 
 /** The request with which share consumers join and leave, subscribe to topics, and get their assignment (KIP-932). */
 export const shareGroupHeartbeat = defineApi({
@@ -30,7 +30,7 @@ export const shareGroupHeartbeat = defineApi({
       };
     } catch (error) {
       const errorMessage = error instanceof ProtocolError ? error.message : null;
-      const errorCode = countErrorAndGetCode(metrics, "ShareGroupHeartbeat", version, groupError(error));
+      const errorCode = countErrorAndGetCode(metrics, "ShareGroupHeartbeat", version, groupErrorName(error));
       return { errorCode, errorMessage, memberId, memberEpoch: 0, heartbeatIntervalMs: 0 };
     }
   },

@@ -2,7 +2,7 @@ import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
-import { groupContext, groupError } from "../groups/group-errors.ts";
+import { groupContext, groupErrorName } from "../groups/group-errors.ts";
 import { checkItemCount } from "../limits.ts";
 import { type ErrorFields, noError, ResponseErrors } from "../response-errors.ts";
 import { NO_TOPIC_ID, topicIdOf } from "../topic-names.ts";
@@ -173,7 +173,7 @@ export const deleteShareGroupOffsets = defineApi<kafka.DeleteShareGroupOffsetsRe
 
 /** The error for a group as a whole. A retriable error becomes NOT_COORDINATOR, so that clients look for the coordinator and retry. */
 function groupFailure(errors: ResponseErrors, error: unknown): ErrorFields {
-  const name = groupError(error);
+  const name = groupErrorName(error);
   return errors.fromError(new ProtocolError(name, error instanceof Error ? error.message : String(error)));
 }
 

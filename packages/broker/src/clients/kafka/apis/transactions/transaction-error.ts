@@ -1,6 +1,6 @@
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import type { BrokerParts, RequestContext } from "../../../../operations/context.ts";
-import { groupContext, groupError } from "../groups/group-errors.ts";
+import { groupContext, groupErrorName } from "../groups/group-errors.ts";
 
 /** Timeout of a relayed request. It includes the time that the request may wait for the producer's previous transaction to finish. */
 const TIMEOUT_MS = 15_000;
@@ -17,5 +17,5 @@ export function transactionContext(parts: BrokerParts, context: RequestContext):
 export function transactionError(error: unknown): ErrorName {
   const name = error instanceof ProtocolError ? error.error : null;
   if (name === "CONCURRENT_TRANSACTIONS") return name;
-  return name === "POLICY_VIOLATION" ? "INVALID_REQUEST" : groupError(error);
+  return name === "POLICY_VIOLATION" ? "INVALID_REQUEST" : groupErrorName(error);
 }

@@ -3,13 +3,13 @@ import { expect, test } from "vitest";
 import { LevelState } from "../state/level-state.ts";
 import type { Write } from "../state/store.ts";
 import { MemoryState } from "../state/memory-state.ts";
-import { StoreCopy } from "./store-copy.ts";
+import { StoreRestorer } from "./store-restorer.ts";
 
 const part = { store: "counts", partition: 0 };
 
 test("a copy of a revoked partition does not overwrite the state after the partition was assigned again", async () => {
   const state = new MemoryState();
-  const copy = (): StoreCopy => new StoreCopy({ clock: memoryHost().clock, state, part, changelog: { name: "counts", id: "1" } });
+  const copy = (): StoreRestorer => new StoreRestorer({ clock: memoryHost().clock, state, part, changelog: { name: "counts", id: "1" } });
   const [key, older, newer] = ["a", "1", "2"].map((text) => Buffer.from(text)) as [Buffer, Buffer, Buffer];
   const [first, second] = [copy(), copy()];
   await first.begin(2);
@@ -28,8 +28,8 @@ for (let seed = 1; seed <= 20; seed++)
     const restoredUntil = 200;
     let host = memoryHost({ seed });
     let state = await LevelState.open(host, "/state", "one");
-    const begin = async (end: number): Promise<StoreCopy> => {
-      const copy = new StoreCopy({ clock: host.clock, state, part, changelog: { name: "counts", id: "1" } });
+    const begin = async (end: number): Promise<StoreRestorer> => {
+      const copy = new StoreRestorer({ clock: host.clock, state, part, changelog: { name: "counts", id: "1" } });
       await copy.begin(end * step);
       return copy;
     };
@@ -63,9 +63,9 @@ for (let seed = 1; seed <= 20; seed++)
 test("a large copy continues after the process was killed, and an earlier version restores it from the beginning", async () => {
   let host = memoryHost();
   const value = Buffer.alloc(1 << 20, "value");
-  const copyOf = async (): Promise<{ copy: StoreCopy; state: LevelState }> => {
+  const copyOf = async (): Promise<{ copy: StoreRestorer; state: LevelState }> => {
     const state = await LevelState.open(host, "/state", "one");
-    const copy = new StoreCopy({ clock: host.clock, state, part, changelog: { name: "counts", id: "1" } });
+    const copy = new StoreRestorer({ clock: host.clock, state, part, changelog: { name: "counts", id: "1" } });
     await copy.begin(20_000);
     return { copy, state };
   };
