@@ -85,7 +85,7 @@ export function failureOf(error: unknown): Failure | null {
 export function asParameters(message: string): string {
   // The word after an option is its value, unless it is one of the listed words, which continue the sentence.
   return message
-    .replace(/--([a-z-]+) (?!(?:reads|are|needs|takes|goes|shows|stores|and|is)\b)([^\s,;.)]+)/g, "$1=$2")
+    .replace(/--([a-z-]+) (?!(?:reads|are|needs|takes|goes|shows|stores|suppresses|and|is)\b)([^\s,;.)]+)/g, "$1=$2")
     .replace(/--([a-z-]+)/g, "$1")
     .replaceAll("repeat the command", "repeat the request");
 }

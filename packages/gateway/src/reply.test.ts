@@ -1,0 +1,12 @@
+import { expect, test } from "vitest";
+import { asParameters } from "./reply.ts";
+
+test.each([
+  ["use --format csv", "use format=csv"],
+  [
+    "--numbers stores them as numbers, and --no-numbers suppresses this hint",
+    "numbers stores them as numbers, and no-numbers suppresses this hint",
+  ],
+])("the options in %j become the parameters of a URL", (message, rewritten) => {
+  expect(asParameters(message)).toBe(rewritten);
+});
