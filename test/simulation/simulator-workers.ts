@@ -5,6 +5,9 @@ import type { Job } from "./simulator-worker.ts";
 /** Real time that one seed may take on a busy machine. */
 const SEED_TIMEOUT_MS = 240_000;
 
+/** A process is replaced after this many seeds. Its heap grows with each, and after some hundred it spends most of its time collecting garbage. */
+const SEEDS_PER_PROCESS = 50;
+
 /** These options make a seed faster. It runs much code for a short time, and with the defaults V8 spends a quarter of the processor time on
  * compilation. With less inlining each compilation is shorter. Most functions never run often enough to be optimized, so each is compiled to simple
  * machine code (Sparkplug) at once instead of being interpreted first, and none is discarded. With a larger heap there are fewer full garbage
@@ -24,6 +27,7 @@ export class Workers implements Disposable {
   readonly #bundle: string;
   readonly #idle: ChildProcess[] = [];
   readonly #all = new Set<ChildProcess>();
+  readonly #seedCounts = new WeakMap<ChildProcess, number>();
 
   constructor(bundle: string) {
     this.#bundle = bundle;
@@ -44,7 +48,9 @@ export class Workers implements Disposable {
       };
       const onMessage = (report: SimulationReport): void => {
         end(report);
-        if (alone) child.disconnect();
+        const seedCount = (this.#seedCounts.get(child) ?? 0) + 1;
+        this.#seedCounts.set(child, seedCount);
+        if (alone || seedCount >= SEEDS_PER_PROCESS) child.disconnect();
         else this.#idle.push(child);
       };
       const onExit = (code: number | null, signal: string | null): void => end(`the process that ran it ended (${code ?? signal})`);
