@@ -3,7 +3,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { type Requirement, requiredRights } from "../packages/metadata/src/access/required-rights.ts";
 import { accessOperations, resourceTypes, type ResourceType } from "../packages/protocol/src/access/names.ts";
-import { operationWord, resourceTypeWord } from "../packages/protocol/src/access/words.ts";
+import { formatOperation, resourceTypeWord } from "../packages/protocol/src/access/words.ts";
 
 const file = fileURLToPath(new URL("../docs/rights.md", import.meta.url));
 const types = Object.keys(resourceTypes) as ResourceType[];
@@ -11,9 +11,10 @@ const types = Object.keys(resourceTypes) as ResourceType[];
 function rightsOf(needed: Requirement): string {
   const all = types.flatMap((type) => {
     const operation = needed[type];
-    return operation === undefined ? [] : [`${operationWord(accessOperations[operation])} ${resourceTypeWord(resourceTypes[type])}`];
+    return operation === undefined ? [] : [`${formatOperation(accessOperations[operation])} ${resourceTypeWord(resourceTypes[type])}`];
   });
-  const instead = needed.instead === undefined ? "" : `, or ${operationWord(accessOperations[needed.instead])} cluster`;
+  const instead =
+    needed.clusterAlternative === undefined ? "" : `, or ${formatOperation(accessOperations[needed.clusterAlternative])} cluster`;
   return all.length === 0 ? "nothing" : all.join(", ") + instead;
 }
 

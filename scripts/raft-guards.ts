@@ -53,7 +53,7 @@ const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
     },
     { file: "replication.ts", intact: "|| !isSameVoter(progress.peer, from)", broken: "" },
   ],
-  "R16-late-answer": [{ file: "suspension.ts", intact: "if (round < doubt.round) return false;", broken: "" }],
+  "R16-late-answer": [{ file: "suspension.ts", intact: "if (round < suspectedLoss.round) return false;", broken: "" }],
   R17: [{ file: "leadership.ts", intact: "< core.limits.electionTicks;", broken: "< Number.POSITIVE_INFINITY;" }],
   R18: [{ file: "transfer.ts", intact: "|| last.index !== own.index || last.term !== own.term", broken: "" }],
 };

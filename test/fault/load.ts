@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Ottla, type Producer } from "@ottla/client";
-import type { Commit, Drain, Event, Send } from "@ottla/simulator";
+import type { Commit, FinalRead, Event, Send } from "@ottla/simulator";
 
 /** Sends without pause, several in flight on every partition, and keeps what the checker needs to know of each. */
 export class Load implements AsyncDisposable {
@@ -82,7 +82,7 @@ export class Load implements AsyncDisposable {
   }
 
   /** Everything there is, read to the end. */
-  async drain(): Promise<Drain[]> {
+  async drain(): Promise<FinalRead[]> {
     const partitions = Array.from({ length: this.#partitions }, (_, partition) => ({ topic: this.topic, partition }));
     const admin = this.#ottla.admin();
     const [starts, ends] = await Promise.all([

@@ -1,7 +1,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { batches, ProtocolError } from "@ottla/protocol";
-import type { Drain, Dump } from "@ottla/simulator";
+import type { FinalRead, ReplicaDump } from "@ottla/simulator";
 
 /** What the replicas of one topic hold, read from the files of nodes that have been stopped.
  * @param topicId 32 hex digits, which name the directories of its partitions
@@ -10,11 +10,11 @@ import type { Drain, Dump } from "@ottla/simulator";
 export async function dumpReplicas(
   dataDirs: readonly string[],
   topicId: string,
-  drains: readonly Drain[],
+  drains: readonly FinalRead[],
   flippedBits: number,
-): Promise<Dump[]> {
+): Promise<ReplicaDump[]> {
   let damageLeft = flippedBits;
-  const dumps: Dump[] = [];
+  const dumps: ReplicaDump[] = [];
   for (const dataDir of dataDirs)
     for (const { partition, endOffset } of drains) {
       const directory = join(dataDir, "log", `${topicId}-${partition}`);

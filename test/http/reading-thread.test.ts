@@ -6,7 +6,7 @@ import { Ottla } from "@ottla/client";
 import { type Address, type DialOptions, type Network, nodeHost, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
 import { expect, test } from "vitest";
-import { copyRecords, type Output } from "../../packages/gateway/src/copy-records.ts";
+import { copyRecords, type ResponseOutput } from "../../packages/gateway/src/copy-records.ts";
 import { planRead } from "../../packages/gateway/src/reading.ts";
 import { ReadingThread } from "../../packages/gateway/src/reading-thread.ts";
 
@@ -54,7 +54,7 @@ test("a search counts for the quota of its user, where it begins and in the thre
   const { ottla, thread, network } = setup;
   let text = "";
   let countedMs = 0;
-  const output: Output = {
+  const output: ResponseOutput = {
     isFull: false,
     write: async (part) => void (text += Buffer.from(part as string).toString()),
     chargeCpuTime: async (ms) => void (countedMs += ms),
@@ -76,7 +76,7 @@ test("a search that is given up, at whatever moment, ends no other", async () =>
   const reading = await planRead(ottla, wanted, new AbortController().signal);
   const read = async (signal: AbortSignal): Promise<number> => {
     let lines = 0;
-    const output: Output = {
+    const output: ResponseOutput = {
       isFull: false,
       write: async (part) => void (lines += String(Buffer.from(part as string)).split("\n").length - 1),
       chargeCpuTime: async () => {},

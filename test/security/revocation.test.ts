@@ -79,13 +79,13 @@ test("connections are closed, on every listener, once their certificates are rev
     ...withTls(security.forKafkaListener("SSL")),
   });
   const observed = {
-    names: [],
+    hostNames: [],
     origins: [],
     api: { refusal: () => null, handle: () => Promise.resolve() },
     refusal: async () => null,
     health: () => ({ live: true, serving: true, ready: true, reasons: [] }),
     samples: () => [],
-    failed() {},
+    onError() {},
   };
   const http = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, security.forOttlaListener("http"));
   const grpc = await network.listen({ host: "127.0.0.1", port: 0 }, [{ name: SERVICE, accept: () => ({}) }], {
@@ -130,7 +130,7 @@ test("a node leaves a node whose certificate is revoked", async () => {
       attributes: {},
       maxFrameBytes: 1024,
       signal: AbortSignal.timeout(60_000),
-      ...withTls(security.betweenNodes?.dial),
+      ...withTls(security.nodeTls?.dial),
     });
   const session = await reach();
   await replaceList(await authority.revoke([other]));

@@ -76,7 +76,7 @@ export const sabotages = {
     },
     {
       file: "packages/log/src/log/log-status.ts",
-      intact: "return Math.max(this.#core.compaction.tombstonesRemovedTo, this.#core.compacting?.tombstonesRemovedTo ?? 0);",
+      intact: "return Math.max(this.#core.compaction.tombstonesRemovedTo, this.#core.runningCompaction?.tombstonesRemovedTo ?? 0);",
       broken: "return 0;",
     },
   ],
@@ -84,8 +84,8 @@ export const sabotages = {
   G2: [
     {
       file: "packages/controller/src/groups/consumer/reconcile.ts",
-      intact: "if (group.holdings.holdersOf(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept",
-      broken: "if (group.holdings.holdersOf(topic, partition) >= (mine.has(topic, partition) ? 0 : 0)) kept",
+      intact: "if (group.holdings.holderCount(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept",
+      broken: "if (group.holdings.holderCount(topic, partition) >= (mine.has(topic, partition) ? 0 : 0)) kept",
     },
   ],
   /** Brokers that do not lead a partition any more write what its share groups have done. */
@@ -151,7 +151,7 @@ export const sabotages = {
   "wait-for-compacted-records": [
     {
       file: "packages/client/src/share/read-records.ts",
-      intact: "void outcomes.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });",
+      intact: "void acknowledger.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });",
       broken: "void offset;",
     },
   ],
@@ -160,7 +160,7 @@ export const sabotages = {
     {
       file: "packages/broker/src/share-groups/share-partition.ts",
       intact: "this.#isWriting = true;",
-      broken: "this.changeCommitted();\n    this.#isWriting = true;",
+      broken: "this.onChangeCommitted();\n    this.#isWriting = true;",
     },
   ],
   /** A partition does not get the end markers of some transactions. */

@@ -33,7 +33,7 @@ export interface BrokerOptions {
   readonly ownController: ((service: string, attributes: Attributes) => Promise<Session>) | null;
   /** Says why the controller in this process has not caught up with the quorum. Returns null once it has, or if the process has no controller.
    * @param index the entry of the controllers' log that this controller must have applied: one that was committed after this process started */
-  controllerBehind?(index: number): string | null;
+  whyControllerBehind?(index: number): string | null;
   /** Opens a session with the node at this address (its node.listeners). `nodeId` is the node expected there; null accepts any. */
   dialNode(address: Address, nodeId: number | null, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
 }

@@ -124,7 +124,7 @@ export class Broker implements AsyncDisposable {
       partitions: this.#partitions,
       // The controller in this process has caught up once it has applied an entry that was committed after the process started. This broker's
       // registration is such an entry, and the broker epoch is its index in the controllers' log.
-      controllerBehind: () => options.controllerBehind?.(this.#membership.controllerLink.brokerEpoch ?? 0) ?? null,
+      whyControllerBehind: () => options.whyControllerBehind?.(this.#membership.controllerLink.brokerEpoch ?? 0) ?? null,
       timeoutMs: config.readySyncTimeoutMs,
     });
     this.ready = this.#membership.ready;
@@ -240,13 +240,13 @@ export class Broker implements AsyncDisposable {
     const reasons: string[] = [];
     if (this.#failed !== null) reasons.push(this.#failed.message);
     if (this.#shuttingDown !== null) reasons.push("the broker is shutting down");
-    reasons.push(...this.#membership.troubles);
+    reasons.push(...this.#membership.whyUnhealthy);
     const { low, freeBytes, limitBytes } = this.#directory.freeSpace;
     const serving = this.#failed === null && this.#shuttingDown === null && this.#membership.isServing;
     if (low)
       reasons.push(`writes are refused: ${freeBytes} bytes are free at ${this.#directory.path}, log.min.free.bytes requires ${limitBytes}`);
     const ready = serving && this.#catchingUp.isWaitOver();
-    const behind = this.#catchingUp.remaining;
+    const behind = this.#catchingUp.whyBehind;
     if (serving && behind !== null) reasons.push(behind);
     return { live: this.#failed === null, serving, ready, reasons };
   }
@@ -315,7 +315,7 @@ export class Broker implements AsyncDisposable {
       partitions: this.#partitions,
       directory: this.#directory,
       timeouts: this.#timeouts,
-      failed: () => this.#failed !== null,
+      hasFailed: () => this.#failed !== null,
     });
     return this.#shuttingDown;
   }
@@ -356,7 +356,7 @@ export class Broker implements AsyncDisposable {
       timeouts: this.#timeouts,
       image: this.#image,
       directory: this.#directory,
-      space: () => host.disk.space(this.#directory.path),
+      diskSpace: () => host.disk.space(this.#directory.path),
       certificateEndsMs: () => this.#options.certificateEndsMs?.() ?? null,
       partitions: this.#partitions,
       controllerLink,

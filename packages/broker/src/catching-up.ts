@@ -17,7 +17,7 @@ export interface CatchingUpOptions {
   readonly image: ClusterImage;
   readonly partitions: Partitions;
   /** Why the controller in this process has not caught up with the quorum; null once it has, or if the process has no controller. */
-  controllerBehind(): string | null;
+  whyControllerBehind(): string | null;
   /** After this long the broker counts as ready even if it has not caught up. */
   readonly timeoutMs: number;
 }
@@ -58,7 +58,7 @@ export class CatchingUp {
   }
 
   /** Describes the replicas (and the controller) that have not caught up since the start, and why; null when all have. */
-  get remaining(): string | null {
+  get whyBehind(): string | null {
     const named = this.#lagging.slice(0, NAMED_MAX).map((each) => this.#describe(each));
     const others = this.#lagging.length - NAMED_MAX;
     const all = [this.#whyControllerBehind, ...named, others > 0 ? `${others} more` : null].filter((each) => each !== null);
@@ -89,7 +89,7 @@ export class CatchingUp {
     this.#timer?.cancel();
   }
 
-  /** Checks periodically until everything has caught up. The checks go on after the wait is over, to keep {@link remaining} up to date. */
+  /** Checks periodically until everything has caught up. The checks go on after the wait is over, to keep {@link whyBehind} up to date. */
   #watch(startedMs: number): void {
     this.#check(startedMs);
     const isDone = this.#isWaitOver && this.#lagging.length === 0 && this.#whyControllerBehind === null;
@@ -104,7 +104,7 @@ export class CatchingUp {
       if (record !== undefined && record.leader >= 0) each.leaderSeenMs = nowMs;
       return record !== undefined && isBehind(record, nodeId);
     });
-    this.#whyControllerBehind = this.#options.controllerBehind();
+    this.#whyControllerBehind = this.#options.whyControllerBehind();
     if (this.#isWaitOver) return;
     // Waiting is worthwhile while the controller is behind, or while a lagging replica has a leader to fetch from, or had one recently.
     const mayCatchUp =
@@ -115,12 +115,12 @@ export class CatchingUp {
 
   #log(nowMs: number, seconds: string): void {
     const { logger, nodeId } = this.#options;
-    const { remaining } = this;
-    if (this.#isWaitOver && remaining === null) {
+    const { whyBehind } = this;
+    if (this.#isWaitOver && whyBehind === null) {
       if (this.#hadToCatchUp) logger.info({}, `All replicas of broker ${nodeId} are in sync, ${seconds} s after it began to serve`);
     } else if (this.#isWaitOver || nowMs - this.#loggedMs >= LOG_EVERY_MS) {
       this.#loggedMs = nowMs;
-      logger.warn({}, `Broker ${nodeId} ${this.#isWaitOver ? "is ready anyway" : "is not ready yet"} after ${seconds} s: ${remaining}`);
+      logger.warn({}, `Broker ${nodeId} ${this.#isWaitOver ? "is ready anyway" : "is not ready yet"} after ${seconds} s: ${whyBehind}`);
     }
   }
 

@@ -4,13 +4,13 @@
 export { Access } from "./access/access.ts";
 export { clusterAuthorizationError } from "./access/checks.ts";
 // Compiles the pattern of a rule of `ssl.principal.mapping.rules`.
-export { patternOf } from "./clients/authentication/principal-patterns.ts";
+export { compileRulePattern } from "./clients/authentication/principal-patterns.ts";
 
 export { Broker, type BrokerHealth } from "./broker.ts";
 export type { BrokerOptions } from "./broker-options.ts";
 
-// Authenticates clients. An `Identity` is the user that a client has authenticated as; a `Proof` adds whether that authentication is still valid.
-export { Authentication, type Proof } from "./clients/authentication/authentication.ts";
+// Authenticates clients. An `Identity` is the user that a client has authenticated as; a `AuthenticationResult` adds whether that authentication is still valid.
+export { Authentication, type AuthenticationResult } from "./clients/authentication/authentication.ts";
 export { AuthenticationFailed } from "./clients/authentication/failure.ts";
 export type { Identity } from "./clients/authentication/identity.ts";
 export type { SentCredentials } from "./clients/authentication/sent-credentials.ts";

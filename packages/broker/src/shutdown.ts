@@ -32,7 +32,7 @@ export interface ShutdownParts {
   /** The timers of requests. */
   readonly timeouts: Timeouts;
   /** Whether the broker has had a fatal error. */
-  failed(): boolean;
+  hasFailed(): boolean;
 }
 
 /** Stops a broker gracefully: answers the requests in flight, tells the controllers, then closes the logs. After a fatal error it only closes the logs. */
@@ -50,10 +50,10 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
     partitions,
     directory,
     timeouts,
-    failed,
+    hasFailed,
   } = parts;
   const { controllerLink } = membership;
-  if (!failed()) {
+  if (!hasFailed()) {
     const leftMs = Math.max(0, deadlineMs - clock.monotonicMs());
     const answeringMs = leftMs - Math.min(CLOSING_MAX_MS, leftMs * CLOSING_FRACTION);
     if (!(await doneWithin(clock, answeringMs, clients.drain())))
@@ -77,7 +77,7 @@ export async function shutDown(parts: ShutdownParts): Promise<void> {
   await controllerLink.close();
   timeouts.close();
   // After a failure the logs may be incomplete. The clean-shutdown marker is then not written, so that the next start checks them.
-  if (failed() || brokerEpoch === undefined) await directory.close();
+  if (hasFailed() || brokerEpoch === undefined) await directory.close();
   else await directory.close({ brokerEpoch });
 }
 

@@ -1,5 +1,5 @@
 /** A semaphore: runs at most `count` tasks at once; further tasks wait in order. The caller must limit how many wait. */
-export class Slots {
+export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
 

@@ -4,7 +4,7 @@ import { SubjectAlternativeNameExtension, X509Certificate, X509Crl, type X509Crl
 import type { Subject } from "./subject.ts";
 
 /** A certificate that an {@link Authority} has issued. */
-export interface Issued {
+export interface IssuedCertificate {
   readonly subject: Subject;
   readonly endsAt: Date;
   readonly serialNumber: string;
@@ -14,7 +14,7 @@ export interface Issued {
 /** Reads the subject, expiry and serial number of a certificate.
  * @param revoked the serial numbers of the revoked certificates
  * @throws Error when `pem` is not a certificate */
-export function readIssued(pem: string, revoked: ReadonlySet<string> = new Set()): Issued {
+export function parseIssuedCertificate(pem: string, revoked: ReadonlySet<string> = new Set()): IssuedCertificate {
   const certificate = new X509Certificate(pem);
   const names = certificate.getExtension(SubjectAlternativeNameExtension)?.names.toJSON() ?? [];
   // A node's certificate has its node id as a URN among the alternative names. A second URN marks a node that is only a broker, not a controller.

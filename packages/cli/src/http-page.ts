@@ -5,7 +5,7 @@ import type { SecurityOptions } from "@ottla/client";
 import { openSocket } from "./open-socket.ts";
 
 /** The status code and body of an HTTP response. */
-export interface Page {
+export interface HttpPage {
   readonly status: number | undefined;
   readonly text: string;
 }
@@ -18,7 +18,7 @@ export interface PageOptions {
 }
 
 /** Sends a GET request to a node's HTTP listener for health and metrics. */
-export function readPage(address: string, path: string, { tls, authorization, signal }: PageOptions): Promise<Page> {
+export function fetchHttpPage(address: string, path: string, { tls, authorization, signal }: PageOptions): Promise<HttpPage> {
   const headers = authorization === undefined ? {} : { authorization };
   return new Promise((resolve, reject) => {
     get(`http://${address}${path}`, { headers, signal, createConnection: () => openSocket(address, tls, signal) }, (response) => {

@@ -3,7 +3,7 @@ const SIGNALS: readonly NodeJS.Signals[] =
   process.platform === "win32" ? ["SIGINT", "SIGTERM", "SIGBREAK", "SIGHUP"] : ["SIGINT", "SIGTERM"];
 
 /** The IPC message that asks a child process to shut down gracefully. Windows has no signal for that. */
-export const STOP = "stop";
+export const STOP_MESSAGE = "stop";
 
 /** A signal that aborts at the first SIGINT or SIGTERM, so that a command shuts down gracefully. The second one ends the process at once. */
 export function interruptSignal(): AbortSignal {
@@ -21,7 +21,7 @@ export function interruptSignal(): AbortSignal {
       if (!controller.signal.aborted) interrupt("its parent process has exited");
     });
     process.on("message", (message) => {
-      if (message === STOP) interrupt("its parent process asked it to stop");
+      if (message === STOP_MESSAGE) interrupt("its parent process asked it to stop");
     });
     process.channel?.unref();
   }

@@ -3,7 +3,7 @@ import { type Logger, silentLogger } from "@ottla/host";
 import type { Command } from "commander";
 import { initialConnection } from "./initial-connection.ts";
 import { defaultClusterDirectory, localClusterAddresses } from "./local-cluster/control-file.ts";
-import { wholeNumber } from "./option-values.ts";
+import { parseWholeNumber } from "./option-values.ts";
 import { type SecurityFlags, securityOf, withSecurityOptions } from "./security-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -51,7 +51,7 @@ export function clusterOptions(options: ClusterFlags, context: CommandContext): 
     bootstrap: text === undefined ? defaultBootstrap() : text.split(",").map((one) => one.trim()),
     security: securityOf(options, context.env),
     json: options.json,
-    timeoutMs: wholeNumber("--timeout", options.timeout, 1),
+    timeoutMs: parseWholeNumber("--timeout", options.timeout, 1),
     context,
   };
 }

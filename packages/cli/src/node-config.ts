@@ -1,6 +1,6 @@
 import { type ConfigSources, type LoadedConfig, loadNodeConfig } from "@ottla/protocol";
 import type { CommandContext } from "./invocation.ts";
-import { readSettingsFile, readValue } from "./text-files.ts";
+import { readSettingsFile, readValueFile } from "./text-files.ts";
 import { nodeEnvironment } from "./security-flags.ts";
 
 /** Loads the settings of a node from flags, the environment and a file, in this order of precedence.
@@ -13,7 +13,7 @@ export async function nodeConfig(
   env: CommandContext["env"],
   implied?: ConfigSources["implied"],
 ): Promise<LoadedConfig> {
-  const sources = { env: nodeEnvironment(env), flags, readFile: readValue, ...(implied && { implied }) };
+  const sources = { env: nodeEnvironment(env), flags, readFile: readValueFile, ...(implied && { implied }) };
   if (file === undefined) return loadNodeConfig(sources);
   const { text, warning } = await readSettingsFile(file);
   const loaded = loadNodeConfig({ ...sources, file: { path: file, text } });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { wholeNumber } from "./option-values.ts";
+import { parseWholeNumber } from "./option-values.ts";
 
 test.each(["", " "])("an empty argument is not taken for 0: %j", (text) => {
-  expect(() => wholeNumber("--to-offset", text, 0)).toThrow("--to-offset is empty; expected a whole number from 0 upwards");
+  expect(() => parseWholeNumber("--to-offset", text, 0)).toThrow("--to-offset is empty; expected a whole number from 0 upwards");
 });

@@ -2,7 +2,7 @@ import { UsageError } from "./exit-codes.ts";
 
 /** Parses the value of a command-line option as an integer from `min` to `max`.
  * @throws UsageError naming the option, the value and the range */
-export function wholeNumber(option: string, text: string, min: number, max = Number.MAX_SAFE_INTEGER): number {
+export function parseWholeNumber(option: string, text: string, min: number, max = Number.MAX_SAFE_INTEGER): number {
   // An unset variable of the shell is an empty argument, which `Number` converts to 0.
   const isEmpty = text.trim() === "";
   const value = Number(text);
@@ -15,7 +15,7 @@ export function wholeNumber(option: string, text: string, min: number, max = Num
 
 /** Parses arguments of the form `name=value`. If a name is given twice, the last value counts.
  * @throws UsageError naming the option and the argument without a name or "=" */
-export function keyValues(option: string, texts: readonly string[]): Map<string, string> {
+export function parseKeyValues(option: string, texts: readonly string[]): Map<string, string> {
   const entries = new Map<string, string>();
   for (const text of texts) {
     const equals = text.indexOf("=");
@@ -27,10 +27,10 @@ export function keyValues(option: string, texts: readonly string[]): Map<string,
 
 /** Combines the values of --set with the names of --delete, whose value is null: that restores the default. */
 export function settingChanges(set: readonly string[], deleted: readonly string[]): Record<string, string | null> {
-  return { ...Object.fromEntries(deleted.map((name) => [name, null])), ...Object.fromEntries(keyValues("--set", set)) };
+  return { ...Object.fromEntries(deleted.map((name) => [name, null])), ...Object.fromEntries(parseKeyValues("--set", set)) };
 }
 
 /** Parser for commander that gathers the values of an option that may be repeated. */
-export function collect(text: string, before: readonly string[]): string[] {
+export function collectRepeated(text: string, before: readonly string[]): string[] {
   return [...before, text];
 }

@@ -3,12 +3,12 @@ import { messageOf } from "@ottla/host";
 import { type Command, Option } from "commander";
 import { UsageError } from "./exit-codes.ts";
 import type { CommandContext } from "./invocation.ts";
-import { readValue } from "./text-files.ts";
+import { readValueFile } from "./text-files.ts";
 
 type Environment = CommandContext["env"];
 
 /** If this variable is `true`, as in the container image, `ottla start` interprets the `KAFKA_…` variables as Kafka's images do. */
-export const REPLACES_KAFKA = "OTTLA_REPLACES_KAFKA";
+export const REPLACES_KAFKA_VARIABLE = "OTTLA_REPLACES_KAFKA";
 
 /** The flags with which a command reaches a secured cluster. There is none for a password itself: other users of the machine can read command lines. */
 export interface SecurityFlags {
@@ -64,7 +64,7 @@ export function commandVariables(env: Environment): string[] {
 
 /** Returns `env` without the variables of this file, so that a node does not take them for its settings. */
 export function nodeEnvironment(env: Environment): Environment {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !variables.has(name) && name !== REPLACES_KAFKA));
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !variables.has(name) && name !== REPLACES_KAFKA_VARIABLE));
 }
 
 export function withSecurityOptions(command: Command): Command {
@@ -118,7 +118,7 @@ export function fileReaderOf(flag: string, path: string | undefined, variable: s
   if (file === undefined) return undefined;
   return () => {
     try {
-      return readValue(file).replace(/[\r\n]+$/, "");
+      return readValueFile(file).replace(/[\r\n]+$/, "");
     } catch (error) {
       throw new UsageError(`Cannot read the file of ${path === undefined ? variable : flag}: ${messageOf(error)}`);
     }

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { settingFlags } from "./setting-flags.ts";
+import { parseSettingFlags } from "./setting-flags.ts";
 
 test("dashes and dots, a space and an equals sign all name the same setting", () => {
-  expect(settingFlags(["--data-dir", "./d", "--log.segment.bytes=1024", "--auto-create-topics-enable", "--node-id=-1"])).toEqual({
+  expect(parseSettingFlags(["--data-dir", "./d", "--log.segment.bytes=1024", "--auto-create-topics-enable", "--node-id=-1"])).toEqual({
     "data.dir": "./d",
     "log.segment.bytes": "1024",
     "auto.create.topics.enable": "true",
@@ -11,16 +11,18 @@ test("dashes and dots, a space and an equals sign all name the same setting", ()
 });
 
 test("a negative value after a space is a value, not a flag", () => {
-  expect(settingFlags(["--log-retention-ms", "-1"])).toEqual({ "log.retention.ms": "-1" });
+  expect(parseSettingFlags(["--log-retention-ms", "-1"])).toEqual({ "log.retention.ms": "-1" });
 });
 
 test("a word that is not a flag, and a flag that is given twice, are refused by name", () => {
-  expect(() => settingFlags(["data"])).toThrow('"data" is not a setting');
-  expect(() => settingFlags(["--node-id", "1", "--node.id", "2"])).toThrow('--node.id is given twice, with "1" and "2"');
+  expect(() => parseSettingFlags(["data"])).toThrow('"data" is not a setting');
+  expect(() => parseSettingFlags(["--node-id", "1", "--node.id", "2"])).toThrow('--node.id is given twice, with "1" and "2"');
 });
 
 test("a flag without a value is true where that can be meant, and else refused, whatever follows it", () => {
-  expect(() => settingFlags(["--data-dir"])).toThrow("--data-dir has no value; expected a non-empty string");
-  expect(() => settingFlags(["--log.segment.bytes", "--auto-create-topics-enable", "false"])).toThrow("--log.segment.bytes has no value");
-  expect(settingFlags(["--log-segmnt-bytes"])).toEqual({ "log.segmnt.bytes": "true" });
+  expect(() => parseSettingFlags(["--data-dir"])).toThrow("--data-dir has no value; expected a non-empty string");
+  expect(() => parseSettingFlags(["--log.segment.bytes", "--auto-create-topics-enable", "false"])).toThrow(
+    "--log.segment.bytes has no value",
+  );
+  expect(parseSettingFlags(["--log-segmnt-bytes"])).toEqual({ "log.segmnt.bytes": "true" });
 });

@@ -4,7 +4,7 @@ import { UsageError } from "./exit-codes.ts";
 /** Parses command-line flags into node settings by their dotted names.
  * `--log-segment-bytes 1024`, `--log-segment-bytes=1024` and `--log.segment.bytes 1024` all mean log.segment.bytes; a flag without a value is "true".
  * @throws UsageError for a word that is not a flag, a flag that is given twice, and a missing value */
-export function settingFlags(args: readonly string[]): Record<string, string> {
+export function parseSettingFlags(args: readonly string[]): Record<string, string> {
   const flags = new Map<string, string>();
   for (let at = 0; at < args.length; at += 1) {
     const arg = args[at] ?? "";

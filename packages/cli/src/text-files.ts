@@ -4,7 +4,7 @@ import { bomEncoding } from "@ottla/records";
 import { UsageError } from "./exit-codes.ts";
 
 /** Reads a file that holds a single value, such as a password or a certificate. */
-export function readValue(path: string): string {
+export function readValueFile(path: string): string {
   const bytes = readFileSync(path);
   return new TextDecoder(bomEncoding(bytes)?.name).decode(bytes);
 }

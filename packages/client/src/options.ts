@@ -8,20 +8,23 @@ export interface Range {
 
 /** Returns the value of the option, or `defaultValue` if it is undefined.
  * @throws OptionError naming the value and the range */
-export function wholeNumber(option: string, value: number | undefined, defaultValue: number, { min, max, unit }: Range): number {
+export function wholeNumberOption(option: string, value: number | undefined, defaultValue: number, { min, max, unit }: Range): number {
   if (value === undefined) return defaultValue;
   if (Number.isInteger(value) && value >= min && value <= max) return value;
   throw new OptionError(
     option,
-    `Cannot use ${option}: ${show(value)}: it must be a whole number from ${min} to ${max}${unit === undefined ? "" : ` ${unit}`}`,
+    `Cannot use ${option}: ${describeValue(value)}: it must be a whole number from ${min} to ${max}${unit === undefined ? "" : ` ${unit}`}`,
   );
 }
 
 /** Returns the value of the option, or `defaultValue` if it is undefined. Throws an OptionError if it is not in `allowed`. */
-export function oneOf<T>(option: string, value: T | undefined, defaultValue: T, allowed: readonly T[]): T {
+export function enumOption<T>(option: string, value: T | undefined, defaultValue: T, allowed: readonly T[]): T {
   if (value === undefined) return defaultValue;
   if (allowed.includes(value)) return value;
-  throw new OptionError(option, `Cannot use ${option}: ${show(value)}: it must be one of ${allowed.map(show).join(", ")}`);
+  throw new OptionError(
+    option,
+    `Cannot use ${option}: ${describeValue(value)}: it must be one of ${allowed.map(describeValue).join(", ")}`,
+  );
 }
 
 /** Refuses unknown options, because a misspelt one would otherwise be ignored silently.
@@ -39,7 +42,7 @@ export function rejectUnknownOptions(what: string, options: object, known: reado
 }
 
 /** Formats a value for an error message. */
-export function show(value: unknown): string {
+export function describeValue(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 

@@ -9,7 +9,7 @@ import type { Assignable, RecordOf } from "./consumer/api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import { ClosedError, OptionError } from "./errors.ts";
-import { rejectUnknownOptions, show, wholeNumber } from "./options.ts";
+import { rejectUnknownOptions, describeValue, wholeNumberOption } from "./options.ts";
 import type { ProducerOptions } from "./producer/api.ts";
 import { Producer } from "./producer/producer.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
@@ -64,18 +64,22 @@ export class Ottla implements AsyncDisposable {
     ]);
     const { clientId = "ottla-client" } = options;
     if (typeof clientId !== "string" || !/^[\x21-\x7e]{1,200}$/.test(clientId))
-      throw new OptionError("clientId", `Cannot use clientId: ${show(clientId)}: it must be 1 to 200 visible ASCII characters`);
+      throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be 1 to 200 visible ASCII characters`);
     const bootstrap = parseBootstrap(options.bootstrap);
-    const requestTimeoutMs = wholeNumber("requestTimeoutMs", options.requestTimeoutMs, 30_000, { min: 100, max: 3_600_000, unit: "ms" });
-    const metadataMaxAgeMs = wholeNumber("metadataMaxAgeMs", options.metadataMaxAgeMs, 60_000, {
+    const requestTimeoutMs = wholeNumberOption("requestTimeoutMs", options.requestTimeoutMs, 30_000, {
+      min: 100,
+      max: 3_600_000,
+      unit: "ms",
+    });
+    const metadataMaxAgeMs = wholeNumberOption("metadataMaxAgeMs", options.metadataMaxAgeMs, 60_000, {
       min: 100,
       max: 86_400_000,
       unit: "ms",
     });
     const security = parseSecurity(options);
     const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
-    // `who` describes the client's identity; it is null if the client has no user, token or certificate.
-    const sendsCredentialsUnencrypted = security.who !== null && security.tls === null;
+    // `identityLabel` describes the client's identity; it is null if the client has no user, token or certificate.
+    const sendsCredentialsUnencrypted = security.identityLabel !== null && security.tls === null;
     const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
     if (remote !== undefined)
       logger.warn(

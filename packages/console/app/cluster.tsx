@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { type AdminResult, callAdmin } from "./api.ts";
-import { bytes, count, plural, time } from "./format.ts";
+import { bytes, count, plural, localTimeText } from "./format.ts";
 import { CommandLine, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { clusterProblems } from "./health.ts";
 import { usePolled } from "./use-polled.ts";
@@ -48,7 +48,7 @@ export function ClusterView(): JSX.Element {
               .toReversed()
               .map(({ number, timeMs, text }) => (
                 <li key={number}>
-                  <time>{time(timeMs)}</time> {text}
+                  <time>{localTimeText(timeMs)}</time> {text}
                 </li>
               ))}
           </ul>

@@ -2,11 +2,11 @@ import type { JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { callAdmin } from "./api.ts";
 import { CommandLine, ConnectionContext } from "./parts.tsx";
-import { type Addresses, addressesOf, consumerSnippets, producerSnippets } from "./snippets.ts";
+import { type BootstrapAddresses, addressesOf, consumerSnippets, producerSnippets } from "./snippets.ts";
 
 /** Sample code for an empty page: how to write or read a first record, with the addresses of this cluster. */
 export function FirstSteps({ task, topic = "orders" }: { task: "write" | "read"; topic?: string }): JSX.Element {
-  const [addresses, setAddresses] = useState<Addresses>({ ottla: "localhost:9093", kafka: "localhost:9092" });
+  const [addresses, setAddresses] = useState<BootstrapAddresses>({ ottla: "localhost:9093", kafka: "localhost:9092" });
   const [chosenLanguage, setChosenLanguage] = useState("Shell");
   useEffect(
     () =>

@@ -17,7 +17,7 @@ export function bytes(value: number): string {
 }
 
 /** Formats a duration. Minutes, hours and days are used from two of that unit upwards. */
-export function duration(ms: number): string {
+export function durationText(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
   if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
   if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
@@ -30,11 +30,11 @@ export function readableSetting({ name, value }: { name: string; value: string |
   if (!/\.(ms|bytes)$/.test(name) || number < 10_000) return "";
   // Long.MAX_VALUE, which Kafka's settings use for no limit.
   if (number >= 2 ** 63) return "without limit";
-  return name.endsWith(".ms") ? duration(number) : bytes(number);
+  return name.endsWith(".ms") ? durationText(number) : bytes(number);
 }
 
 /** The local time of day, preceded by the date unless that is today. */
-export function time(ms: number): string {
+export function localTimeText(ms: number): string {
   const date = new Date(ms);
   const clock = date.toLocaleTimeString("en-GB");
   return date.toDateString() === new Date().toDateString() ? clock : `${dayOf(date)} ${clock}`;

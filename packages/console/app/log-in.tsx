@@ -5,7 +5,7 @@ import { shellQuote } from "./format.ts";
 import { CommandLine, ErrorMessage } from "./parts.tsx";
 
 /** The authentication state of this browser, as the node reports it. */
-export interface Visitor {
+export interface AuthState {
   /** Whether the node requires a login before it shows anything. */
   readonly mustLogIn: boolean;
   /** The principal, such as `User:ann`; null if not logged in. */
@@ -17,16 +17,16 @@ export interface Visitor {
 
 /** Fetches the authentication state from the node.
  * @throws Error when the node does not answer */
-export async function whoAmI(): Promise<Visitor> {
+export async function fetchAuthState(): Promise<AuthState> {
   // With this header the node does not make the browser open its own dialog for the password.
   const answer = await fetch("/api/", { headers: { "x-requested-with": "fetch" } }).catch(() => null);
   if (answer?.status === 401) return { mustLogIn: true, user: null, hasRights: true, readOnly: false };
   if (answer?.ok !== true) throw new Error("This node does not answer. Is it running?");
-  return { ...((await answer.json()) as Omit<Visitor, "mustLogIn">), mustLogIn: false };
+  return { ...((await answer.json()) as Omit<AuthState, "mustLogIn">), mustLogIn: false };
 }
 
 /** Shows the user's name and a logout button; or, if the node has an authorizer and logging in is optional, a login link. */
-export function VisitorStatus({ visitor: { mustLogIn, user, hasRights } }: { visitor: Visitor }): JSX.Element | null {
+export function LoginStatus({ visitor: { mustLogIn, user, hasRights } }: { visitor: AuthState }): JSX.Element | null {
   const logOut = async (): Promise<void> => {
     await post("/api/logout", "{}");
     location.reload();

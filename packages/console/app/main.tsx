@@ -5,7 +5,7 @@ import { callAdmin, request } from "./api.ts";
 import { ClusterView } from "./cluster.tsx";
 import { GroupView } from "./groups/group.tsx";
 import { GroupsView } from "./groups/groups.tsx";
-import { LogIn, VisitorStatus, whoAmI } from "./log-in.tsx";
+import { LogIn, LoginStatus, fetchAuthState } from "./log-in.tsx";
 import { ConnectionContext, ErrorMessage } from "./parts.tsx";
 import { ProgramView } from "./programs/program.tsx";
 import { ProgramsView } from "./programs/programs.tsx";
@@ -45,7 +45,7 @@ function Console(): JSX.Element {
     document.title = `${name ?? title ?? "Not found"} · Ottla`;
   }, [section, name]);
   // `visitor` is this browser's authentication state, reloaded every 5 s. The last argument is a key that identifies the polled data.
-  const { value: visitor, error } = usePolled(whoAmI, 5000, "visitor");
+  const { value: visitor, error } = usePolled(fetchAuthState, 5000, "visitor");
   // The style sheet hides buttons whose requests the node would refuse.
   useEffect(() => void document.body.classList.toggle("read-only", visitor?.readOnly === true), [visitor?.readOnly]);
   const hasAccess = visitor?.mustLogIn === false;
@@ -76,7 +76,7 @@ function Console(): JSX.Element {
             </a>
           ))}
         </nav>
-        {visitor === undefined ? null : <VisitorStatus visitor={visitor} />}
+        {visitor === undefined ? null : <LoginStatus visitor={visitor} />}
       </header>
       <main>{visitor === undefined ? <ErrorMessage text={error} /> : visitor.mustLogIn ? <LogIn /> : viewOf(section, name, view)}</main>
     </ConnectionContext.Provider>

@@ -25,7 +25,7 @@ export function Loading({ when }: { when: boolean }): JSX.Element | null {
 }
 
 /** A labelled drop-down list. */
-export function Choice({
+export function Dropdown({
   title,
   of,
   value,

@@ -3,7 +3,7 @@ import type { ClusterDescription } from "@ottla/client";
 import { shellQuote } from "./format.ts";
 
 /** The bootstrap addresses for Ottla's clients and for Kafka's clients. */
-export interface Addresses {
+export interface BootstrapAddresses {
   readonly ottla: string;
   /** Null if the cluster has no listener for Kafka's clients. */
   readonly kafka: string | null;
@@ -32,7 +32,7 @@ export const DEFAULT_CONNECTION: Connection = {
   login: { grpcSecurityProtocol: "PLAINTEXT", user: null, proof: null },
 };
 
-export function addressesOf(nodes: ClusterDescription["nodes"]): Addresses {
+export function addressesOf(nodes: ClusterDescription["nodes"]): BootstrapAddresses {
   const endpoints = nodes.filter(({ broker, fenced }) => broker && !fenced).flatMap((node) => node.endpoints);
   const addressOf = (isWanted: (listener: string) => boolean): string | null => {
     const endpoint = endpoints.find(({ listener }) => isWanted(listener));
@@ -67,7 +67,7 @@ export function withConnectionFlags(command: string, { address, login }: Connect
 }
 
 /** Sample code that produces a record to a topic, by language. */
-export function producerSnippets(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
+export function producerSnippets(topic: string, { ottla, kafka }: BootstrapAddresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
     Shell: `echo '${RECORD}' | npx ottla produce ${shellQuote(topic)}`,
@@ -94,7 +94,7 @@ producer.flush()`,
 }
 
 /** Sample code that consumes a topic as a member of a group, by language. */
-export function consumerSnippets(topic: string, { ottla, kafka }: Addresses): Record<string, string> {
+export function consumerSnippets(topic: string, { ottla, kafka }: BootstrapAddresses): Record<string, string> {
   const name = JSON.stringify(topic);
   return {
     Shell: `npx ottla consume ${shellQuote(topic)} --follow --group billing`,

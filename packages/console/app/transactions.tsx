@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "./api.ts";
-import { duration, shellQuote } from "./format.ts";
+import { durationText, shellQuote } from "./format.ts";
 import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./parts.tsx";
 import { usePolled } from "./use-polled.ts";
 
@@ -31,7 +31,7 @@ export function TransactionsView(): JSX.Element {
             <tr key={transaction.transactionalId}>
               <th scope="row">{transaction.transactionalId}</th>
               <td>{transaction.state}</td>
-              <td class="number">{duration(Date.now() - (transaction.startedMs ?? transaction.changedMs))}</td>
+              <td class="number">{durationText(Date.now() - (transaction.startedMs ?? transaction.changedMs))}</td>
               <td>
                 {transaction.clientId} at {transaction.clientHost}
               </td>

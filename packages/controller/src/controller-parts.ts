@@ -9,7 +9,7 @@ import type { DigestMismatch } from "./state/digest.ts";
 import { VoterReplacement } from "./cluster/voter-replacement.ts";
 
 /** The parts of a running controller. They are closed and opened again when the controller has to restart from its directory. */
-export interface Parts {
+export interface ControllerParts {
   readonly directoryId: Uuid;
   /** The Raft node with its replicated state. */
   readonly replica: Replica;
@@ -19,15 +19,15 @@ export interface Parts {
   readonly voterReplacement: VoterReplacement;
 }
 
-/** The replica events that the controller handles, as in {@link ReplicaListener}. After `outdated`, `snapshotReceived` and `digestMismatch` the replica has
+/** The replica events that the controller handles, as in {@link ReplicaListener}. After `onOutdatedDirectory`, `onSnapshotReceived` and `onDigestMismatch` the replica has
  * stopped, and the parts must be closed and reopened.
- * - `outdated`: this controller lacks entries that it had acknowledged, because an old copy of its directory was restored.
- * - `digestMismatch`: the hash of the state differs from the hash that the leader has put into the log. */
-export interface PartsListener extends Pick<ReplicaListener, "committed" | "outdated" | "snapshotReceived"> {
-  /** All entries that were committed together have been passed to `committed`. */
-  caughtUp(replica: Replica): void;
+ * - `onOutdatedDirectory`: this controller lacks entries that it had acknowledged, because an old copy of its directory was restored.
+ * - `onDigestMismatch`: the hash of the state differs from the hash that the leader has put into the log. */
+export interface PartsListener extends Pick<ReplicaListener, "onCommitted" | "onOutdatedDirectory" | "onSnapshotReceived"> {
+  /** All entries that were committed together have been passed to `onCommitted`. */
+  onBatchCommitted(replica: Replica): void;
   /** @param restoredFrom the directory of the checkpoint that the wrong state was restored from; null if the state was built from the log alone */
-  digestMismatch(error: DigestMismatch, restoredFrom: string | null): void;
+  onDigestMismatch(error: DigestMismatch, restoredFrom: string | null): void;
 }
 
 /** Opens the parts. They do nothing until the replica is started.
@@ -36,12 +36,12 @@ export async function openParts(
   options: ControllerOptions,
   startup: { readonly clusterId: string | null; readonly badCheckpoint: string | null },
   listener: PartsListener,
-): Promise<Parts> {
+): Promise<ControllerParts> {
   const { host, config, nodeId, directory, logger } = options;
   const versions = options.metadataVersions ?? metadataVersions;
   const directoryId = await directoryIdOf(host, directory);
-  let opened: Parts | null = null;
-  const parts = (): Parts => {
+  let opened: ControllerParts | null = null;
+  const parts = (): ControllerParts => {
     assert(opened !== null, "the replica reported an event before it was opened");
     return opened;
   };
@@ -60,20 +60,20 @@ export async function openParts(
       dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
     },
     {
-      committed: (index, term, records) => {
-        listener.committed(index, term, records);
-        parts().server.committed(index, records);
+      onCommitted: (index, term, records) => {
+        listener.onCommitted(index, term, records);
+        parts().server.onCommitted(index, records);
       },
-      caughtUp: () => {
-        parts().server.caughtUp();
-        listener.caughtUp(parts().replica);
+      onBatchCommitted: () => {
+        parts().server.onBatchCommitted();
+        listener.onBatchCommitted(parts().replica);
       },
-      leadershipGained: () => parts().server.leadershipGained(),
-      leadershipLost: () => parts().server.leadershipLost(),
-      otherLeads: () => parts().server.redirectToLeader(),
-      digestMismatch: (error) => listener.digestMismatch(error, parts().replica.restoredFrom),
-      outdated: (suspension) => listener.outdated(suspension),
-      snapshotReceived: (index) => listener.snapshotReceived(index),
+      onLeadershipGained: () => parts().server.onLeadershipGained(),
+      onLeadershipLost: () => parts().server.onLeadershipLost(),
+      onOtherLeader: () => parts().server.redirectToLeader(),
+      onDigestMismatch: (error) => listener.onDigestMismatch(error, parts().replica.restoredFrom),
+      onOutdatedDirectory: (suspension) => listener.onOutdatedDirectory(suspension),
+      onSnapshotReceived: (index) => listener.onSnapshotReceived(index),
     },
   );
   const server = new Server({ host, logger, config, nodeId, metadataVersions: versions }, replica);
@@ -81,7 +81,7 @@ export async function openParts(
   return opened;
 }
 
-export async function closeParts({ replica, server, voterReplacement }: Parts): Promise<void> {
+export async function closeParts({ replica, server, voterReplacement }: ControllerParts): Promise<void> {
   voterReplacement.close();
   server.close();
   await replica.close();

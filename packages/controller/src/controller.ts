@@ -3,7 +3,7 @@ import { Acls, Credentials } from "@ottla/metadata";
 import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
 import { installReceived } from "./checkpoint/received.ts";
 import type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
-import { closeParts, hasOtherControllers, openParts, clusterMismatch, type Parts } from "./controller-parts.ts";
+import { closeParts, hasOtherControllers, openParts, clusterMismatch, type ControllerParts } from "./controller-parts.ts";
 import { moveDirectoryAside } from "./controller-directory.ts";
 import { DamagedControllerError, type Suspension } from "@ottla/quorum";
 import type { Replica } from "./replica.ts";
@@ -22,7 +22,7 @@ export class Controller implements AsyncDisposable {
   readonly #options: ControllerOptions;
   #clusterId: string | null;
   /** The running components: chiefly `replica` (the Raft node with its state) and `server` (for brokers' sessions). Null while closed or rebuilding. */
-  #parts: Parts | null = null;
+  #parts: ControllerParts | null = null;
   /** Log entries carry a digest (hash) of the leader's state. If this controller's state has a different digest, the state is rebuilt, but only once.
    * This is the index of the entry that caused that rebuild; null while there was none. */
   #rebuiltAt: number | null = null;
@@ -122,7 +122,7 @@ export class Controller implements AsyncDisposable {
   samples(): Metric[] {
     if (!this.#parts) return [];
     const { replica, server } = this.#parts;
-    return [...stateMetrics(replica, server.sessionCount, server.fencings), ...replica.quorum.samples()];
+    return [...stateMetrics(replica, server.sessionCount, server.fencingCount), ...replica.quorum.samples()];
   }
 
   /** Hands over leadership, ends all sessions and waits for pending writes.
@@ -162,11 +162,11 @@ export class Controller implements AsyncDisposable {
       this.#options,
       { clusterId, badCheckpoint: badCheckpoint },
       {
-        committed: (index, term, records) => this.onCommitted?.(index, term, records),
-        caughtUp: (replica) => this.#checkCluster(replica),
-        digestMismatch: (error, restoredFrom) => this.#rebuildWithoutCheckpoint(restoredFrom, error),
-        outdated: (suspension) => this.#restartEmpty(suspension),
-        snapshotReceived: (index) => this.#installSnapshot(index),
+        onCommitted: (index, term, records) => this.onCommitted?.(index, term, records),
+        onBatchCommitted: (replica) => this.#checkCluster(replica),
+        onDigestMismatch: (error, restoredFrom) => this.#rebuildWithoutCheckpoint(restoredFrom, error),
+        onOutdatedDirectory: (suspension) => this.#restartEmpty(suspension),
+        onSnapshotReceived: (index) => this.#installSnapshot(index),
       },
     );
     this.#parts = parts;
@@ -207,10 +207,10 @@ export class Controller implements AsyncDisposable {
   }
 
   /** Restarts with an empty directory, because the leader has found that this controller lacks entries which it had acknowledged. */
-  #restartEmpty({ acknowledged, holds: lastIndex }: Suspension): void {
+  #restartEmpty({ acknowledgedIndex, heldIndex: lastIndex }: Suspension): void {
     const { directory } = this.#options;
     const error = new DamagedControllerError(
-      `The controller's directory ${directory} is an old copy: this controller had acknowledged entry ${acknowledged}, but its log ends at ${lastIndex}`,
+      `The controller's directory ${directory} is an old copy: this controller had acknowledged entry ${acknowledgedIndex}, but its log ends at ${lastIndex}`,
     );
     this.#rebuilding = this.#rebuild(null, () => this.#moveAside(error));
   }

@@ -125,5 +125,5 @@ async function salvage({ host, directory, logger }: RecoveryOptions): Promise<Sa
 async function votedTerm({ disk }: Host, directory: string): Promise<number> {
   const votes = await VoteFile.open(disk, join(directory, "vote")).catch(() => null);
   await votes?.close();
-  return votes?.restored.term ?? 0;
+  return votes?.restoredVote.term ?? 0;
 }

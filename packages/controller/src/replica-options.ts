@@ -29,20 +29,20 @@ export interface ReplicaOptions {
 /** Called as the replicated state changes. */
 export interface ReplicaListener {
   /** An entry with these records is committed and replayed. */
-  committed(index: number, term: number, records: readonly pb.MetadataRecord[]): void;
-  /** All entries that were committed together have been passed to `committed`. */
-  caughtUp(): void;
+  onCommitted(index: number, term: number, records: readonly pb.MetadataRecord[]): void;
+  /** All entries that were committed together have been passed to `onCommitted`. */
+  onBatchCommitted(): void;
   /** This controller begins to lead. */
-  leadershipGained(): void;
+  onLeadershipGained(): void;
   /** This controller no longer leads. */
-  leadershipLost(): void;
+  onLeadershipLost(): void;
   /** Another controller leads now. */
-  otherLeads(): void;
+  onOtherLeader(): void;
   /** The state does not match the log. The replica has stopped. */
-  digestMismatch(error: DigestMismatch): void;
+  onDigestMismatch(error: DigestMismatch): void;
   /** This controller lacks entries that it had acknowledged, because an old copy of its directory was restored. The replica has stopped; the
    * controller must restart with an empty directory. */
-  outdated(suspension: Suspension): void;
+  onOutdatedDirectory(suspension: Suspension): void;
   /** A snapshot up to `index` has come from the leader. The replica has stopped; the controller must restart from the snapshot. */
-  snapshotReceived(index: number): void;
+  onSnapshotReceived(index: number): void;
 }

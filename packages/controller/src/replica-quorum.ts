@@ -26,7 +26,7 @@ export function quorumSettings(
     nodeAddress: () => options.nodeAddress(),
     metadataVersions,
     // Builds the first log entry of a new cluster; `level` is its metadata.version.
-    founding: (voters, level) => foundingEntry(host, config, options.nodeAddress(), voters, level),
+    encodeFoundingEntry: (voters, level) => foundingEntry(host, config, options.nodeAddress(), voters, level),
     electionTimeoutMs: config.controllerElectionTimeoutMs,
     heartbeatIntervalMs: config.controllerHeartbeatIntervalMs,
     // `installed` says that the checkpoint is a snapshot from the leader. `votersIn` converts the voters to Raft's type, and ignores `replacing`.

@@ -8,7 +8,7 @@ import type { ReplicaListener, ReplicaOptions } from "./replica-options.ts";
 import { checkMetadataVersionOfRecord, checkMetadataVersionOfState } from "./cluster/metadata-version.ts";
 import { DigestMismatch, sameDigest } from "./state/digest.ts";
 import { encodeFact } from "./state/facts.ts";
-import { InFlight } from "./state/in-flight.ts";
+import { UncommittedEntries } from "./state/in-flight.ts";
 import { Proposer } from "./commands/proposer.ts";
 import { logEvents, writeEvent } from "./cluster/events.ts";
 import { State } from "./state/state.ts";
@@ -27,7 +27,7 @@ export class Replica {
   /** Stores a snapshot that the leader sends, as a checkpoint. */
   readonly #received: ReceivedCheckpoint;
   /** The entries that this node, as leader, has applied to the state but that are not committed yet. */
-  readonly #inFlight: InFlight;
+  readonly #inFlight: UncommittedEntries;
   #appliedIndex: number;
   #appliedTerm: number;
   #clusterId: string | null;
@@ -54,7 +54,7 @@ export class Replica {
     this.#appliedIndex = parts.applied.index;
     this.#appliedTerm = parts.applied.term;
     this.#clusterId = parts.state.cluster?.clusterId ?? null;
-    this.#inFlight = new InFlight(this.state);
+    this.#inFlight = new UncommittedEntries(this.state);
     this.proposer = new Proposer(host.clock, host.random, this.state, this.#inFlight, this.quorum, (error) => this.#fail(error));
   }
 
@@ -79,14 +79,14 @@ export class Replica {
         ...quorumSettings(options, state, restored),
         clusterId: () => replica?.clusterId ?? options.clusterId,
         listener: {
-          committed: (entries) => opened().#committed(entries, listener),
-          leading: () => opened().#leadershipGained(listener),
-          lost: () => opened().#leadershipLost(listener),
-          follows: () => opened().#otherLeads(listener),
+          onCommitted: (entries) => opened().#committed(entries, listener),
+          onLeadershipGained: () => opened().#leadershipGained(listener),
+          onLeadershipLost: () => opened().#leadershipLost(listener),
+          onOtherLeader: () => opened().#otherLeads(listener),
           // A leadership transfer has failed, so this node may propose again.
-          resumed: () => opened().proposer.resume(),
-          suspended: (suspension) => opened().#suspended(suspension, listener),
-          snapshot: (index) => opened().#snapshotReceived(index, listener),
+          onTransferFailed: () => opened().proposer.resume(),
+          onVoterSuspended: (suspension) => opened().#suspended(suspension, listener),
+          onSnapshotReceived: (index) => opened().#snapshotReceived(index, listener),
         },
         snapshotSource: () => opened().#snapshot(),
         snapshotSink: received,
@@ -151,7 +151,7 @@ export class Replica {
     if (this.#stopped) return;
     this.#stopped = true;
     this.proposer.stop();
-    listener.snapshotReceived(index);
+    listener.onSnapshotReceived(index);
   }
 
   /** Called when a voter lacks entries that it had acknowledged. If the voter is this node, the replica stops, and the controller must restart with an empty
@@ -160,14 +160,14 @@ export class Replica {
     if (this.#stopped) return;
     const { nodeId, logger } = this.#options;
     // `acknowledged` is the last index that the voter had acknowledged, `holds` the last index that it may still have.
-    const { voter, acknowledged, holds } = suspension;
+    const { voter, acknowledgedIndex, heldIndex } = suspension;
     if (voter.nodeId === nodeId) {
       this.#stopped = true;
       this.proposer.stop();
-      return listener.outdated(suspension);
+      return listener.onOutdatedDirectory(suspension);
     }
-    const text = `Controller ${voter.nodeId} had acknowledged entry ${acknowledged} but now ends at ${holds}: an old copy of its directory was restored. It may not vote, and rejoins by itself as a new voter; if it does not, empty its controller directory and run ottla controller replace ${voter.nodeId}`;
-    logger.error({ controller: voter.nodeId, directoryId: voter.directoryId, acknowledged, holds }, text);
+    const text = `Controller ${voter.nodeId} had acknowledged entry ${acknowledgedIndex} but now ends at ${heldIndex}: an old copy of its directory was restored. It may not vote, and rejoins by itself as a new voter; if it does not, empty its controller directory and run ottla controller replace ${voter.nodeId}`;
+    logger.error({ controller: voter.nodeId, directoryId: voter.directoryId, acknowledged: acknowledgedIndex, holds: heldIndex }, text);
     // Adds the text to the cluster's event history, in a new log entry (`draft`).
     this.proposer.decide((draft) => writeEvent(draft, "voters", { nodeId: voter.nodeId }, text));
   }
@@ -177,21 +177,21 @@ export class Replica {
     for (const entry of entries) {
       try {
         const { records, changes } = this.#apply(entry);
-        this.#checkpoints.committed(changes);
+        this.#checkpoints.trackChanges(changes);
         this.#appliedIndex = entry.index;
         this.#appliedTerm = entry.term;
         for (const { record } of records) if (record.case === "cluster") this.#clusterId = record.value.clusterId;
-        if (records.length > 0) listener.committed(entry.index, entry.term, records);
+        if (records.length > 0) listener.onCommitted(entry.index, entry.term, records);
       } catch (error) {
         if (!(error instanceof DigestMismatch)) throw error;
         this.#stopped = true;
         this.proposer.stop();
-        return listener.digestMismatch(error);
+        return listener.onDigestMismatch(error);
       }
     }
-    listener.caughtUp();
-    this.proposer.committed(this.#appliedIndex);
-    if (this.#checkpoints.due) void this.#checkpoint();
+    listener.onBatchCommitted();
+    this.proposer.onCommitted(this.#appliedIndex);
+    if (this.#checkpoints.isWriteDue) void this.#checkpoint();
   }
 
   /** Applies a committed entry to the state, and returns its records and the changes that they made. */
@@ -217,18 +217,18 @@ export class Replica {
 
   #leadershipGained(listener: ReplicaListener): void {
     if (this.#stopped) return;
-    this.proposer.lead();
-    listener.leadershipGained();
+    this.proposer.startLeading();
+    listener.onLeadershipGained();
   }
 
   #otherLeads(listener: ReplicaListener): void {
-    if (!this.#stopped) listener.otherLeads();
+    if (!this.#stopped) listener.onOtherLeader();
   }
 
   #leadershipLost(listener: ReplicaListener): void {
     if (this.#stopped) return;
     this.proposer.stop();
-    listener.leadershipLost();
+    listener.onLeadershipLost();
   }
 
   async #checkpoint(): Promise<void> {

@@ -1,7 +1,7 @@
 import type { ConsumerRecord, Ottla } from "@ottla/client";
 import { recordJson } from "@ottla/records";
 import { EventPosition } from "./event-position.ts";
-import { type Progress, readBatches, type ReadPlan } from "./reading.ts";
+import { type ReadProgress, readBatches, type ReadPlan } from "./reading.ts";
 
 /** The heartbeat interval: an EventSource gets its position this often even without records, so that no proxy closes the connection as idle. */
 const POSITION_EVERY_MS = 15_000;
@@ -12,7 +12,7 @@ const CHARGE_EVERY_MS = 50;
 const PIECE_LENGTH = 1 << 20;
 
 /** Where the text of a response goes. */
-export interface Output {
+export interface ResponseOutput {
   /** Whether the buffer is full because the HTTP client reads too slowly (backpressure). */
   readonly isFull: boolean;
   /** Resolves when there is room for more. */
@@ -27,7 +27,7 @@ export interface CopyOptions {
   readonly reading: ReadPlan;
   /** Whether the response is for an EventSource. */
   readonly isEvents: boolean;
-  readonly output: Output;
+  readonly output: ResponseOutput;
   readonly signal: AbortSignal;
   /** Copying stops at the end of a batch once this many records have been searched. */
   readonly maxRecords: number;
@@ -44,7 +44,7 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
     // Progress and heartbeats are skipped under backpressure: a later one replaces them. A write error surfaces when the next records are written.
     if (!output.isFull) void output.write(text).catch(() => {});
   };
-  const writeProgress = (progress: Progress): void =>
+  const writeProgress = (progress: ReadProgress): void =>
     writeUnlessFull(isEvents ? `event: progress\ndata: ${JSON.stringify(progress)}\n\n` : `${JSON.stringify({ progress })}\n`);
   const timer = isEvents ? setInterval(() => writeUnlessFull(position.idOnlyEvent), POSITION_EVERY_MS) : undefined;
   let [searched, matched, unchargedMs] = [0, 0, 0];
@@ -54,8 +54,8 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
     if (ms > 0) await output.chargeCpuTime(ms);
   };
   try {
-    // Of the `count` records in a batch, `records` are those that match. `next` is the offset after the batch, `workMs` the CPU time of its search.
-    for await (const { partition, records, count, next, workMs } of readBatches(ottla, reading, signal, writeProgress)) {
+    // Of the `count` records in a batch, `records` are those that match. `nextOffset` is the offset after the batch, `workMs` the CPU time of its search.
+    for await (const { partition, records, count, nextOffset, workMs } of readBatches(ottla, reading, signal, writeProgress)) {
       unchargedMs += workMs;
       for (const rest = records.values(); ;) {
         const beganMs = performance.now();
@@ -65,7 +65,7 @@ export async function copyRecords({ ottla, reading, isEvents, output, signal, ma
         // Waiting for a slow reader holds up only the consumer of this request.
         await output.write(text);
       }
-      position.advance(partition, next);
+      position.advance(partition, nextOffset);
       searched += count;
       matched += records.length;
       if (unchargedMs >= CHARGE_EVERY_MS) await chargeCpuTime();

@@ -1,6 +1,6 @@
 import { UsageError } from "@ottla/records";
 import { expect, test } from "vitest";
-import { EventPosition, resumedFrom } from "./event-position.ts";
+import { EventPosition, parseResumePosition } from "./event-position.ts";
 
 const idOf = (event: string): string => /^id: (.*)$/m.exec(event)?.[1] ?? "";
 const each = (partitions: number, offset: number): Map<number, number> =>
@@ -12,11 +12,11 @@ test.each([3, 40, 10_000])("each id gives back the offsets of %i partitions, and
   for (const [at, partition] of [1, 1, 0, partitions - 1, partitions, partitions, 1].entries()) {
     const offset = 1000 * at;
     offsets.set(partition, offset + 1);
-    expect(resumedFrom(idOf(position.advanceAndFormat({ partition, offset }, "{}")))).toEqual({ offsets, left: 99 - at });
+    expect(parseResumePosition(idOf(position.advanceAndFormat({ partition, offset }, "{}")))).toEqual({ offsets, left: 99 - at });
     // A search has passed over records of another partition.
     if (at % 3 === 0) position.advance(2, offsets.set(2, offset + 7).get(2) ?? 0);
   }
-  expect(resumedFrom(idOf(position.idOnlyEvent)).offsets).toEqual(offsets);
+  expect(parseResumePosition(idOf(position.idOnlyEvent)).offsets).toEqual(offsets);
 });
 
 test("the id for 10,000 partitions is shorter than 128 KiB, whatever their offsets", () => {
@@ -25,12 +25,12 @@ test("the id for 10,000 partitions is shorter than 128 KiB, whatever their offse
 
 test("an id that names its partitions is understood, however many they are", () => {
   const offsets = each(100, 15);
-  expect(resumedFrom(`${Array.from(offsets, (pair) => pair.join(":")).join()},left:7`)).toEqual({ offsets, left: 7 });
+  expect(parseResumePosition(`${Array.from(offsets, (pair) => pair.join(":")).join()},left:7`)).toEqual({ offsets, left: 7 });
 });
 
 test.each(["garbage", "15", "0:15,", "0:15;1:22", "0:-1", "0:99999999999999999999", "all:", "all:F!", "all:zzzzzzzzzzzz"])(
   "%s is refused as an id",
   (id) => {
-    expect(() => resumedFrom(id)).toThrow(UsageError);
+    expect(() => parseResumePosition(id)).toThrow(UsageError);
   },
 );

@@ -71,7 +71,7 @@ function shortOffset(offset: number): string {
 export const lastEvent = "id: left:0\n\n";
 
 /** Where an earlier request stopped. */
-export interface Resumed {
+export interface ResumePosition {
   /** The next offset of each partition; empty without an earlier request. */
   readonly offsets: ReadonlyMap<number, number>;
   /** The most records that may still follow; undefined if the id has no count, so the request's `limit` applies. */
@@ -81,7 +81,7 @@ export interface Resumed {
 /** Parses the event id from which a request resumes.
  * @param id the id of the last event received; empty if there is none
  * @throws UsageError for a malformed id */
-export function resumedFrom(id: string): Resumed {
+export function parseResumePosition(id: string): ResumePosition {
   const offsets = new Map<number, number>();
   let left: number | undefined;
   for (const part of id === "" ? [] : id.split(",")) {

@@ -1,6 +1,6 @@
 import { asBuffer } from "@ottla/records";
 import { unescaped } from "./text-forms.ts";
-import { type Condition, parseCondition } from "./where.ts";
+import { type RecordPredicate, parseCondition } from "./where.ts";
 
 /** Selects the records that match all of the given fields. */
 export interface Filter {
@@ -13,19 +13,19 @@ export interface Filter {
 
 /** Compiles a filter into a predicate on records.
  * @throws UsageError for a condition that cannot be parsed */
-export function compileFilter({ key, contains, where }: Filter): Condition {
+export function compileFilter({ key, contains, where }: Filter): RecordPredicate {
   const conditions = where.map(parseCondition);
   if (contains !== undefined) conditions.push(containing(contains));
   if (key !== undefined) conditions.push(hasKey(key));
   return (record) => conditions.every((isFulfilled) => isFulfilled(record));
 }
 
-function hasKey(key: string): Condition {
+function hasKey(key: string): RecordPredicate {
   const wanted = Buffer.from(key);
   return (record) => record.key !== null && wanted.equals(record.key);
 }
 
-function containing(text: string): Condition {
+function containing(text: string): RecordPredicate {
   // Compared in upper case, because the lower-case form of a letter may depend on its place in the word: σ and ς.
   const wanted = text.toUpperCase();
   const has = (bytes: Uint8Array | null): boolean => {

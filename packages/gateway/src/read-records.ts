@@ -2,8 +2,8 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, delay } from "@ottla/host";
 import type { ConnectedClient } from "./callers.ts";
-import { copyRecords, type Output } from "./copy-records.ts";
-import { EventPosition, lastEvent, resumedFrom } from "./event-position.ts";
+import { copyRecords, type ResponseOutput } from "./copy-records.ts";
+import { EventPosition, lastEvent, parseResumePosition } from "./event-position.ts";
 import { Parameters } from "./parameters.ts";
 import { planRead } from "./reading.ts";
 import { ReadingThread } from "./reading-thread.ts";
@@ -34,7 +34,7 @@ export async function readRecords(
   const isEvents = headers.accept?.includes("text/event-stream") === true;
   const given = new Parameters(query, parameterNames, repeatableParameterNames);
   // A client resumes an earlier request with the id of its last event. The id holds the offsets reached, and how many records are `left` of the limit.
-  const resumed = resumedFrom((isEvents ? String(headers["last-event-id"] ?? "") : "") || (given.text("after") ?? ""));
+  const resumed = parseResumePosition((isEvents ? String(headers["last-event-id"] ?? "") : "") || (given.text("after") ?? ""));
   // Status 204, unlike the end of a response, tells an EventSource not to connect again.
   if (resumed.left === 0) return void response.writeHead(204).end();
   const until = given.text("until");
@@ -60,7 +60,7 @@ export async function readRecords(
     response.write(
       new EventPosition(new Map(reading.starts.map(({ partition, offset }) => [partition, offset])), reading.limit).idOnlyEvent,
     );
-  const output: Output = {
+  const output: ResponseOutput = {
     get isFull() {
       return response.writableNeedDrain;
     },

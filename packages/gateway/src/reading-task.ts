@@ -10,8 +10,8 @@ export interface ReadingTask {
 
 // For each task the worker opens two sessions to the main thread over a message port, and names the service that it wants.
 /** The main thread's service to which the worker sends the text of the response. */
-export const OUTPUT = "output";
+export const OUTPUT_SERVICE = "output";
 /** The main thread's service to which the worker reports its CPU time in ms. It responds once the user is no longer throttled. */
-export const WORK = "work";
+export const CPU_TIME_SERVICE = "work";
 /** The code with which the worker reports an unexpected error, which the node then logs. */
-export const UNEXPECTED = "UNKNOWN_SERVER_ERROR";
+export const UNEXPECTED_ERROR_CODE = "UNKNOWN_SERVER_ERROR";

@@ -1,8 +1,8 @@
 import type { Worker } from "node:worker_threads";
 import { acceptAtPort, type Clock, type Network, NetworkError, onAbort, type Session, ThreadFile, type Timer } from "@ottla/host";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
-import type { Output } from "./copy-records.ts";
-import { OUTPUT, type ReadingTask, UNEXPECTED, WORK } from "./reading-task.ts";
+import type { ResponseOutput } from "./copy-records.ts";
+import { OUTPUT_SERVICE, type ReadingTask, UNEXPECTED_ERROR_CODE, CPU_TIME_SERVICE } from "./reading-task.ts";
 
 /** How long the thread is kept alive after its last task. */
 const IDLE_MS = 30_000;
@@ -15,7 +15,7 @@ const file = new ThreadFile(import.meta.url, "reading-worker");
 interface Task extends ReadingTask {
   /** Connects to the brokers with the identity of the requesting user. */
   readonly network: Network;
-  readonly output: Output;
+  readonly output: ResponseOutput;
   readonly signal: AbortSignal;
 }
 
@@ -50,8 +50,8 @@ export class ReadingThread {
         // The worker talks to this thread in sessions, which are two-way streams of frames over the port. It opens one to send the text of the response
         // (OUTPUT), one to report its CPU time (WORK), and others to reach brokers. The callback accepts a session by returning its response headers.
         acceptAtPort(port1, (session) => {
-          if (session.service === OUTPUT) void copy(session, output).then(resolve, reject);
-          else if (session.service === WORK) void chargeWork(session, output).catch(reject);
+          if (session.service === OUTPUT_SERVICE) void copy(session, output).then(resolve, reject);
+          else if (session.service === CPU_TIME_SERVICE) void chargeWork(session, output).catch(reject);
           else return relay(session, network, signal);
           return {};
         });
@@ -87,12 +87,12 @@ export class ReadingThread {
 }
 
 /** Copies the worker's text to the output. If the worker closes the session with an error, rejects with that error. */
-async function copy(session: Session, output: Output): Promise<void> {
+async function copy(session: Session, output: ResponseOutput): Promise<void> {
   try {
     for await (const text of session.frames) await output.write(text);
     const { kind, code, message } = await session.closed;
     if (kind === "finished") return;
-    throw code === undefined || code === UNEXPECTED ? new Error(message) : new ProtocolError(code as ErrorName, message);
+    throw code === undefined || code === UNEXPECTED_ERROR_CODE ? new Error(message) : new ProtocolError(code as ErrorName, message);
   } finally {
     session.close();
   }
@@ -100,7 +100,7 @@ async function copy(session: Session, output: Output): Promise<void> {
 
 /** Charges each CPU time that the worker reports to the user's quota, and echoes the report once the user is no longer throttled. The worker waits
  * for that echo. */
-async function chargeWork(session: Session, output: Output): Promise<void> {
+async function chargeWork(session: Session, output: ResponseOutput): Promise<void> {
   for await (const ms of session.frames) {
     await output.chargeCpuTime(Number(Buffer.from(ms).toString()));
     await session.send([ms]).catch(ignoreSessionClosed);

@@ -2,8 +2,8 @@
 import { type MessagePort, parentPort } from "node:worker_threads";
 import { Ottla } from "@ottla/client";
 import { NetworkError, nodeHost, PortNetwork, type Session, silentLogger } from "@ottla/host";
-import { copyRecords, type Output } from "./copy-records.ts";
-import { OUTPUT, type ReadingTask, UNEXPECTED, WORK } from "./reading-task.ts";
+import { copyRecords, type ResponseOutput } from "./copy-records.ts";
+import { OUTPUT_SERVICE, type ReadingTask, UNEXPECTED_ERROR_CODE, CPU_TIME_SERVICE } from "./reading-task.ts";
 import { failureOf } from "./reply.ts";
 
 const host = nodeHost();
@@ -22,14 +22,14 @@ async function run({ reading, isEvents, port }: ReadingTask & { port: MessagePor
   const dial = (service: string): Promise<Session> => network.dial(ADDRESS, service, { attributes: {}, maxFrameBytes: Infinity, signal });
   try {
     // Two sessions to the main thread: `text` carries the response, and `work` the reports of CPU time.
-    const [text, work] = await Promise.all([dial(OUTPUT), dial(WORK)]);
+    const [text, work] = await Promise.all([dial(OUTPUT_SERVICE), dial(CPU_TIME_SERVICE)]);
     const ottla = new Ottla({ bootstrap: "localhost:9093", clientId: "http", host: { ...host, network }, logger: silentLogger });
     try {
       await copyRecords({ ottla, reading, isEvents, signal, maxRecords: Infinity, output: outputTo(text, work) });
       text.close();
     } catch (error) {
       const { error: code, message } = failureOf(error) ?? {
-        error: UNEXPECTED,
+        error: UNEXPECTED_ERROR_CODE,
         message: error instanceof Error ? error.stack : String(error),
       };
       text.close({ code, message: message ?? "" });
@@ -46,7 +46,7 @@ async function run({ reading, isEvents, port }: ReadingTask & { port: MessagePor
 }
 
 /** An output that sends the response text to the main thread on the session `text`, and reports CPU time for the user's quota on `work`. */
-function outputTo(text: Session, work: Session): Output {
+function outputTo(text: Session, work: Session): ResponseOutput {
   const acknowledgements = work.frames[Symbol.asyncIterator]();
   let pendingWrites = 0;
   return {

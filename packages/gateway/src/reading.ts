@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Consumer, ConsumerRecord, Ottla, TopicPartition } from "@ottla/client";
 import { partitionOfKey } from "@ottla/protocol";
-import { Ends, endsOf, parsePosition, startsOf, UsageError } from "@ottla/records";
+import { EndOffsetTracker, findEndOffsets, parsePosition, findStartOffsets, UsageError } from "@ottla/records";
 import { type Filter, compileFilter } from "./filter.ts";
 
 const ISOLATION = "read_committed";
@@ -45,7 +45,7 @@ export interface ReadPlan {
 }
 
 /** How many offsets have been searched, out of those that existed when reading began. */
-export interface Progress {
+export interface ReadProgress {
   readonly searched: number;
   readonly of: number;
 }
@@ -58,7 +58,7 @@ export interface ReadBatch {
   /** The number of records that were searched. */
   readonly count: number;
   /** The offset to go on from. */
-  readonly next: number;
+  readonly nextOffset: number;
   /** The processor time that the search took. */
   readonly workMs: number;
 }
@@ -75,10 +75,10 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   const partitions = await partitionsOf(ottla, wanted, signal);
   const options = { signal, isolation: ISOLATION } as const;
   // A request that follows the topic has no end. It needs the current end offsets only to measure its progress.
-  const ends = follow && !progress ? null : (await endsOf(ottla, partitions, untilPosition, options)).ends;
+  const ends = follow && !progress ? null : (await findEndOffsets(ottla, partitions, untilPosition, options)).ends;
   const isResumed = resumed !== undefined && resumed.size > 0;
   const ignoreWarning = (): void => {};
-  const fromOffsets = isResumed ? [] : await startsOf(ottla, partitions, fromPosition, options, ignoreWarning);
+  const fromOffsets = isResumed ? [] : await findStartOffsets(ottla, partitions, fromPosition, options, ignoreWarning);
   // A resumed request has no offset for a partition that was added since the earlier request. It reads that one from 0, as the earlier request would have.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumed?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
   const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.endOffsetOf(start) ?? 0) }));
@@ -113,10 +113,10 @@ export async function* readBatches(
   ottla: Ottla,
   { followedTopic, starts, ends: endOffsets, filter, limit, progressRanges }: ReadPlan,
   signal: AbortSignal,
-  onProgress: (progress: Progress) => void = () => {},
+  onProgress: (progress: ReadProgress) => void = () => {},
 ): AsyncGenerator<ReadBatch> {
-  // `Ends` tracks which partitions have not reached their end offset yet.
-  const ends = endOffsets === null ? null : new Ends(endOffsets);
+  // `EndOffsetTracker` tracks which partitions have not reached their end offset yet.
+  const ends = endOffsets === null ? null : new EndOffsetTracker(endOffsets);
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.finishIfReached(start, start.offset);
   if (ends?.finished === true) return;
@@ -139,7 +139,7 @@ export async function* readBatches(
     const end = ends?.endOffsetOf({ topic, partition }) ?? Infinity;
     const records = all.filter((record) => record.offset < end && isWanted(record)).slice(0, remaining);
     const next = (all.at(-1)?.offset ?? -1) + 1;
-    yield { partition, records, count: all.length, next, workMs: performance.now() - beganMs };
+    yield { partition, records, count: all.length, nextOffset: next, workMs: performance.now() - beganMs };
     remaining -= records.length;
     if (remaining === 0) return;
     ends?.finishIfReached({ topic, partition }, next);
@@ -154,7 +154,7 @@ function watchProgress(
   consumer: Pick<Consumer<unknown>, "position">,
   starts: ReadPlan["starts"],
   ranges: NonNullable<ReadPlan["progressRanges"]>,
-  onProgress: (progress: Progress) => void,
+  onProgress: (progress: ReadProgress) => void,
 ): Disposable {
   const total = ranges.reduce((sum, { offset, end }) => sum + end - offset, 0);
   const countSearched = (positions: readonly number[]): number =>

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { asParameters } from "./reply.ts";
+import { optionsToParameters } from "./reply.ts";
 
 test.each([
   ["use --format csv", "use format=csv"],
@@ -8,5 +8,5 @@ test.each([
     "numbers stores them as numbers, and no-numbers suppresses this hint",
   ],
 ])("the options in %j become the parameters of a URL", (message, rewritten) => {
-  expect(asParameters(message)).toBe(rewritten);
+  expect(optionsToParameters(message)).toBe(rewritten);
 });

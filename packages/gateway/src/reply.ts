@@ -70,7 +70,7 @@ export const unexpectedFailure: Failure = {
  * @returns null for an unexpected error, which goes into the node's log */
 export function failureOf(error: unknown): Failure | null {
   if (error instanceof UsageError || error instanceof InputError)
-    return { status: 400, error: "INVALID_REQUEST", message: asParameters(error.message) };
+    return { status: 400, error: "INVALID_REQUEST", message: optionsToParameters(error.message) };
   if (error instanceof OptionError) return { status: 400, error: "INVALID_REQUEST", message: error.message };
   // Node's error codes begin with Z_ for gzip and deflate, and with ERR__ERROR_ for Brotli.
   if (error instanceof Error && "code" in error && /^(Z_|ERR__ERROR_)/.test(String(error.code)))
@@ -82,7 +82,7 @@ export function failureOf(error: unknown): Failure | null {
 }
 
 /** Rewrites an error message of `ottla produce` or `ottla consume` for HTTP: the option `--key-column id` becomes the URL parameter `key-column=id`. */
-export function asParameters(message: string): string {
+export function optionsToParameters(message: string): string {
   // The word after an option is its value, unless it is one of the listed words, which continue the sentence.
   return message
     .replace(/--([a-z-]+) (?!(?:reads|are|needs|takes|goes|shows|stores|suppresses|and|is)\b)([^\s,;.)]+)/g, "$1=$2")

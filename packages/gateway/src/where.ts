@@ -1,6 +1,6 @@
 import type { ConsumerRecord } from "@ottla/client";
-import { asBuffer, partsOf, UsageError } from "@ottla/records";
-import { formsOf } from "./text-forms.ts";
+import { asBuffer, splitJson, UsageError } from "@ottla/records";
+import { escapeVariants } from "./text-forms.ts";
 
 /** Matches one condition. The capture groups are the field, the path of members (`.a.b`, may be empty), and optionally the operator and the wanted value. */
 const CONDITION = /^\s*(value|key|headers|timestamp|partition|offset)((?:\.[^\s=!<>~.]+)*)\s*(?:(==?|!=|<=|>=|<|>|~)\s*(.*?)\s*)?$/s;
@@ -11,7 +11,7 @@ const AND =
 const QUOTED = /^(["'])(.*)\1$/s;
 
 /** Whether a record is wanted. */
-export type Condition = (record: ConsumerRecord) => boolean;
+export type RecordPredicate = (record: ConsumerRecord) => boolean;
 
 /** The value of the record field that a condition tests, as text. */
 interface FieldValue {
@@ -27,12 +27,12 @@ const NULL: FieldValue = { text: "null", isNumber: false };
  * - `<`, `>`, `<=` and `>=` also compare numeric strings as numbers, because records that come from CSV have only strings.
  * - `and` or `&&` joins conditions.
  * @throws UsageError naming the accepted forms */
-export function parseCondition(text: string): Condition {
+export function parseCondition(text: string): RecordPredicate {
   const conditions = text.split(AND).map(parseOne);
   return (record) => conditions.every((isFulfilled) => isFulfilled(record));
 }
 
-function parseOne(text: string): Condition {
+function parseOne(text: string): RecordPredicate {
   const match = CONDITION.exec(text);
   const [, field = "", path = "", operator, wanted = ""] = match ?? [];
   if (match === null)
@@ -85,8 +85,8 @@ function memberOf(text: string | null, members: readonly string[]): FieldValue |
 /** The source text of a JSON member. Of members with the same name the last one counts, as for `JSON.parse`. */
 function sourceTextAt(json: string, members: readonly string[]): string {
   return members.reduce((inside, member) => {
-    // `partsOf` yields the members of an object or the items of an array, each with its source text. Items have no names, so `member` is used as an index.
-    const parts = [...partsOf(inside)];
+    // `splitJson` yields the members of an object or the items of an array, each with its source text. Items have no names, so `member` is used as an index.
+    const parts = [...splitJson(inside)];
     return (parts.findLast(({ name }) => name === member) ?? parts[Number(member)])?.text ?? "";
   }, json);
 }
@@ -94,8 +94,8 @@ function sourceTextAt(json: string, members: readonly string[]): string {
 function compare({ text, isNumber }: FieldValue, operator: string, wanted: string): boolean {
   switch (operator) {
     case "~":
-      // `formsOf` gives the text both literally and with its non-ASCII characters as JSON escapes (K\u00f6ln).
-      return formsOf(wanted).some((form) => text.includes(form));
+      // `escapeVariants` gives the text both literally and with its non-ASCII characters as JSON escapes (K\u00f6ln).
+      return escapeVariants(wanted).some((form) => text.includes(form));
     case "=":
     case "==":
       return isNumber ? difference(text, wanted) === 0 : equals(text, wanted);

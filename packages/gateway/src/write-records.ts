@@ -18,7 +18,7 @@ import {
 import { bodyOf } from "./body.ts";
 import type { ConnectedClient } from "./callers.ts";
 import { Parameters } from "./parameters.ts";
-import { asParameters, type Failure, failureOf } from "./reply.ts";
+import { optionsToParameters, type Failure, failureOf } from "./reply.ts";
 
 /** The most input that is buffered whole: for a multi-line JSON value, or to detect the numeric columns of a CSV table. Longer JSON is read line by line. */
 const MAX_WHOLE_BYTES = 16 << 20;
@@ -66,8 +66,8 @@ export async function writeRecords(
   const failed = new AbortController();
   try {
     for await (const { line, record } of inputRecords([source], format, AbortSignal.any([signal, failed.signal]), (text) => {
-      // Hints are worded for `ottla produce`; `asParameters` rewrites its options (`--key-column id`) as URL parameters (`key-column=id`).
-      if (hints.length < MAX_HINTS) hints.push(asParameters(text.trim()));
+      // Hints are worded for `ottla produce`; `optionsToParameters` rewrites its options (`--key-column id`) as URL parameters (`key-column=id`).
+      if (hints.length < MAX_HINTS) hints.push(optionsToParameters(text.trim()));
     })) {
       await inFlight.waitForRoom();
       if (failed.signal.aborted || signal.aborted) break;
@@ -100,7 +100,7 @@ export async function writeRecords(
 
   function adviceOn(reason: unknown): string {
     // Some records are stored, and retrying the whole request would duplicate them. The advice says how to resume; it is reworded here for HTTP.
-    if (result.written > 0) return `. ${unsent.advice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
+    if (result.written > 0) return `. ${unsent.resumeAdvice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
     const isForm = request.headers["content-type"]?.startsWith("application/x-www-form-urlencoded") === true;
     if (!isForm || !(reason instanceof InputError) || !reason.message.includes("is not valid JSON")) return "";
     // Invalid JSON in a form has most likely come from `curl -d`. Two errors of JSON.parse point to wrong quoting: a shell turns an unquoted {"id":1} into

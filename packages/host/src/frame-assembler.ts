@@ -51,7 +51,7 @@ export class FrameAssembler {
   }
 
   /** The size of the partly received message and how much of it has arrived; null between messages. */
-  get arriving(): { readonly bytes: number; readonly received: number } | null {
+  get partialFrame(): { readonly bytes: number; readonly received: number } | null {
     return this.#frame === null ? null : { bytes: this.#frame.byteLength, received: this.#received };
   }
 

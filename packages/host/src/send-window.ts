@@ -8,7 +8,7 @@ export interface SentMessage {
   /** How many bytes were sent before this message. */
   readonly start: number;
   /** True while the transport still reads the message's buffers, so that the sender must not change them. */
-  held: boolean;
+  buffersInUse: boolean;
   resolve: () => void;
   reject: (error: NetworkError) => void;
 }
@@ -23,7 +23,7 @@ export class SendWindow {
   add(bytes: number, held: boolean): SentMessage {
     const start = this.#sentBytes;
     this.#sentBytes += bytes;
-    return { start, held, resolve: () => {}, reject: () => {} };
+    return { start, buffersInUse: held, resolve: () => {}, reject: () => {} };
   }
 
   /** Resolves once the message is within the window and its sender may change its buffers again. */
@@ -34,12 +34,12 @@ export class SendWindow {
 
   /** Called when the transport has copied the message and no longer reads its buffers. */
   release(sending: SentMessage): void {
-    sending.held = false;
+    sending.buffersInUse = false;
     this.#resolveWaiting();
   }
 
   /** Called when the receiver has consumed this number of further bytes. */
-  consumed(bytes: number): void {
+  onWindowUpdate(bytes: number): void {
     this.#consumedBytes += bytes;
     this.#resolveWaiting();
   }
@@ -55,9 +55,9 @@ export class SendWindow {
     this.#waiting = [];
   }
 
-  #canResolve({ held, start }: SentMessage): boolean {
+  #canResolve({ buffersInUse, start }: SentMessage): boolean {
     // Only the start of the message must be within the window, so that a message larger than the window can be sent too.
-    return !held && start - this.#consumedBytes < WINDOW_BYTES;
+    return !buffersInUse && start - this.#consumedBytes < WINDOW_BYTES;
   }
 
   #resolveWaiting(): void {

@@ -63,8 +63,8 @@ export class PairedSession extends WindowedSession {
   }
 
   /** Called when a frame of the other side arrives. */
-  received(frame: Uint8Array): void {
-    if (this.ended !== null) return;
+  onFrame(frame: Uint8Array): void {
+    if (this.endReason !== null) return;
     if (frame.byteLength <= this.#maxFrameBytes) return this.inbox.push(frame);
     const message = `Received message larger than max (${frame.byteLength} vs ${this.#maxFrameBytes})`;
     // As with gRPC, the dialling side gets RESOURCE_EXHAUSTED and the accepting side a reset, whichever of them sent the frame.
@@ -74,15 +74,15 @@ export class PairedSession extends WindowedSession {
   }
 
   /** Called with the number of bytes that the reader on the other side has consumed. The window opens again by that much. */
-  consumed(bytes: number): void {
-    this.window.consumed(bytes);
+  onWindowUpdate(bytes: number): void {
+    this.window.onWindowUpdate(bytes);
   }
 
   protected transmit(frame: Frame): Promise<void> {
     const copy = concatParts(frame);
     const readsSendersBuffers = false; // the frame was copied, so the sender may reuse its buffers
     const sending = this.window.add(copy.byteLength, readsSendersBuffers);
-    this.#wire(() => this.other?.received(copy));
+    this.#wire(() => this.other?.onFrame(copy));
     return this.window.waitUntilInWindow(sending);
   }
 
@@ -92,7 +92,7 @@ export class PairedSession extends WindowedSession {
     const reported = (this.#unreported += bytes);
     if (reported < WINDOW_BYTES / 4) return;
     this.#unreported = 0;
-    this.#wire(() => this.other?.consumed(reported));
+    this.#wire(() => this.other?.onWindowUpdate(reported));
   }
 
   protected sendClose(reason: { code: string; message: string } | undefined): void {

@@ -13,7 +13,7 @@ export abstract class WindowedSession implements Session {
   protected readonly inbox = new FrameQueue((bytes) => this.onConsumed(bytes));
   protected readonly window = new SendWindow();
   /** Why the session has ended; null while it is open. */
-  protected ended: Reason | null = null;
+  protected endReason: Reason | null = null;
   readonly #resolveClosed: (reason: Reason) => void;
 
   constructor(service: string, peer: string) {
@@ -31,11 +31,11 @@ export abstract class WindowedSession implements Session {
   }
 
   send(frame: Frame): Promise<void> {
-    return this.ended === null ? this.transmit(frame) : Promise.reject(new NetworkError(this.ended));
+    return this.endReason === null ? this.transmit(frame) : Promise.reject(new NetworkError(this.endReason));
   }
 
   close(reason?: { code: string; message: string }): void {
-    if (this.ended !== null) return;
+    if (this.endReason !== null) return;
     if (reason === undefined) this.window.finish();
     this.inbox.discard();
     this.end({ kind: "closed-here", message: `the session with ${this.peer} was closed here` });
@@ -44,8 +44,8 @@ export abstract class WindowedSession implements Session {
 
   /** Ends this side of the session; only the first call has an effect. Frames that have arrived can still be read. */
   end(reason: Reason): void {
-    if (this.ended !== null) return;
-    this.ended = reason;
+    if (this.endReason !== null) return;
+    this.endReason = reason;
     this.inbox.end();
     this.window.fail(reason);
     this.#resolveClosed(reason);

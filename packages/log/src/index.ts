@@ -1,8 +1,8 @@
 // The storage of partition logs on disk: segments, indexes, recovery and compaction. A `LogDirectory` opens each `Log`.
 
 // Compaction: its result and options, the part of a log that it can compact now, and the state of producers that it needs.
-export type { Compacted, CompactionOptions } from "./compaction/compact.ts";
-export type { Compactable } from "./compaction/compactable.ts";
+export type { CompactionResult, CompactionOptions } from "./compaction/compact.ts";
+export type { CompactableRange } from "./compaction/compactable.ts";
 export type { Producers as CompactionProducers } from "./compaction/compact-batch.ts";
 // `Pace` limits the speed of compaction.
 export { CompactionStoppedError, Pace } from "./compaction/pace.ts";

@@ -14,7 +14,7 @@ import { topicFacts, Topics } from "./facts/topics.ts";
 export class ClusterTables {
   cluster: pb.ClusterRecord | null = null;
   /** The latest change of the voters; null while the cluster still has its initial voters. */
-  changedVoters: pb.VotersRecord | null = null;
+  lastVoterChange: pb.VotersRecord | null = null;
   readonly features = new Map<string, number>();
   readonly brokers = new Brokers();
   readonly topics = new Topics();
@@ -35,7 +35,7 @@ export class ClusterTables {
   }
 
   get voters(): readonly pb.Voter[] {
-    return this.changedVoters?.voters ?? this.cluster?.voters ?? [];
+    return this.lastVoterChange?.voters ?? this.cluster?.voters ?? [];
   }
 }
 

@@ -14,7 +14,7 @@ export class FatalSignal {
   }
 
   /** Settles like `work`, unless a fatal error is raised first: then it rejects with that error. */
-  during<T>(work: Promise<T>): Promise<T> {
+  race<T>(work: Promise<T>): Promise<T> {
     return Promise.race([
       work,
       this.#first.then((error): never => {

@@ -166,12 +166,12 @@ export class Parts {
     const http = await openHttp(
       httpListeners[0],
       {
-        names: hostNames(loaded.config, host.network.hostName),
+        hostNames: hostNames(loaded.config, host.network.hostName),
         origins: loaded.config.httpApiOrigins,
         health: () => this.health(),
         samples: () => this.samples(),
         refusal: (client) => this.#admission.refusal(client), // why the client may not read metrics; null if it may
-        failed: this.#requestErrorLogger("http"),
+        onError: this.#requestErrorLogger("http"),
         api: this.#api,
       },
       this.#security.forOttlaListener("http"),
@@ -196,7 +196,7 @@ export class Parts {
     // Resolves when the node has joined its cluster: the data directory has stored the cluster id, and the broker, if there is one, is ready.
     let joined: Promise<void> = Promise.resolve();
     if (processRoles.includes("controller")) {
-      const controller = await startController(this.#environment, this.#nodes, this.#security.betweenNodes);
+      const controller = await startController(this.#environment, this.#nodes, this.#security.nodeTls);
       this.#controller = controller;
       this.#cleanups.push(() => controller.close());
       inspector.controller?.(controller);
@@ -208,7 +208,7 @@ export class Parts {
     this.#certificates.checkAdvertisedHosts(this.#advertisedHosts());
     if (processRoles.includes("broker")) {
       const listeners = { clients: this.clients, kafka: this.kafka, nodes: this.#nodes, http };
-      const broker = await startBroker(this.#environment, listeners, this.#controller, this.#security.betweenNodes, this.#certificates);
+      const broker = await startBroker(this.#environment, listeners, this.#controller, this.#security.nodeTls, this.#certificates);
       this.#broker = broker;
       this.clients.serve(this.#api.services);
       this.#cleanups.push(() => broker.shutdown());
@@ -216,8 +216,8 @@ export class Parts {
       joined = Promise.all([joined, broker.ready]).then(() => this.#storeClusterId(broker));
     }
     this.#starting = false;
-    // `fatal.during` waits for `joined`, but rejects as soon as any part of the node reports a fatal error.
-    await this.#logWhileWaiting(fatal.during(joined));
+    // `fatal.race` waits for `joined`, but rejects as soon as any part of the node reports a fatal error.
+    await this.#logWhileWaiting(fatal.race(joined));
     this.#cleanups = [];
   }
 

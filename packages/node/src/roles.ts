@@ -84,7 +84,7 @@ export async function startBroker(
     onFatal: fatal.raise,
     kafka: kafka.acceptor,
     // When the first of the node's certificates expires.
-    certificateEndsMs: () => certificates.endsMs,
+    certificateEndsMs: () => certificates.earliestExpiryMs,
     readTokenKeys,
     endpoints: () => [
       ...clients.endpoints(),
@@ -95,7 +95,7 @@ export async function startBroker(
     ownController: controller && (async (service, attributes) => connectToLocalController(controller, config.nodeId, service, attributes)),
     // The broker is not ready until this process's controller has caught up with the quorum, at least to log entry `index`.
     // Returns the reason to keep waiting, or null.
-    controllerBehind: (index) => controller?.whyBehind(index) ?? null,
+    whyControllerBehind: (index) => controller?.whyBehind(index) ?? null,
     dialNode: (address, nodeId, service, attributes, signal) => dialNode(dialler, address, nodeId, service, attributes, signal),
   });
   clients.serve(broker.services);

@@ -35,7 +35,7 @@ export type { RecordTimes } from "./batch/record-times.ts";
 // `DELIVER_AT` is the name of the record header that delays delivery to share groups.
 export { DELIVER_AT, type DecodedRecord, type Header, type RecordToEncode } from "./batch/record.ts";
 // Finds the indexes of the records in a batch that meet a condition.
-export { recordsWhere } from "./batch/records-where.ts";
+export { findRecordIndexes } from "./batch/records-where.ts";
 export { validateBatch } from "./batch/validate.ts";
 
 // The messages of Kafka's protocol, and the protobuf messages (`pb`) of the gRPC API and of the traffic between nodes.
@@ -88,13 +88,13 @@ export { checkTopicName, isInternalTopic, METADATA_TOPIC } from "./config/topic-
 export type { TopicSettings } from "./config/topic-settings.ts";
 export { checkTopicConfig, initialClusterSettings, mergeTopicSettings, topicSettings } from "./config/topic.ts";
 
-// ACLs, quotas and users. `EVERYBODY` is the principal `User:*`, and `operationsOn` lists the operations of each type of resource.
+// ACLs, quotas and users. `WILDCARD_PRINCIPAL` is the principal `User:*`, and `operationsOn` lists the operations of each type of resource.
 export {
   accessOperations,
   ALL_OPERATIONS,
   ANONYMOUS,
   CLUSTER_RESOURCE,
-  EVERYBODY,
+  WILDCARD_PRINCIPAL,
   operationsOn,
   patternTypes,
   resourceTypes,
@@ -108,10 +108,10 @@ export {
 // Write ACLs and their parts as they are typed on the command line, such as `alice` and `topic:orders-*`. `shellQuote` quotes an argument for a shell.
 export {
   aclAsCommandArguments,
-  operationWord,
-  principalWord,
+  formatOperation,
+  formatPrincipal,
   resourceTypeWord,
-  resourceWord,
+  formatResource,
   shellQuote,
   escapeControlCharacters,
 } from "./access/words.ts";

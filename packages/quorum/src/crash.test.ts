@@ -69,7 +69,7 @@ test.each(["linux", "windows"] as const)(
 
       host = host.restart();
       const vote = await VoteFile.open(host.disk, "/data/controller/vote");
-      if (before.appliedIndex > 0) expect(vote?.restored).toEqual({ term: termBefore, votedFor: { nodeId: 1, directoryId } });
+      if (before.appliedIndex > 0) expect(vote?.restoredVote).toEqual({ term: termBefore, votedFor: { nodeId: 1, directoryId } });
       await vote?.close();
       const after = await resumed(host, before);
       expect(after.term ?? 0, `cut at ${cut}`).toBeGreaterThan(termBefore);

@@ -82,8 +82,8 @@ export class Delivery {
 
   #reportLeadership(event: { readonly kind: "lost" | "leading"; readonly term: number }): void {
     this.#leadingTerm = event.kind === "leading" ? event.term : null;
-    if (event.kind === "leading") this.#listener.leading(event.term);
-    else this.#listener.lost(event.term);
+    if (event.kind === "leading") this.#listener.onLeadershipGained(event.term);
+    else this.#listener.onLeadershipLost(event.term);
   }
 
   /** Delivers the entries after `#deliveredIndex`, up to and including `to`.
@@ -114,7 +114,7 @@ export class Delivery {
     const last = entries.at(-1);
     assert(last !== undefined, () => `no committed entry after ${this.#deliveredIndex}`);
     this.#deliveredIndex = last.index;
-    this.#listener.committed(entries);
+    this.#listener.onCommitted(entries);
   }
 
   /** Stops the delivery permanently, because nothing may be delivered after a gap. */

@@ -8,7 +8,7 @@ import { voterListText, type Handshake } from "./handshake.ts";
 import type { Inbound } from "./inbound.ts";
 import type { QuorumOptions } from "./options.ts";
 import type { Outbound } from "./outbound.ts";
-import { listsDiffer, voterListProblem, addressProblem } from "./voter-list-problems.ts";
+import { voterListsDiffer, voterListProblem, addressProblem } from "./voter-list-problems.ts";
 
 /** How often the connected controllers are checked before there is a cluster. */
 const FOUNDING_MS = 250;
@@ -33,10 +33,10 @@ export class Discovery {
   readonly #inbound: Inbound;
   /** The streams that this controller opens to others (`links`). The handshake of a link is null while it is not connected. */
   readonly #outbound: Outbound;
-  #waitingFor: readonly string[] = [];
+  #foundingBlockers: readonly string[] = [];
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   #loggedText = "";
-  #concerns: readonly string[] = [];
+  #warnings: readonly string[] = [];
   /** `update(text)` of a `Debounced` returns the text once it has stayed the same for the delay, and null until then. */
   readonly #problem: Debounced;
   readonly #duplicateIdError: Debounced;
@@ -59,13 +59,13 @@ export class Discovery {
   }
 
   /** Why no cluster can be founded or joined yet. */
-  get waitingFor(): readonly string[] {
-    return this.#waitingFor;
+  get foundingBlockers(): readonly string[] {
+    return this.#foundingBlockers;
   }
 
   /** The lasting problem of this node in its cluster, if any: the voters have lost their majority, or its settings differ from the cluster. */
-  get concerns(): readonly string[] {
-    return this.#concerns;
+  get warnings(): readonly string[] {
+    return this.#warnings;
   }
 
   start(): void {
@@ -79,11 +79,11 @@ export class Discovery {
   }
 
   /** Called after each step of Raft, which may have changed the voters. */
-  stepped(): void {
+  afterStep(): void {
     if ((this.#engine.raft.voters?.voters ?? null) !== this.#voters) this.update();
   }
 
-  /** Updates the connections and the learners, and then either tries to found a cluster or, if this node has one, updates {@link concerns}. */
+  /** Updates the connections and the learners, and then either tries to found a cluster or, if this node has one, updates {@link warnings}. */
   update(): void {
     if (this.#closed || this.#engine.ended) return;
     const { raft } = this.#engine;
@@ -106,11 +106,11 @@ export class Discovery {
 
   #updateConcerns(voters: Voters): void {
     const { logger, nodeId, listed } = this.#options;
-    this.#waitingFor = [];
+    this.#foundingBlockers = [];
     const withoutMajority = this.#engine.raft.leader === null ? lostMajorityAdvice(voters, this.#directories()) : null;
     const concern = this.#problem.update(withoutMajority ?? voterListProblem({ nodeId, listed }, voters, this.#options.addresses()));
-    if (concern === (this.#concerns[0] ?? null)) return;
-    this.#concerns = concern === null ? [] : [concern];
+    if (concern === (this.#warnings[0] ?? null)) return;
+    this.#warnings = concern === null ? [] : [concern];
     if (concern !== null) logger.warn({ controller: nodeId }, concern);
   }
 
@@ -146,17 +146,17 @@ export class Discovery {
     if (duplicateId !== null) return this.#engine.fail(new Error(`The controllers refuse this node: ${duplicateId}`));
     // `bootstrap` is controller.quorum.bootstrap.servers, which is set on a controller that joins an existing cluster.
     const state = checkFounding(
-      { nodeId, directoryId, listed, joins: bootstrap.length > 0, metadataVersions, links: () => this.#outbound.links },
+      { nodeId, directoryId, listed, hasBootstrapServers: bootstrap.length > 0, metadataVersions, links: () => this.#outbound.links },
       this.#options.clusterId(),
     );
     if (state.kind === "ready") {
-      this.#waitingFor = [];
+      this.#foundingBlockers = [];
       // Founding begins with an election. A node that is no longer a follower has already started that election.
       if (this.#engine.raft.role !== "follower") return;
       logger.info({ controller: nodeId, voters: voterListText(listed) }, "All listed voters are connected and empty: founding the cluster");
       const { voters, term, level: metadataVersion } = state;
       // The input "found" tells Raft to found the cluster. `data` is the first entry of its log, `term` the highest term of the other voters.
-      return this.#engine.step({ kind: "found", voters, data: this.#options.founding(voters, metadataVersion), term });
+      return this.#engine.step({ kind: "found", voters, data: this.#options.encodeFoundingEntry(voters, metadataVersion), term });
     }
     const connected = [...this.#outbound.links].flatMap(([peer, { handshake }]) => (handshake === null ? [] : [{ peer, handshake }]));
     // If a peer that this node can reach does not connect back, the address that this node advertises may be wrong.
@@ -165,14 +165,14 @@ export class Discovery {
       withoutInboundStream.length === 0 ? null : addressProblem(nodeId, this.#options.nodeAddress(), withoutInboundStream);
     const handshakes = new Map(connected.map(({ peer, handshake }) => [peer, handshake]));
     const problem = this.#problem.update(ownAddressProblem ?? emptyMajorityAdvice(nodeId, listed, handshakes));
-    const waitingFor = problem === null ? state.waitingFor : [...state.waitingFor, problem];
-    this.#waitingFor = waitingFor;
+    const waitingFor = problem === null ? state.reasons : [...state.reasons, problem];
+    this.#foundingBlockers = waitingFor;
     const text = waitingFor.join("; ");
     const nowMs = host.clock.monotonicMs();
     if (text === this.#loggedText && nowMs < this.#loggedAtMs + LOG_AGAIN_MS) return;
     this.#loggedText = text;
     this.#loggedAtMs = nowMs;
-    const isMisconfigured = problem !== null || connected.some(({ handshake }) => listsDiffer(handshake, listed));
+    const isMisconfigured = problem !== null || connected.some(({ handshake }) => voterListsDiffer(handshake, listed));
     logger[isMisconfigured ? "warn" : "info"]({ controller: nodeId, waitingFor }, `Controller ${nodeId} is in no cluster yet: ${text}`);
   }
 

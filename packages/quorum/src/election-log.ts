@@ -25,7 +25,7 @@ export class ElectionLogger {
   }
 
   /** How many campaigns this node has begun. */
-  get elections(): number {
+  get campaignCount(): number {
     return this.#elections;
   }
 

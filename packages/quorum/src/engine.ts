@@ -5,7 +5,7 @@ import {
   type Entry,
   type Envelope,
   type Input,
-  type Load,
+  type LoadRequest,
   type Proposal,
   type Raft,
   type Voter,
@@ -18,7 +18,7 @@ import { type QuorumListener } from "./listener.ts";
 import { encodeMessage } from "./messages.ts";
 import { HeldMessages } from "./held-messages.ts";
 import { Proposals } from "./proposals.ts";
-import { Reads } from "./reads.ts";
+import { PendingReads } from "./reads.ts";
 import { Ticker } from "./ticker.ts";
 import type { VoteFile } from "./vote-file.ts";
 import { Writer } from "./writer.ts";
@@ -35,9 +35,9 @@ export interface EngineOptions {
   send(to: Voter, bytes: Uint8Array): void;
   /** Called after each step of Raft, for the effects that the engine leaves to its caller: sending snapshots, following a leadership transfer, and
    * suspending a voter that has lost acknowledged entries. */
-  stepped(input: Input, effects: Effects): void;
+  afterStep(input: Input, effects: Effects): void;
   /** Called once, when an error has stopped the engine. */
-  failed(error: Error): void;
+  onFailed(error: Error): void;
 }
 
 /** Carries out the effects of Raft and reports their results as further inputs. It never waits for the disk: the end of a write is an input like any
@@ -50,7 +50,7 @@ export class Engine {
   readonly #options: EngineOptions;
   readonly #delivery: Delivery;
   readonly #ticker: Ticker;
-  readonly #reads: Reads;
+  readonly #reads: PendingReads;
   readonly #heldMessages: HeldMessages;
   /** The id of the last write that was started. */
   #lastPersistId = 0;
@@ -65,7 +65,7 @@ export class Engine {
     const onFatal = (error: Error): void => this.fail(error);
     this.writer = new Writer({ votes, log, clock, logger, onPersisted: (id) => this.#persisted(id), onFatal });
     this.#delivery = new Delivery(raft, log, listener, onFatal);
-    this.#reads = new Reads(
+    this.#reads = new PendingReads(
       (id) => this.step({ kind: "read", id }),
       () => this.notLeader("read"),
     );
@@ -94,7 +94,7 @@ export class Engine {
 
   /** Called when more of the log is on disk, or when the log has failed. */
   onLogProgress(): void {
-    if (!this.#ended) this.writer.check();
+    if (!this.#ended) this.writer.checkProgress();
   }
 
   /** Proposes an entry for the log.
@@ -141,9 +141,9 @@ export class Engine {
       this.#stepping = false;
     }
     this.#deliver(effects);
-    this.#options.stepped(input, effects);
+    this.#options.afterStep(input, effects);
     // The ticker sleeps until Raft's next deadline (`quietTicks`), which this input may have moved.
-    if (input.kind !== "tick") this.#ticker.adjust();
+    if (input.kind !== "tick") this.#ticker.reschedule();
   }
 
   notLeader(action: string): NotLeaderError {
@@ -158,7 +158,7 @@ export class Engine {
     this.#end();
     this.#heldMessages.clear();
     void this.#delivery.stop();
-    this.#options.failed(error);
+    this.#options.onFailed(error);
   }
 
   async close(): Promise<void> {
@@ -186,18 +186,18 @@ export class Engine {
   }
 
   /** Passes changes of the leadership and newly committed entries on to the listener. */
-  #deliver({ lost, committed, leading, transferFailed }: Effects): void {
-    if (lost !== null) {
+  #deliver({ lostTerm, committed, leadingTerm, transferFailed }: Effects): void {
+    if (lostTerm !== null) {
       this.proposals.onLeadershipLost();
-      this.#delivery.push({ kind: "lost", term: lost });
+      this.#delivery.push({ kind: "lost", term: lostTerm });
     }
     if (committed !== null) {
       this.proposals.onCommitted(committed.to);
       this.#delivery.push({ kind: "committed", ...committed });
     }
-    if (leading !== null) this.#delivery.push({ kind: "leading", term: leading });
+    if (leadingTerm !== null) this.#delivery.push({ kind: "leading", term: leadingTerm });
     // A leadership transfer has failed and this node still leads, so the listener may propose again.
-    if (transferFailed && this.#delivery.leadingTerm === this.raft.term) this.#options.listener.resumed();
+    if (transferFailed && this.#delivery.leadingTerm === this.raft.term) this.#options.listener.onTransferFailed();
   }
 
   #send(envelopes: readonly Envelope[]): void {
@@ -211,12 +211,12 @@ export class Engine {
 
   #persisted(id: number): void {
     if (this.#ended) return;
-    this.#heldMessages.persisted(id);
+    this.#heldMessages.onPersisted(id);
     this.step({ kind: "persisted", id });
   }
 
   /** Reads entries that a follower needs and that are no longer in memory, and passes them to Raft. */
-  async #load(load: Load): Promise<void> {
+  async #load(load: LoadRequest): Promise<void> {
     let entries: readonly Entry[] = [];
     try {
       entries = await this.log.read(load.from, load.until, load.maxBytes);

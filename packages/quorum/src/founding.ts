@@ -4,7 +4,7 @@ import type { Voters } from "./raft/index.ts";
 import { voterListText, type Handshake } from "./handshake.ts";
 import type { Link } from "./link.ts";
 import type { Peer } from "./options.ts";
-import { listsDiffer } from "./voter-list-problems.ts";
+import { voterListsDiffer } from "./voter-list-problems.ts";
 
 /** Whether an empty controller (one without log entries or a cluster id) may found, that is bootstrap, a new cluster. */
 export type FoundingState =
@@ -12,7 +12,7 @@ export type FoundingState =
    * `level` is the highest metadata.version that every voter supports. */
   | { readonly kind: "ready"; readonly voters: Voters; readonly term: number; readonly level: number }
   /** The controller must wait. Each string says what it waits for, or what is misconfigured. */
-  | { readonly kind: "wait"; readonly waitingFor: readonly string[] };
+  | { readonly kind: "wait"; readonly reasons: readonly string[] };
 
 export interface FoundingOptions {
   readonly nodeId: number;
@@ -20,7 +20,7 @@ export interface FoundingOptions {
   /** controller.quorum.voters. */
   readonly listed: readonly Peer[];
   /** Whether controller.quorum.bootstrap.servers is set. */
-  readonly joins: boolean;
+  readonly hasBootstrapServers: boolean;
   readonly metadataVersions: MetadataVersions;
   /** The connections to the other controllers, by node id. A link's `handshake` is what the peer said about itself; null while it is not connected. */
   links(): ReadonlyMap<number, Link>;
@@ -30,14 +30,14 @@ export interface FoundingOptions {
  * and each of them is empty and lists the same voters. These rules keep a voter that has lost its disk from founding a second cluster: the other voters
  * are then either not empty or not reachable. */
 export function checkFounding(options: FoundingOptions, clusterId: string | null): FoundingState {
-  const { nodeId, directoryId, listed, joins, metadataVersions, links } = options;
+  const { nodeId, directoryId, listed, hasBootstrapServers, metadataVersions, links } = options;
   if (clusterId !== null)
     return wait([
       `this node belongs to cluster ${clusterId}, but its controller is empty: it waits to receive the state from the other controllers`,
     ]);
   if (!listed.some((peer) => peer.nodeId === nodeId))
     return wait([
-      joins
+      hasBootstrapServers
         ? "this controller joins an existing cluster: it waits to receive the state from the controllers in controller.quorum.bootstrap.servers"
         : `controller.quorum.voters (${voterListText(listed)}) does not name this node: it waits to receive the state from those voters`,
     ]);
@@ -73,7 +73,7 @@ function incompatibleVersionsReason(ranges: readonly MetadataVersions[]): string
 }
 
 function wait(waitingFor: readonly string[]): FoundingState {
-  return { kind: "wait", waitingFor };
+  return { kind: "wait", reasons: waitingFor };
 }
 
 function unreachableReason({ nodeId, address: { host, port } }: Peer, failure: string | null): string {
@@ -82,7 +82,7 @@ function unreachableReason({ nodeId, address: { host, port } }: Peer, failure: s
 
 function alreadyInClusterReason(theirs: Handshake, ownList: readonly Peer[]): string {
   const { nodeId, clusterId, listed } = theirs;
-  const lists = listsDiffer(theirs, ownList)
+  const lists = voterListsDiffer(theirs, ownList)
     ? `; its controller.quorum.voters is ${listed}, this one's is ${voterListText(ownList)}: correct the one that is wrong`
     : "";
   return `controller ${nodeId} belongs to a cluster already${clusterId === null ? "" : ` (${clusterId})`}: this controller is empty and waits to receive the state of that cluster instead of founding a new one${lists}`;

@@ -15,7 +15,7 @@ export class HeldMessages {
   }
 
   /** Sends the messages that waited for the write `id` or an earlier one. */
-  persisted(id: number): void {
+  onPersisted(id: number): void {
     for (let head = this.#held[0]; head !== undefined && head.after <= id; head = this.#held[0]) {
       this.#held.shift();
       this.#send(head.envelopes);

@@ -14,7 +14,7 @@ interface Incoming {
 
 export interface InboundOptions {
   /** This controller's own handshake. */
-  own(): Handshake;
+  ownHandshake(): Handshake;
   readonly logger: Logger;
   /** The peer's handshake on the outgoing stream to `nodeId`; null while that stream is not connected. */
   outboundHandshake(nodeId: number): Handshake | null;
@@ -47,7 +47,7 @@ export class Inbound {
   /** Accepts a stream from another controller, and returns this controller's handshake as the answer.
    * @throws NetworkError that says which setting to correct */
   accept(session: Session): Attributes {
-    const own = this.#options.own();
+    const own = this.#options.ownHandshake();
     if (this.#closed) throw new NetworkError({ kind: "refused", message: `Controller ${own.nodeId} is closing` });
     const from = readHandshake(session.attributes);
     checkHandshake(from, own, session.attributes["ottla-expected-node-id"]);

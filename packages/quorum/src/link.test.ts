@@ -35,7 +35,7 @@ function linkToNodeTwo() {
     },
     onHandshake: () => told.push("connected"),
     onBroken: () => told.push("broken"),
-    onLost: () => told.push("lost"),
+    onReconnectFailed: () => told.push("lost"),
   });
   return { link, clock, peer, dialled, told };
 }

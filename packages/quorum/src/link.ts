@@ -28,7 +28,7 @@ export interface LinkOptions {
   /** The connection broke, so the last messages may be lost. */
   onBroken(): void;
   /** The connection broke, and the first attempt to reconnect failed. */
-  onLost(): void;
+  onReconnectFailed(): void;
 }
 
 /** The outgoing stream (a `Session`) to one other controller, which has its own stream for the other direction. It reconnects until it is closed. */
@@ -124,7 +124,7 @@ export class Link {
         if (this.#skipBackoff) failures = 0;
         if (wasConnected) {
           logger.info({ controller: nodeId, reason: this.#failure }, `Lost the connection to controller ${nodeId}: ${this.#failure}`);
-          this.#options.onLost();
+          this.#options.onReconnectFailed();
         }
         wasConnected = false;
         const backoffMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(failures++, 10));

@@ -14,7 +14,7 @@ export class Follower implements QuorumListener {
     this.appliedIndex = appliedIndex;
   }
 
-  committed(entries: readonly CommittedEntry[]): void {
+  onCommitted(entries: readonly CommittedEntry[]): void {
     for (const { index, data } of entries) {
       if (index !== this.appliedIndex + 1) throw new Error(`entry ${index} came after ${this.appliedIndex}`);
       this.appliedIndex = index;
@@ -22,29 +22,29 @@ export class Follower implements QuorumListener {
     }
   }
 
-  leading(term: number): void {
+  onLeadershipGained(term: number): void {
     if (this.term !== null) throw new Error(`leading ${term} within ${this.term}`);
     this.term = term;
     this.onLeading();
   }
 
-  follows(leader: number): void {
+  onOtherLeader(leader: number): void {
     if (this.term !== null) throw new Error(`follows ${leader} while leading ${this.term}`);
   }
 
-  resumed(): void {
+  onTransferFailed(): void {
     this.resumptions++;
   }
 
-  suspended({ voter }: Suspension): void {
+  onVoterSuspended({ voter }: Suspension): void {
     throw new Error(`controller ${voter.nodeId} was suspended`);
   }
 
-  snapshot(index: number): void {
+  onSnapshotReceived(index: number): void {
     throw new Error(`a snapshot up to ${index} was taken`);
   }
 
-  lost(term: number): void {
+  onLeadershipLost(term: number): void {
     if (this.term !== term) throw new Error(`lost ${term} while leading ${this.term}`);
     this.term = null;
   }

@@ -12,17 +12,17 @@ export interface CommittedEntry {
 /** The replicated state machine. Its methods are called in order, one at a time, and may call `propose`. An exception is fatal. */
 export interface QuorumListener {
   /** Delivers committed entries. Each index is delivered once and without gaps, beginning after the restored state. */
-  committed(entries: readonly CommittedEntry[]): void;
+  onCommitted(entries: readonly CommittedEntry[]): void;
   /** This node leads, and everything before its term has been delivered. From now on `propose` works. */
-  leading(term: number): void;
+  onLeadershipGained(term: number): void;
   /** This node no longer leads. Entries that it proposed and that were not delivered may or may not be committed later. `propose` throws from now on. */
-  lost(term: number): void;
+  onLeadershipLost(term: number): void;
   /** This node has learned that another controller leads. */
-  follows(leader: number): void;
+  onOtherLeader(leader: number): void;
   /** An attempt to hand over leadership has failed, so `propose` works again. */
-  resumed(): void;
+  onTransferFailed(): void;
   /** A voter lacks entries that it had acknowledged and may no longer vote. If it is this node, it must be restarted with an empty directory. */
-  suspended(suspension: Suspension): void;
+  onVoterSuspended(suspension: Suspension): void;
   /** A snapshot up to `index` has come from the leader and is verified. This node must be restarted from it. */
-  snapshot(index: number): void;
+  onSnapshotReceived(index: number): void;
 }

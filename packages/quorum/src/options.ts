@@ -46,7 +46,7 @@ export interface QuorumOptions {
   /** The levels of metadata.version that this controller supports. */
   readonly metadataVersions: MetadataVersions;
   /** Encodes the first entry of a new cluster with these voters and this level of metadata.version. */
-  founding(voters: Voters, level: number): Uint8Array;
+  encodeFoundingEntry(voters: Voters, level: number): Uint8Array;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly restored: RestoredState;

@@ -25,7 +25,7 @@ export interface OutboundOptions {
   /** The connection to this controller broke, so the last messages may be lost. */
   onBroken(nodeId: number): void;
   /** The connection to this controller broke, and the first attempt to reconnect failed. */
-  onLost(nodeId: number): void;
+  onReconnectFailed(nodeId: number): void;
 }
 
 /** The outgoing streams of this node: one to each controller that is a voter or has a stream to this one, and, before there is a cluster, one to each
@@ -130,7 +130,7 @@ export class Outbound {
       dial: (peer, service, attributes, signal) => this.#options.dial(peer, service, attributes, signal),
       onHandshake: (theirs) => this.#options.onHandshake(theirs),
       onBroken: () => this.#options.onBroken(nodeId),
-      onLost: () => this.#options.onLost(nodeId),
+      onReconnectFailed: () => this.#options.onReconnectFailed(nodeId),
     });
   }
 

@@ -28,7 +28,7 @@ export function openQuorum(
     nodeAddress: () => address,
     clusterId: () => null,
     metadataVersions: { min: 1, max: 1 },
-    founding: () => new TextEncoder().encode(FOUNDED),
+    encodeFoundingEntry: () => new TextEncoder().encode(FOUNDED),
     electionTimeoutMs: 1000,
     heartbeatIntervalMs: 100,
     restored: { applied: { index: 0, term: 0 }, installed: false, voters: [] },

@@ -54,22 +54,22 @@ export class Quorum {
       votes,
       raft,
       send,
-      stepped: (input, effects) => this.#stepped(input, effects),
-      failed: (error) => options.onFatal(error),
+      afterStep: (input, effects) => this.#stepped(input, effects),
+      onFailed: (error) => options.onFatal(error),
     });
     // Take the voters' addresses from the log too. The replicated state may not have them yet, and after a restart it cannot catch up until this node has
     // reached other voters.
     const addressesInLog = log.votersData === null ? [] : options.addressesIn(log.votersData);
     this.#streams = new Streams(options, raft, addressesInLog, {
       receive: (from, message) => this.#receive(from, message),
-      changed: () => this.#discovery.update(),
+      onPeersChanged: () => this.#discovery.update(),
       // `broken`: the connection to a peer broke. `lost`: the first attempt to reconnect has failed too.
-      broken: (peer) => {
-        this.#snapshots.connectionBroke(peer);
+      onConnectionBroken: (peer) => {
+        this.#snapshots.onConnectionBroken(peer);
         this.#engine.step({ kind: "broken", peer });
-        this.#transfers.connectionBroke();
+        this.#transfers.onConnectionBroken();
       },
-      lost: (peer) => this.#engine.step({ kind: "lost", peer }),
+      onReconnectFailed: (peer) => this.#engine.step({ kind: "lost", peer }),
     });
     this.#snapshots = new Snapshots({
       clock: host.clock,
@@ -81,7 +81,7 @@ export class Quorum {
       onEnded: (peer) => this.#engine.step({ kind: "snapshotEnded", peer }),
       onComplete: (last) => {
         // A snapshot from the leader is stored and verified. If this node still needs it, the listener restarts the node from it.
-        if (!this.#engine.ended && raft.needsSnapshot(last)) listener.snapshot(last.index);
+        if (!this.#engine.ended && raft.needsSnapshot(last)) listener.onSnapshotReceived(last.index);
       },
     });
     this.#electionLog = new ElectionLogger(nodeId, logger, raft);
@@ -120,8 +120,8 @@ export class Quorum {
       lastIndex,
       commitIndex,
       voters: voters?.voters ?? [],
-      waitingFor: this.#discovery.waitingFor,
-      concerns: this.#discovery.concerns,
+      waitingFor: this.#discovery.foundingBlockers,
+      concerns: this.#discovery.warnings,
     };
   }
 
@@ -166,8 +166,8 @@ export class Quorum {
     return confirmAlive({
       clock: host.clock,
       deadAfterMs: aliveWithinMs(electionTimeoutMs),
-      inaccuracyMs: 2 * heartbeatIntervalMs,
-      except,
+      silenceMarginMs: 2 * heartbeatIntervalMs,
+      removedNodeId: except,
       members: () => this.members(),
       readIndex: (signal) => this.readIndex(signal),
     });
@@ -213,7 +213,7 @@ export class Quorum {
       this.#snapshots.lowestIndexBeingSent + 1,
     );
     if (until <= raft.firstIndex || this.#engine.ended) return;
-    raft.trimmed(until);
+    raft.onTrimmed(until);
     await log.trim(until);
   }
 
@@ -232,7 +232,7 @@ export class Quorum {
       members: this.members(),
       logBytes: log.sizeBytes,
       uncommittedBytes: proposals.uncommittedBytes,
-      elections: this.#electionLog.elections,
+      elections: this.#electionLog.campaignCount,
       suspended: this.#engine.raft.suspended.length,
       suspensions: this.#suspensions,
       slowestWriteMs: writer.waitingMs,
@@ -257,10 +257,10 @@ export class Quorum {
     const { raft } = this.#engine;
     this.#electionLog.update(raft);
     this.#reportLeader(raft.leader);
-    if (effects.lost !== null) this.#snapshots.onLeadershipLost();
+    if (effects.lostTerm !== null) this.#snapshots.onLeadershipLost();
     for (const peer of effects.snapshots) this.#snapshots.send(peer);
-    this.#transfers.stepped(effects);
-    this.#discovery.stepped();
+    this.#transfers.afterStep(effects);
+    this.#discovery.afterStep();
     if (input.kind === "tick") this.#transfers.transferIfDiskIsSlow();
     if (effects.suspended !== null) this.#suspended(effects.suspended);
   }
@@ -268,12 +268,12 @@ export class Quorum {
   #reportLeader(leader: number | null): void {
     if (leader === this.#leader) return;
     this.#leader = leader;
-    if (leader !== null && leader !== this.#options.nodeId) this.#options.listener.follows(leader);
+    if (leader !== null && leader !== this.#options.nodeId) this.#options.listener.onOtherLeader(leader);
   }
 
   #suspended(suspension: Suspension): void {
     this.#suspensions++;
-    this.#options.listener.suspended(suspension);
+    this.#options.listener.onVoterSuspended(suspension);
   }
 
   #receive(from: Handshake, message: pb.RaftMessage): void {
@@ -292,7 +292,7 @@ export class Quorum {
       members: this.members(),
       commitIndex: raft.commitIndex,
       electionTimeoutMs: this.#options.electionTimeoutMs,
-      whyNot: (voters) => raft.voterChangeProblem(voters),
+      refusalReason: (voters) => raft.voterChangeProblem(voters),
     };
   }
 }

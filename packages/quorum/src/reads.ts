@@ -6,7 +6,7 @@ interface PendingRead {
 }
 
 /** The pending calls of `readIndex`. Calls in the same turn of the event loop share one round of heartbeats. */
-export class Reads {
+export class PendingReads {
   /** Asks Raft to confirm the leadership for the read `id`. The result comes back through {@link answer}. */
   readonly #startRead: (id: number) => void;
   readonly #notLeader: () => NotLeaderError;

@@ -62,7 +62,7 @@ function requireComplete(options: QuorumOptions, log: EntryLog, hasVote: boolean
 function requireSameDirectoryId(
   { nodeId, directoryId, directory }: QuorumOptions,
   [voter, ...others]: Voters,
-  { restored: { votedFor } }: VoteFile,
+  { restoredVote: { votedFor } }: VoteFile,
 ): void {
   if (voter === undefined || others.length > 0 || voter.nodeId !== nodeId || voter.directoryId === directoryId) return;
   // The only voter has this node's id, but another directory id. That is harmless if this node returned with an empty disk and is still copying the
@@ -97,7 +97,7 @@ function restoreRaft(options: QuorumOptions, log: EntryLog, votes: VoteFile): Ra
   ];
   // The index and term of the entry before the log's first one; null if the checkpoint does not end exactly there.
   const base = firstIndex === applied.index + 1 ? applied : null;
-  const restored = { ...votes.restored, firstIndex, lastIndex, base, voterSets, terms, commitIndex: applied.index };
+  const restored = { ...votes.restoredVote, firstIndex, lastIndex, base, voterSets, terms, commitIndex: applied.index };
   return new Raft({ self: { nodeId, directoryId }, limits: limitsOf(options), random: host.random, restored });
 }
 

@@ -12,11 +12,11 @@ export interface StreamsListener {
   /** @throws ProtocolError for an invalid message */
   receive(from: Handshake, message: pb.RaftMessage): void;
   /** A controller has connected or disconnected. */
-  changed(): void;
+  onPeersChanged(): void;
   /** The connection to the controller broke, so the last messages may be lost. */
-  broken(nodeId: number): void;
+  onConnectionBroken(nodeId: number): void;
   /** The connection broke, and the first attempt to reconnect failed. */
-  lost(nodeId: number): void;
+  onReconnectFailed(nodeId: number): void;
 }
 
 /** The streams between this controller and the others, one in each direction. */
@@ -35,13 +35,13 @@ export class Streams {
     this.#options = options;
     this.#raft = raft;
     this.inbound = new Inbound({
-      own: () => this.#handshake(),
+      ownHandshake: () => this.#handshake(),
       logger,
       outboundHandshake: (peer) => this.outbound.links.get(peer)?.handshake ?? null,
       receive: (from, message) => listener.receive(from, message),
       onChange: (peer) => {
         this.outbound.links.get(peer)?.peerStreamChanged();
-        listener.changed();
+        listener.onPeersChanged();
       },
     });
     this.outbound = new Outbound({
@@ -56,10 +56,10 @@ export class Streams {
       onHandshake: (theirs) => {
         // No expected node id is passed: only the controller that accepts a stream checks that it is the one that was dialled.
         checkHandshake(theirs, this.#handshake(), undefined);
-        listener.changed();
+        listener.onPeersChanged();
       },
-      onBroken: (peer) => listener.broken(peer),
-      onLost: (peer) => listener.lost(peer),
+      onBroken: (peer) => listener.onConnectionBroken(peer),
+      onReconnectFailed: (peer) => listener.onReconnectFailed(peer),
     });
   }
 

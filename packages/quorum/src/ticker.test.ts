@@ -34,7 +34,7 @@ test("three seconds give three hundred ticks, with and without inputs that wake 
     follower.start();
     for (let passedMs = 0; passedMs < 3000; passedMs += wokenEveryMs) {
       await clock.advance(wokenEveryMs);
-      follower.adjust();
+      follower.reschedule();
     }
     expect(ticks()).toBe(300);
   }
@@ -45,7 +45,7 @@ test("a timer is moved forward for an earlier deadline, and there are no ticks a
   const { clock, ticker: follower, ticks } = ticker(quiet);
   follower.start();
   quiet.ticks = 2;
-  follower.adjust();
+  follower.reschedule();
   await clock.advance(20);
   expect(ticks()).toBe(2);
   follower.stop();

@@ -31,11 +31,11 @@ export class Ticker {
   start(): void {
     this.#running = true;
     if (this.#quietTicks() === 0) this.#tick();
-    this.adjust();
+    this.reschedule();
   }
 
   /** Sets the timer again. Must be called after each input, which may have changed the next deadline. */
-  adjust(): void {
+  reschedule(): void {
     if (!this.#running) return;
     if (this.#timer !== null) {
       const elapsedTicks = Math.min(MAX_TICKS, Math.floor((this.#clock.monotonicMs() - this.#armedMs) / TICK_MS));
@@ -62,7 +62,7 @@ export class Ticker {
   #wake(ticks: number): void {
     this.#timer = null;
     for (let i = 0; i < ticks && this.#running; i++) this.#tick();
-    this.adjust();
+    this.reschedule();
   }
 
   #cancel(): void {

@@ -47,13 +47,13 @@ export class Transfers {
   }
 
   /** Called after each step of Raft, which may have ended a transfer. */
-  stepped({ transferFailed }: Effects): void {
+  afterStep({ transferFailed }: Effects): void {
     if (this.#waiting.length === 0 || (!transferFailed && !this.#ledByAnother)) return;
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   /** Called when a connection to a peer broke. Ends the transfer if no voter is connected any more, as when all nodes stop together. */
-  connectionBroke(): void {
+  onConnectionBroken(): void {
     if (this.#waiting.length > 0 && this.#hasNoSuccessor) for (const resolve of this.#waiting.splice(0)) resolve();
   }
 

@@ -26,8 +26,8 @@ async function reopened(host: Awaited<ReturnType<typeof founded>>["host"]) {
 
 test("a new file has term 0 and no vote, and is durable at once", async () => {
   const { host, file } = await founded();
-  expect(file.restored).toEqual({ term: 0, votedFor: null });
-  expect((await reopened(host.restart())).restored).toEqual({ term: 0, votedFor: null });
+  expect(file.restoredVote).toEqual({ term: 0, votedFor: null });
+  expect((await reopened(host.restart())).restoredVote).toEqual({ term: 0, votedFor: null });
 });
 
 test("after a power failure the last saved vote is read", async () => {
@@ -37,9 +37,9 @@ test("after a power failure the last saved vote is read", async () => {
   await file.save({ term: 2 ** 40, votedFor: bob });
   const later = host.restart();
   const next = await reopened(later);
-  expect(next.restored).toEqual({ term: 2 ** 40, votedFor: bob });
+  expect(next.restoredVote).toEqual({ term: 2 ** 40, votedFor: bob });
   await next.save({ term: 2 ** 40 + 1, votedFor: alice });
-  expect((await reopened(later)).restored).toEqual({ term: 2 ** 40 + 1, votedFor: alice });
+  expect((await reopened(later)).restoredVote).toEqual({ term: 2 ** 40 + 1, votedFor: alice });
 });
 
 test("open returns null if there is no file", async () => {
@@ -55,9 +55,9 @@ test("after a power failure during a write the file has the old vote or the new 
     const start = host.disk.count();
     host.disk.fault = (_operation, _path, n) => (n === start + 1 + (seed % 2) ? "crash" : undefined);
     await expect(file.save({ term: 5, votedFor: bob })).rejects.toThrow();
-    const { restored } = await reopened(host.restart());
-    expect([4, 5]).toContain(restored.term);
-    expect(restored.votedFor).toEqual(restored.term === 4 ? alice : bob);
+    const { restoredVote } = await reopened(host.restart());
+    expect([4, 5]).toContain(restoredVote.term);
+    expect(restoredVote.votedFor).toEqual(restoredVote.term === 4 ? alice : bob);
   }
 });
 
@@ -66,7 +66,7 @@ test("if one slot is damaged the other is read, and if both are, the error names
   await file.save({ term: 4, votedFor: alice });
   await file.save({ term: 5, votedFor: bob });
   host.disk.flipBit(path, 14);
-  expect((await reopened(host)).restored.term).toBe(4);
+  expect((await reopened(host)).restoredVote.term).toBe(4);
   host.disk.flipBit(path, 4096 + 30);
   await expect(VoteFile.open(host.disk, path)).rejects.toThrow(/neither slot of \/data\/vote .* vote twice in one term/);
 });

@@ -23,12 +23,12 @@ export class VoteFile {
   /** The number of the last write. Odd numbers go to the first slot, even ones to the second; the slot with the higher number is the newer one. */
   #sequence: number;
   /** The term and vote in the file when it was opened. */
-  readonly restored: Vote;
+  readonly restoredVote: Vote;
 
   private constructor(file: DiskFile, sequence: number, restored: Vote) {
     this.#file = file;
     this.#sequence = sequence;
-    this.restored = restored;
+    this.restoredVote = restored;
   }
 
   /** Opens the file; null when it does not exist.

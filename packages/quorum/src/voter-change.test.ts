@@ -12,7 +12,7 @@ function status(silentMs: readonly number[], matched: readonly number[] = [9, 9,
   const members = voters.map((voter, at) =>
     pb.QuorumMember.create({ ...voter, voter: true, matchIndex: matched[at] ?? 0, silentMs: silentMs[at] ?? -1 }),
   );
-  return { members, commitIndex: 9, electionTimeoutMs, whyNot: () => null };
+  return { members, commitIndex: 9, electionTimeoutMs, refusalReason: () => null };
 }
 
 function remove(nodeId: number, silentMs: readonly number[], matched?: readonly number[]): number[] | string {

@@ -10,7 +10,7 @@ export interface VoterStatus {
   readonly commitIndex: number;
   readonly electionTimeoutMs: number;
   /** Returns why these voters cannot be proposed now, null when they can. */
-  whyNot(voters: Voters): string | null;
+  refusalReason(voters: Voters): string | null;
 }
 
 /** Returns the voters after the requested change. Only one voter is added or removed at a time, so that any two majorities before and after share a
@@ -37,7 +37,7 @@ export function changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecor
     next = withoutVoter(current, nodeId, replace);
     requireMajority(action, next, status);
   }
-  const why = status.whyNot(votersIn(next));
+  const why = status.refusalReason(votersIn(next));
   if (why !== null)
     throw new ProtocolError("VOTER_CHANGE_PENDING", `Cannot change the voters of the controllers now: ${why}; try again in a moment`);
   return next;
@@ -57,7 +57,7 @@ export function caughtUpReplacement(current: pb.VotersRecord, status: VoterStatu
     const record = oldVoter === undefined ? withPromotedLearner(current, learner) : withoutVoter(current, nodeId, isBeingReplaced);
     // Remove the old voter only if a majority of the remaining voters is alive.
     if (oldVoter !== undefined && countAlive(record, status) < majorityOf(record)) continue;
-    if (status.whyNot(votersIn(record)) !== null) continue;
+    if (status.refusalReason(votersIn(record)) !== null) continue;
     const text =
       oldVoter === undefined
         ? `controller ${nodeId} is added to the voters again, with its new directory`

@@ -33,6 +33,6 @@ export function addressProblem(nodeId: number, { host, port }: Peer["address"], 
 }
 
 /** Whether another controller has a different controller.quorum.voters. An empty list does not count as different. */
-export function listsDiffer({ listed }: Handshake, own: readonly Peer[]): boolean {
+export function voterListsDiffer({ listed }: Handshake, own: readonly Peer[]): boolean {
   return listed !== "" && own.length > 0 && listed !== voterListText(own);
 }

@@ -1,5 +1,5 @@
 import { delay, type Clock, type Logger } from "@ottla/host";
-import type { Entry, Persist } from "./raft/index.ts";
+import type { Entry, PersistRequest } from "./raft/index.ts";
 import type { EntryLog } from "./entry-log.ts";
 import type { Vote, VoteFile } from "./vote-file.ts";
 
@@ -53,7 +53,7 @@ export class Writer {
   }
 
   /** Starts a write that Raft has requested: a vote, a truncation and new entries, each of them optional. */
-  save(persist: Persist): void {
+  save(persist: PersistRequest): void {
     const { id, vote, truncateFrom, entries } = persist;
     if (truncateFrom !== null) for (const earlier of this.#pending) earlier.lastIndex = Math.min(earlier.lastIndex, truncateFrom - 1);
     const sinceMs = this.#options.clock.monotonicMs();
@@ -71,7 +71,7 @@ export class Writer {
   }
 
   /** Reports the completed writes through `onPersisted`, or starts to reopen a failed log. Called when more of the log is on disk, or when it has failed. */
-  check(): void {
+  checkProgress(): void {
     const { log, onPersisted } = this.#options;
     if (log.failure !== null) {
       this.#blocked ??= this.#resumeAfter(this.#reopen());
@@ -121,14 +121,14 @@ export class Writer {
     try {
       await work;
     } catch (error) {
-      // If the log itself has failed, `check` below tries to reopen it. Any other error is fatal, unless the writer is closing.
+      // If the log itself has failed, `checkProgress` below tries to reopen it. Any other error is fatal, unless the writer is closing.
       if (this.#options.log.failure === null && !this.#stop.signal.aborted) this.#fail(error);
     } finally {
       this.#blocked = null;
     }
     if (this.#stop.signal.aborted) return;
     this.#append();
-    this.check();
+    this.checkProgress();
   }
 
   /** Reopens the log after a failed append, most likely because the disk was full. The log has dropped the entries that were not written. They are
@@ -156,7 +156,7 @@ export class Writer {
         this.#nextVote = null;
         await this.#options.votes.save(next.vote);
         for (const pending of this.#pending) if (pending.id <= next.id) pending.voteSaved = true;
-        if (!this.#stop.signal.aborted) this.check();
+        if (!this.#stop.signal.aborted) this.checkProgress();
       }
     } catch (error) {
       this.#fail(error);

@@ -1,12 +1,12 @@
 import { isUtf8 } from "node:buffer";
 import { InputError } from "./errors.ts";
-import { isFirstRowIncomplete, layoutOf } from "./csv-layout.ts";
+import { isFirstRowIncomplete, detectCsvLayout } from "./csv-layout.ts";
 import { type CsvRow, csvRows } from "./csv-rows.ts";
-import type { Entry } from "./input.ts";
+import type { UnparsedRecord } from "./input.ts";
 import { type Line, lineLocation } from "./lines.ts";
 import { peek } from "./peek.ts";
 import { nameOf } from "./source.ts";
-import { asCsv } from "./tab-quotes.ts";
+import { tsvToCsv } from "./tab-quotes.ts";
 
 /** The options for reading CSV input as records. */
 export interface CsvInput {
@@ -34,7 +34,7 @@ export function csvReader(
   { columns, keyColumn, delimiter, hasQuotes, numbers }: CsvInput,
   warn: (text: string) => void,
   write: WriteCell = (_, cell) => JSON.stringify(cell),
-): (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<Entry> {
+): (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<UnparsedRecord> {
   let warned = false;
   const skipIfEmpty = ({ cells, quoted }: CsvRow, place: string): boolean => {
     if (quoted || cells.some((cell) => cell.length > 0)) return false;
@@ -45,13 +45,13 @@ export function csvReader(
   return async function* read(source, text) {
     // Reads ahead to the end of the first row, to detect the delimiter. `all` is the whole text, including `beginning`.
     const [beginning, all] = await peek(text, isFirstRowIncomplete);
-    const layout = layoutOf(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
+    const layout = detectCsvLayout(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
     const warnOfQuotes = (line: number): void =>
       warn(
         `Warning: ${lineLocation({ source, number: line })} has a quoted cell, whose quotes are removed; if quotes are part of the data in this file, add --no-quotes\n`,
       );
-    // In tab-separated text a quote may be an ordinary character. `asCsv` escapes such quotes for the CSV parser.
-    const csv = hasQuotes && layout.delimiter === "\t" ? asCsv(beginning, all, columns?.length, warnOfQuotes) : all;
+    // In tab-separated text a quote may be an ordinary character. `tsvToCsv` escapes such quotes for the CSV parser.
+    const csv = hasQuotes && layout.delimiter === "\t" ? tsvToCsv(beginning, all, columns?.length, warnOfQuotes) : all;
     const parserOf = (header: readonly string[], headerLine: number): RowParser => {
       const missing = typeof numbers === "object" ? numbers.find((name) => !header.some((column) => column.trim() === name)) : undefined;
       if (missing !== undefined)

@@ -5,7 +5,7 @@ import { lineLocation } from "./lines.ts";
 export interface CsvLayout {
   readonly delimiter: string;
   /** Whether each delimiter is followed by a space that is not part of the cell. */
-  readonly spaced: boolean;
+  readonly spaceAfterDelimiter: boolean;
   /** The number of the first line to parse: 2 if line 1 is `sep=;`, which tells Excel the delimiter; else 1. */
   readonly firstLine: number;
   /** Whether cells may be in quotes; otherwise a quote is a character like any other. */
@@ -39,10 +39,10 @@ interface LayoutOptions {
 
 /** Detects the layout from the first bytes of a file.
  * @throws InputError when the file could be read in several ways */
-export function layoutOf(beginning: Buffer, source: string, { delimiter: given, hasNames, hasQuotes }: LayoutOptions): CsvLayout {
+export function detectCsvLayout(beginning: Buffer, source: string, { delimiter: given, hasNames, hasQuotes }: LayoutOptions): CsvLayout {
   const [line = ""] = beginning.toString().split(/\r?\n/, 1);
   const declared = /^"?sep=(.)"?$/i.exec(line)?.[1];
-  if (declared !== undefined) return { delimiter: given ?? declared, spaced: false, firstLine: 2, hasQuotes };
+  if (declared !== undefined) return { delimiter: given ?? declared, spaceAfterDelimiter: false, firstLine: 2, hasQuotes };
   const rows = hasQuotes ? unquotedRows(beginning) : rowsOf(beginning.toString());
   const [first = ""] = rows;
   const delimitedRow = given === undefined ? rows.find((row) => delimitersIn(row).length > 0) : undefined;
@@ -58,7 +58,7 @@ export function layoutOf(beginning: Buffer, source: string, { delimiter: given, 
     );
   const [delimiter = ","] = found;
   const [, ...others] = row.split(delimiter);
-  return { delimiter, spaced: others.length > 0 && others.every((name) => name.startsWith(" ")), firstLine: 1, hasQuotes };
+  return { delimiter, spaceAfterDelimiter: others.length > 0 && others.every((name) => name.startsWith(" ")), firstLine: 1, hasQuotes };
 }
 
 /** The first line of a text, cut for a message. */

@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { stringify } from "csv-stringify/sync";
 import { asBuffer } from "./as-buffer.ts";
 import { InputError } from "./errors.ts";
-import { partsOf } from "./json-parts.ts";
+import { splitJson } from "./json-parts.ts";
 import type { RecordFormat } from "./output.ts";
 
 /** Cells that need quotes: without them, other programs or `ottla produce` might split the cell, or remove a space at its beginning. */
@@ -44,8 +44,8 @@ function membersOf(value: Uint8Array | null): Map<string, string> | null {
   } catch {
     return null;
   }
-  // `partsOf` yields each member with its original JSON text, so numbers keep all their digits.
-  return new Map(Array.from(partsOf(text), (part) => [part.name ?? "", cellOf(part.text)]));
+  // `splitJson` yields each member with its original JSON text, so numbers keep all their digits.
+  return new Map(Array.from(splitJson(text), (part) => [part.name ?? "", cellOf(part.text)]));
 }
 
 /** Strings without quotes, null as an empty cell, everything else as the JSON that was written. */

@@ -38,8 +38,8 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
   const parser = parse({
     delimiter: layout.delimiter,
     ...(layout.hasQuotes ? {} : { quote: false }),
-    // `spaced`: each delimiter is followed by a space that is not part of the cell.
-    ltrim: layout.spaced,
+    // `spaceAfterDelimiter`: each delimiter is followed by a space that is not part of the cell.
+    ltrim: layout.spaceAfterDelimiter,
     from_line: layout.firstLine,
     encoding: null,
     record_delimiter: ["\r\n", "\n", "\r"],

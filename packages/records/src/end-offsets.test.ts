@@ -1,13 +1,13 @@
 import type { Ottla } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { endsOf } from "./end-offsets.ts";
+import { findEndOffsets } from "./end-offsets.ts";
 
 test("an end that a new leader cannot tell yet is an error to try again after, with another way to read", async () => {
   const listOffsets = (): Promise<never> => Promise.reject(new ProtocolError("OFFSET_NOT_AVAILABLE", "The leader is new"));
   const ottla = { admin: () => ({ listOffsets }) } as unknown as Ottla;
   const options = { signal: new AbortController().signal, isolation: "read_committed" } as const;
-  const error: unknown = await endsOf(ottla, [{ topic: "orders", partition: 0 }], { kind: "end" }, options).catch(
+  const error: unknown = await findEndOffsets(ottla, [{ topic: "orders", partition: 0 }], { kind: "end" }, options).catch(
     (thrown: unknown) => thrown,
   );
   expect(error).toBeInstanceOf(ProtocolError);

@@ -6,7 +6,7 @@ import { offsetsAtTime } from "./time-offsets.ts";
 export type Isolation = "read_committed" | "read_uncommitted";
 
 /** Tracks the offset at which reading stops in each partition, and which partitions have not reached it yet. */
-export class Ends {
+export class EndOffsetTracker {
   /** The end offset of each unfinished partition. */
   readonly #unfinished: Map<string, number>;
 
@@ -54,20 +54,20 @@ export function offsetsAt(
 /** Finds the offset of the position `to` in each partition, at which reading ends. With read_committed, an open transaction makes reading end earlier, at
  * the last stable offset.
  * @returns the end offsets, and in `undecided` the number of offsets before `to` that are not read because of open transactions */
-export async function endsOf(
+export async function findEndOffsets(
   ottla: Ottla,
   partitions: readonly TopicPartition[],
   to: Position,
   { signal, isolation }: { signal: AbortSignal; isolation: Isolation },
-): Promise<{ ends: Ends; undecided: number }> {
+): Promise<{ ends: EndOffsetTracker; undecided: number }> {
   if (to.kind === "time") return endsAtTime(ottla, partitions, to.timestamp, { signal, isolation });
   const admin = ottla.admin();
   // List the read_uncommitted ends first, so that records produced between the two requests are not counted as part of an open transaction.
   const all = await endOffsets(admin, partitions, to, { signal, isolation: "read_uncommitted" });
-  if (isolation === "read_uncommitted") return { ends: new Ends(all), undecided: 0 };
+  if (isolation === "read_uncommitted") return { ends: new EndOffsetTracker(all), undecided: 0 };
   const readable = await endOffsets(admin, partitions, to, { signal, isolation });
   const undecided = all.reduce((sum, { offset }, at) => sum + Math.max(0, offset - (readable[at]?.offset ?? offset)), 0);
-  return { ends: new Ends(readable), undecided };
+  return { ends: new EndOffsetTracker(readable), undecided };
 }
 
 async function endsAtTime(
@@ -75,12 +75,12 @@ async function endsAtTime(
   partitions: readonly TopicPartition[],
   timestamp: number,
   { signal, isolation }: { signal: AbortSignal; isolation: Isolation },
-): Promise<{ ends: Ends; undecided: number }> {
+): Promise<{ ends: EndOffsetTracker; undecided: number }> {
   const uncommitted = { signal, isolation: "read_uncommitted" } as const;
   const all = await endOffsets(ottla.admin(), partitions, { kind: "end" }, uncommitted);
   const readable = await endOffsets(ottla.admin(), partitions, { kind: "end" }, { signal, isolation });
-  const ends = new Ends(await offsetsAtTime(ottla, readable, timestamp, { signal, isolation }));
-  const stableEnds = new Ends(readable);
+  const ends = new EndOffsetTracker(await offsetsAtTime(ottla, readable, timestamp, { signal, isolation }));
+  const stableEnds = new EndOffsetTracker(readable);
   // The rest only computes `undecided`. In the partitions with an open transaction, search for the timestamp again with read_uncommitted, and count the
   // offsets between the last stable offset and the offset found.
   const heldBack = all.filter((end) => end.offset > stableEnds.endOffsetOf(end));

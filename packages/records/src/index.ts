@@ -5,9 +5,9 @@ export { asBuffer } from "./as-buffer.ts";
 export { bomEncoding } from "./byte-order-mark.ts";
 // Validates the column delimiter of CSV.
 export { checkedDelimiter } from "./csv-layout.ts";
-// Where reading stops: `endsOf` finds the offset in each partition, and `Ends` tracks which partitions have reached it. `offsetsAt` lists the earliest or
+// Where reading stops: `findEndOffsets` finds the offset in each partition, and `EndOffsetTracker` tracks which partitions have reached it. `offsetsAt` lists the earliest or
 // latest offsets, or those for a time.
-export { endsOf, Ends, type Isolation, offsetsAt } from "./end-offsets.ts";
+export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt } from "./end-offsets.ts";
 // The errors for malformed input data, and for an invalid option or parameter.
 export { InputError, UsageError } from "./errors.ts";
 // Replaces backslash escapes, such as `\t`, by their characters.
@@ -17,7 +17,7 @@ export { InFlight } from "./in-flight.ts";
 // Reads the records to produce from files, streams or standard input.
 export { type InputFormat, inputRecords } from "./input.ts";
 // Put JSON on one line, or split it into its members or items. Numbers and strings stay as they were written.
-export { inOneLine, partsOf } from "./json-parts.ts";
+export { inOneLine, splitJson } from "./json-parts.ts";
 // A selection of input lines, such as `5,9-12,20-`.
 export { LineRanges } from "./line-ranges.ts";
 // Formatters that print consumed records.
@@ -27,7 +27,7 @@ export { parsePosition, type Position } from "./position.ts";
 // Where input comes from: a path, standard input, or a stream of bytes.
 export { throwIfStdinIsDirectory, type Source, type SourceBytes, STANDARD_INPUT } from "./source.ts";
 // Finds the offset at which reading begins in each partition.
-export { startsOf } from "./start-offsets.ts";
+export { findStartOffsets } from "./start-offsets.ts";
 // Formats a record as one line of JSON.
 export { recordJson } from "./record-json.ts";
 // Validates the name of a text encoding, and returns its canonical name.

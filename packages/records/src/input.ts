@@ -5,7 +5,7 @@ import { InputError } from "./errors.ts";
 import type { CsvInput, WriteCell } from "./csv-input.ts";
 import type { LineRanges } from "./line-ranges.ts";
 import { type Line, lineLocation, splitLines } from "./lines.ts";
-import { NumberColumns, numberOf } from "./number-columns.ts";
+import { NumberColumns, numericCellJson } from "./number-columns.ts";
 import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
 
 /** How `ottla produce` and the HTTP gateway turn their input into records. */
@@ -34,7 +34,7 @@ export interface ParsedRecord {
 }
 
 /** A record that has been located in the input but not parsed yet. Entries outside `--lines` are never parsed, so they may be malformed. */
-export interface Entry {
+export interface UnparsedRecord {
   /** The line where the record begins, from 1, within its file. */
   readonly line: number;
   /** Returns null for a blank entry.
@@ -43,7 +43,7 @@ export interface Entry {
 }
 
 /** Finds the records of one file. */
-type Reader = (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<Entry>;
+type Reader = (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<UnparsedRecord>;
 
 export interface InputRecord {
   /** The line where the record begins, from 1. Line numbers continue from one file to the next. */
@@ -71,7 +71,7 @@ export async function* inputRecords(
   const { numbers } = format.csv;
   const declaredNumeric = typeof numbers === "object" ? numbers : [];
   const read = await readerOf(format, warn, (column, cell, place) => {
-    if (declaredNumeric.includes(column)) return numberOf(column, cell, place);
+    if (declaredNumeric.includes(column)) return numericCellJson(column, cell, place);
     // `toJson` uses the types that the first pass found. `observe` keeps the cell a string, and collects the numeric columns for the hint below.
     return findsNumbers ? columns.toJson(column, cell) : columns.observe(column, cell);
   });

@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { visit } from "jsonc-parser";
 import { InputError } from "./errors.ts";
-import type { Entry, ParsedRecord } from "./input.ts";
-import { inOneLine, partsOf } from "./json-parts.ts";
+import type { UnparsedRecord, ParsedRecord } from "./input.ts";
+import { inOneLine, splitJson } from "./json-parts.ts";
 import { type Line, MAX_LINE_BYTES, lineLocation, splitLines } from "./lines.ts";
 
 /** An object with any of these fields is taken for a whole record, and not for the value of a record. */
@@ -13,7 +13,7 @@ const recordFields = new Set([...identifyingFields, "deliverAt"]);
 /** Reads one JSON object per line, or a single JSON array of objects. Accepts everything that `ottla consume --format json` prints.
  * An object is either a whole record, such as `{"key": …, "value": …}`, or only the value of a record.
  * @param kind "value" if all objects are values. If undefined, the first object decides for all of them */
-export function jsonReader(kind: "value" | undefined): (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<Entry> {
+export function jsonReader(kind: "value" | undefined): (source: string, text: AsyncIterable<Buffer>) => AsyncIterable<UnparsedRecord> {
   let decided: "record" | "value" | undefined = kind;
   return (source, text) =>
     readJson(source, text, (line) => {
@@ -29,8 +29,12 @@ function isBareValue(parsed: unknown): boolean {
   return names.length > 0 && !names.some((name) => identifyingFields.has(name));
 }
 
-async function* readJson(source: string, text: AsyncIterable<Buffer>, parseLine: (line: Line) => ParsedRecord): AsyncIterable<Entry> {
-  const entry = (line: Line): Entry => ({ line: line.number, parse: () => (isBlank(line) ? null : parseLine(line)) });
+async function* readJson(
+  source: string,
+  text: AsyncIterable<Buffer>,
+  parseLine: (line: Line) => ParsedRecord,
+): AsyncIterable<UnparsedRecord> {
+  const entry = (line: Line): UnparsedRecord => ({ line: line.number, parse: () => (isBlank(line) ? null : parseLine(line)) });
   // The first loop handles the first line that is not blank. If that line begins with "[", the whole input is one list, and `itemsOf` reads all of it.
   // Otherwise each line holds one object, and the second loop reads the remaining lines.
   const lines = splitLines(source, text)[Symbol.asyncIterator]();
@@ -64,8 +68,8 @@ async function itemsOf(first: Line, rest: AsyncIterator<Line>): Promise<Line[]> 
   }
   const text = utf8Of(Buffer.concat(lines), lineLocation(first));
   parse(text, first); // only checks the syntax
-  // `partsOf` yields the items of a JSON array, or the members of an object, each with its original text and its line.
-  return Array.from(partsOf(text), (part) => ({
+  // `splitJson` yields the items of a JSON array, or the members of an object, each with its original text and its line.
+  return Array.from(splitJson(text), (part) => ({
     source: first.source,
     number: first.number + part.line,
     bytes: Buffer.from(part.text),
@@ -97,7 +101,7 @@ function parseRecord(line: Line): ParsedRecord {
   // `JSON.parse` rounds long numbers, so a key, value or header that is not a string is stored as its original JSON text, which `jsonTextOf` finds.
   let fieldTexts: Map<string | null, string> | undefined;
   const jsonTextOf = (name: string) => (): string => {
-    fieldTexts ??= new Map(Array.from(partsOf(text), (part) => [part.name, part.text]));
+    fieldTexts ??= new Map(Array.from(splitJson(text), (part) => [part.name, part.text]));
     return fieldTexts.get(name) ?? "";
   };
   const content = (name: string): Content => asContent(fields.get(name), jsonTextOf(name), `${place}: "${name}"`);
@@ -168,7 +172,7 @@ function asWholeNumber(name: string, value: unknown, min: number, place: string)
 function asHeaders(value: unknown, jsonText: () => string, place: string): (readonly [string, Content])[] {
   // Header names may repeat and their order matters, so they are read from the JSON text and not from the parsed object.
   if (typeof value === "object" && value !== null && !Array.isArray(value))
-    return Array.from(partsOf(jsonText()), ({ name, text }) => {
+    return Array.from(splitJson(jsonText()), ({ name, text }) => {
       const content: unknown = JSON.parse(text);
       return [name ?? "", asContent(content, () => text, `${place}: header "${name}"`)] as const;
     });
@@ -185,5 +189,5 @@ function asHeaders(value: unknown, jsonText: () => string, place: string): (read
 
 /** The original JSON text of the item at index `at` of a JSON array. */
 function textAt(list: string, at: number): string {
-  return [...partsOf(list)][at]?.text ?? "";
+  return [...splitJson(list)][at]?.text ?? "";
 }

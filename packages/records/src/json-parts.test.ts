@@ -1,21 +1,21 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { partsOf } from "./json-parts.ts";
+import { splitJson } from "./json-parts.ts";
 
 test("members and items are found as they were written", () => {
   const json = '{ "id" : 1460323737035677698, "a\\u0062" :\n [1.0, {"x": "]}"}] ,"t":"\\u00e9\\n" }';
-  expect([...partsOf(json)]).toEqual([
+  expect([...splitJson(json)]).toEqual([
     { name: "id", text: "1460323737035677698", line: 0 },
     { name: "ab", text: '[1.0, {"x": "]}"}]', line: 1 },
     { name: "t", text: '"\\u00e9\\n"', line: 1 },
   ]);
-  expect([...partsOf("[ ]")]).toEqual([]);
+  expect([...splitJson("[ ]")]).toEqual([]);
 });
 
 test("whatever JSON there is, its parts are those that JSON.parse finds", () => {
   fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.constantFrom(0, 1, "\t"), (list, indent) => {
-      const texts = [...partsOf(JSON.stringify(list, null, indent))].map(({ text }) => text);
+      const texts = [...splitJson(JSON.stringify(list, null, indent))].map(({ text }) => text);
       expect(texts.map((text) => JSON.parse(text))).toEqual(JSON.parse(JSON.stringify(list)));
     }),
   );

@@ -11,7 +11,7 @@ export interface JsonPart {
 
 /** Yields the members of a JSON object or the items of a JSON array, each with its original text.
  * @param json a valid JSON object or array */
-export function* partsOf(json: string): Generator<JsonPart> {
+export function* splitJson(json: string): Generator<JsonPart> {
   const scanner = createScanner(json, true);
   /** Moves to the next token and returns its first character; "" at the end of the text. */
   const next = (): string => {

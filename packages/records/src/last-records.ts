@@ -6,7 +6,7 @@ const WIDENING = 4;
 
 /** Finds the offset where the last `count` records of each partition begin, in the order of `partitions`. Transactions and compaction leave offsets without a record, so the
  * records have to be read to count them. */
-export async function lastRecords(
+export async function findTailOffsets(
   ottla: Ottla,
   partitions: readonly TopicPartition[],
   count: number,

@@ -31,7 +31,7 @@ export class NumberColumns {
 /** Returns the JSON for a cell in a column that the user has declared numeric: the number, or null for an empty cell.
  * @param place where the row is in the input, for the error message
  * @throws InputError if the cell is not a number */
-export function numberOf(column: string, cell: string, place: string): string {
+export function numericCellJson(column: string, cell: string, place: string): string {
   if (cell === "") return "null";
   if (isNumber(cell)) return cell;
   throw new InputError(

@@ -1,12 +1,12 @@
 import type { OffsetQuery, Ottla, TopicPartition } from "@ottla/client";
-import { lastRecords } from "./last-records.ts";
+import { findTailOffsets } from "./last-records.ts";
 import type { Position } from "./position.ts";
 import { type Isolation, offsetsAt } from "./end-offsets.ts";
 import { offsetsAtTime } from "./time-offsets.ts";
 
 /** The offset where reading begins in each partition, in the order of `partitions`.
  * @param warn called for each partition that does not hold the requested offset */
-export async function startsOf(
+export async function findStartOffsets(
   ottla: Ottla,
   partitions: readonly TopicPartition[],
   from: Position,
@@ -33,7 +33,7 @@ export async function startsOf(
       });
     }
     case "last":
-      return lastRecords(ottla, partitions, from.count, { signal, isolation });
+      return findTailOffsets(ottla, partitions, from.count, { signal, isolation });
     case "time": {
       const ends = await offsetsAt(admin, partitions, "latest", { signal });
       return (await offsetsAtTime(ottla, ends, from.timestamp, { signal, isolation })).map(({ offset }) => offset);

@@ -12,7 +12,7 @@ type TextLine = string;
  * @param beginning the start of the text, including at least its first row
  * @param columnCount how many columns the table has; undefined: as many as its first row
  * @param onQuotes called once, with the number of the first line whose quotes are removed although they may belong to the text */
-export async function* asCsv(
+export async function* tsvToCsv(
   beginning: Buffer,
   text: AsyncIterable<Buffer>,
   columnCount: number | undefined,

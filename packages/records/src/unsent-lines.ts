@@ -24,7 +24,7 @@ export class UnsentLines {
 
   /** Tells the user how to resume without losing or duplicating a line. Accurate only once no record is in flight.
    * The text follows an error message, and the "it" of "Everything before it" is the place in the input where that error occurred. */
-  get advice(): string {
+  get resumeAdvice(): string {
     const unread = this.#wanted.from(this.#lastSent + 1);
     if (this.#failed.length + this.#unknown.length === 0)
       return `Everything before it is stored; to resume from there, repeat the command with --lines ${unread.toString()}`;

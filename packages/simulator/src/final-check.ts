@@ -5,7 +5,7 @@ import { GRPC_PORT } from "./cluster/settings.ts";
 import type { DamagedRange } from "./faults/damage-all-copies.ts";
 import { check } from "./history/check.ts";
 import { withoutLostRecords } from "./history/lost-records.ts";
-import type { Anomaly, Drain, Dump, Event, Offsets } from "./history/history.ts";
+import type { Anomaly, FinalRead, ReplicaDump, Event, PartitionOffsetRange } from "./history/history.ts";
 import type { Recorder } from "./history/recorder.ts";
 import { refusalAnomalies, withoutDamaged } from "./history/damaged.ts";
 import type { Invariants } from "./invariants/invariants.ts";
@@ -15,9 +15,9 @@ import type { Trace } from "./trace.ts";
 export interface CheckedHistory {
   readonly events: readonly Event[];
   /** All records of each partition, as a consumer read them at the end. */
-  readonly drains: readonly Drain[];
+  readonly drains: readonly FinalRead[];
   /** The batches on the disk of each replica at the end. */
-  readonly dumps: readonly Dump[];
+  readonly dumps: readonly ReplicaDump[];
 }
 
 export interface FinalCheckOptions {
@@ -42,10 +42,10 @@ export async function checkHistory(options: FinalCheckOptions): Promise<{ histor
     // The invariants identify a partition by `log`, which is `topicId-index`. The history identifies it by a number that `recorder` assigns across all topics.
     const withPartitionNumber = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
       ...rest,
-      partition: recorder.numberOf(invariants.nameOf(log)),
+      partition: recorder.partitionNumber(invariants.nameOf(log)),
     });
     // Clients may have seen records that the run was allowed to lose or has damaged. The events are adjusted so that these do not count as anomalies.
-    const lost = acknowledgesUnsynced ? invariants.losses.map(withPartitionNumber) : [];
+    const lost = acknowledgesUnsynced ? invariants.electionLosses.map(withPartitionNumber) : [];
     const damaged = options.damagedRanges.map(withPartitionNumber);
     const events = withoutDamaged(withoutLostRecords(recorder.events, lost), damaged);
     const history = { events, drains, dumps: dumpsOf(options) };
@@ -80,7 +80,7 @@ export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla
   if (host === undefined) throw new Error("Cannot read the records of a cluster without client hosts");
   return new Ottla({
     host,
-    bootstrap: cluster.remaining.map(({ hostName }) => `${hostName}:${GRPC_PORT}`),
+    bootstrap: cluster.survivingMachines.map(({ hostName }) => `${hostName}:${GRPC_PORT}`),
     clientId,
     logger: trace.logger(clientId),
   });
@@ -88,7 +88,7 @@ export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla
 
 /** The batches of every replica, as observed at its disk. Replicas compact independently and then differ, so batches are left out below
  * `compactedTo`, the highest offset that compaction has reached in any replica. */
-function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedRanges }: FinalCheckOptions): Dump[] {
+function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedRanges }: FinalCheckOptions): ReplicaDump[] {
   // Damaged batches are left out, because a replica may have them as they were written or not at all.
   const isDamaged = (logKey: string, offset: number): boolean =>
     damagedRanges.some(({ log, fromOffset, untilOffset }) => log === logKey && offset >= fromOffset && offset < untilOffset);
@@ -101,7 +101,7 @@ function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedR
       highWatermark,
       startOffset: log.startOffset,
       batches: (logs.logs.get(`${topicId}-${index}`)?.batches ?? [])
-        .filter(({ baseOffset }) => baseOffset >= (invariants.committed.get(`${topicId}-${index}`)?.compactedTo ?? 0))
+        .filter(({ baseOffset }) => baseOffset >= (invariants.committedLogs.get(`${topicId}-${index}`)?.compactedTo ?? 0))
         .filter(({ baseOffset }) => !isDamaged(`${topicId}-${index}`, baseOffset))
         .map(({ baseOffset, lastOffset, crc, leaderEpoch }) => ({ baseOffset, lastOffset, hash: `${leaderEpoch}:${crc.toString(16)}` })),
     })),
@@ -109,7 +109,7 @@ function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedR
 }
 
 /** Reads all records of the topic, and collects the offsets that brokers report as damaged. */
-async function drain(ottla: Ottla, { recorder, topic, partitions: count }: FinalCheckOptions): Promise<Drain[]> {
+async function drain(ottla: Ottla, { recorder, topic, partitions: count }: FinalCheckOptions): Promise<FinalRead[]> {
   const admin = ottla.admin();
   const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }));
   const [starts, ends] = await Promise.all([
@@ -117,7 +117,7 @@ async function drain(ottla: Ottla, { recorder, topic, partitions: count }: Final
     admin.listOffsets(partitions.map((one) => ({ ...one, at: "latest" as const }))),
   ]);
   const records = partitions.map((): { offset: number; value: string }[] => []);
-  const refused = partitions.map((): Omit<Offsets, "partition">[] => []);
+  const refused = partitions.map((): Omit<PartitionOffsetRange, "partition">[] => []);
   await using consumer = ottla.consumer({ assign: [{ topic, offset: "beginning" }], until: "end" });
   const read = async (): Promise<void> => {
     for await (const batch of consumer.batches())

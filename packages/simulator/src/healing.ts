@@ -4,7 +4,7 @@ import { damageAllCopies, drawDamagedRange, type DamagedRange } from "./faults/d
 import type { Operator } from "./faults/operator.ts";
 import type { Health } from "./health.ts";
 import type { Invariants } from "./invariants/invariants.ts";
-import type { Figure } from "./measurements/liveness.ts";
+import type { RecoveryTime } from "./measurements/liveness.ts";
 import type { Supervisor } from "./supervisor.ts";
 import type { Trace } from "./trace.ts";
 
@@ -19,7 +19,7 @@ export interface HealingContext {
   readonly clock: Clock;
   readonly trace: Trace;
   readonly health: Health;
-  /** The invariant checks. They also track the committed metadata (`decisions`) and each partition's committed records (`committed`). */
+  /** The invariant checks. They also track the committed metadata (`metadata`) and each partition's committed records (`committed`). */
   readonly invariants: Invariants;
   /** Restarts nodes that have exited by themselves. */
   readonly supervisor: Supervisor;
@@ -32,7 +32,7 @@ export interface HealingContext {
 /** Ends all faults and checks that the cluster recovers in time. */
 export class Healing {
   /** The measured recovery times. */
-  readonly figures: Figure[] = [];
+  readonly timings: RecoveryTime[] = [];
   /** Batches that were damaged in every replica. */
   readonly damagedRanges: DamagedRange[] = [];
   /** When the last fault ended, or the operator then forced an unclean election. Any later unavailability is caused by the cluster itself. */
@@ -49,7 +49,7 @@ export class Healing {
    * @throws Violation when that takes too long */
   async heal(): Promise<void> {
     const { cluster, clock, trace, health, invariants, supervisor, operator, acknowledgesUnsynced } = this.#context;
-    const isNodeLost = cluster.remaining.length < cluster.machines.length;
+    const isNodeLost = cluster.survivingMachines.length < cluster.machines.length;
     const outcome = isNodeLost ? "a majority is healed" : "all is healed";
     trace.note(outcome);
     this.healedMs = clock.monotonicMs();
@@ -58,7 +58,7 @@ export class Healing {
     for (const { nodeId } of cluster.machines) await cluster.start(nodeId);
     // The spare machine is not one of `machines`. It is started only if it has joined the cluster during the run.
     const { spare } = cluster;
-    if (invariants.decisions.brokers.has(spare.nodeId)) await cluster.start(spare.nodeId);
+    if (invariants.metadata.brokers.has(spare.nodeId)) await cluster.start(spare.nodeId);
     const electUnclean = (): void => {
       this.healedMs = clock.monotonicMs();
       void operator.electUnclean();
@@ -69,17 +69,17 @@ export class Healing {
     const ms = await health.until("L11", HEALED_WITHIN_MS, "healing", () => health.recovered);
     election?.cancel();
     trace.note(`all replicas are in sync ${Math.round(ms)} ms after healing`);
-    this.figures.push({ target: `L11 all replicas in sync once ${outcome}`, limitMs: HEALED_WITHIN_MS, ms });
+    this.timings.push({ target: `L11 all replicas in sync once ${outcome}`, limitMs: HEALED_WITHIN_MS, ms });
   }
 
   /** Damages a few batches of one partition in every replica while all are in sync. These records are lost, but no others may be.
    * @param name the partition, as `<topic name>-<number>` */
-  async damage(name: string, random: SeededRandom): Promise<void> {
+  async damageAllReplicas(name: string, random: SeededRandom): Promise<void> {
     const { cluster, trace, health, invariants } = this.#context;
     const log = invariants.logOf(name);
-    const committed = invariants.committed.get(log);
+    const committed = invariants.committedLogs.get(log);
     // `record` is the partition's metadata.
-    const replicas = invariants.decisions.partitions.get(log)?.record.replicas ?? [];
+    const replicas = invariants.metadata.partitions.get(log)?.record.replicas ?? [];
     if (!health.healthy || committed === undefined) return;
     // Each replica's batches of this partition.
     const copies = replicas.map((nodeId) => cluster.machine(nodeId).logs.logs.get(log)?.batches ?? []);
@@ -98,7 +98,7 @@ export class Healing {
     const { health, invariants } = this.#context;
     for (const name of names) {
       const log = invariants.logOf(name);
-      this.#unread.set(log, invariants.committed.get(log)?.highWatermark ?? 0);
+      this.#unread.set(log, invariants.committedLogs.get(log)?.highWatermark ?? 0);
     }
     await health.until("L11", HEALED_WITHIN_MS, "healing", () => this.#unread.size === 0, "the readers have not reached new records");
   }

@@ -26,10 +26,10 @@ export class Health {
 
   /** Whether all nodes that are not permanently lost serve, and the in-sync replicas are exactly those on these nodes. */
   get recovered(): boolean {
-    // `decisions` is the metadata that the controllers have committed; `record` is a partition's metadata. A machine that is `gone` is permanently lost.
-    const { partitions } = this.#invariants.decisions;
+    // `metadata` is the metadata that the controllers have committed; `record` is a partition's metadata. A machine that is `gone` is permanently lost.
+    const { partitions } = this.#invariants.metadata;
     return (
-      this.#cluster.remaining.every(({ serving }) => serving) &&
+      this.#cluster.survivingMachines.every(({ serving }) => serving) &&
       partitions.size > 0 &&
       [...partitions.values()].every(
         ({ record }) =>
@@ -110,7 +110,7 @@ export class Health {
 
   /** Logs of deleted topics, and of replicas that were moved to other nodes. */
   #leftoverLogs(): string[] {
-    const { partitions } = this.#invariants.decisions;
+    const { partitions } = this.#invariants.metadata;
     // A log is left over if a serving node has it without being one of its replicas. The exception is a deleted topic (not in `partitions`) on a node that
     // was restored from an old copy: that node is never told again to remove the log.
     return this.#cluster.allMachines.flatMap(({ nodeId, logs, serving, restoredFromCopy, gone }) =>
@@ -127,7 +127,7 @@ export class Health {
   }
 
   #describeState(): string {
-    const { partitions } = this.#invariants.decisions;
+    const { partitions } = this.#invariants.metadata;
     const nodes = this.#cluster.machines.map(
       ({ nodeId, running, serving, broker, gone }) =>
         `node ${nodeId} ${gone ? "is gone" : serving ? "serves" : running ? "is starting" : "is down"}${broker === null ? "" : ` (${broker.health.reasons.join("; ")})`}`,

@@ -1,7 +1,7 @@
 import type { Broker } from "@ottla/broker";
 import type { Cluster } from "./cluster/cluster.ts";
 import type { ObservedNode, QuorumInspection, ReplicaInspection } from "./invariants/inspection.ts";
-import type { Observed } from "./invariants/ledger.ts";
+import type { ObservedCluster } from "./invariants/ledger.ts";
 import type { Machine } from "./machine/machine.ts";
 
 type Partitions = ReturnType<Broker["inspect"]>["replicas"];
@@ -12,7 +12,7 @@ const NONE: Partitions = [];
 /** Gives the invariant checks a view of the simulated cluster.
  * @param cluster called at the first check, because the cluster is created after the invariants
  * @param acknowledgesUnsynced whether brokers acknowledge records before these are synced to disk */
-export function observe(cluster: () => Cluster, acknowledgesUnsynced: boolean): Observed {
+export function observe(cluster: () => Cluster, acknowledgesUnsynced: boolean): ObservedCluster {
   let nodes: readonly Observation[] | null = null;
   return {
     get nodes() {

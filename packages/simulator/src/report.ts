@@ -1,6 +1,6 @@
 import type { Fault } from "./faults/fault.ts";
 import type { CheckedHistory } from "./final-check.ts";
-import type { Figure } from "./measurements/liveness.ts";
+import type { RecoveryTime } from "./measurements/liveness.ts";
 import type { Scenario } from "./scenario.ts";
 
 /** The options of one run of the cluster simulator. */
@@ -44,7 +44,7 @@ export interface SimulationReport {
   readonly read: number;
   readonly frames: number;
   /** The measured recovery times. */
-  readonly figures: readonly Figure[];
+  readonly figures: readonly RecoveryTime[];
   /** What nodes logged and what happened to them, in order; only with `listen`. */
   readonly lines: readonly string[];
   /** How often client programs got each error, by its text. */

@@ -1,6 +1,6 @@
 import { SeededRandom } from "@ottla/host";
 import type { Fault, FaultKind } from "./faults/fault.ts";
-import { drawLoss, type NodeLoss } from "./faults/node-loss.ts";
+import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
 
 /** Everything that a seed determines before a run begins. */
@@ -60,7 +60,7 @@ const pacesMs = [50, 100, 200, 400, 400, 800, 800, 800];
 const flushPolicies = ["commit", "commit", "commit", "commit", "commit", "commit", "os", "interval:200"];
 
 /** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */
-export function scenarioOf({
+export function drawScenario({
   seed,
   nodes = 3,
   workers = 0,
@@ -97,7 +97,7 @@ export function scenarioOf({
   const scenario = mayLoseRecords ? drawn : { ...drawn, flushPolicy: "commit" };
   const acknowledgesUnsynced = scenario.flushPolicy !== "commit";
   // One run in three loses a node, if the cluster has enough nodes to keep its quorum.
-  const loss = nodes < 3 || random.below(3) > 0 ? null : drawLoss(random, nodes, faultsMs);
+  const loss = nodes < 3 || random.below(3) > 0 ? null : drawNodeLoss(random, nodes, faultsMs);
   const flushChangesMs = acknowledgesUnsynced ? ([null, 3_000, 8_000][random.below(3)] ?? null) : null;
   // Damage is not combined with the loss of a node. It also needs synced logs: at the end of an unsynced log it looks like records that were never written.
   const hasDamage = mayLoseRecords && loss === null && !acknowledgesUnsynced && random.below(3) === 0;

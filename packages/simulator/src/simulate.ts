@@ -4,25 +4,25 @@ import { FaultSchedule } from "./faults/fault-schedule.ts";
 import { Operator } from "./faults/operator.ts";
 import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
-import type { Drain } from "./history/history.ts";
+import type { FinalRead } from "./history/history.ts";
 import { Recorder } from "./history/recorder.ts";
-import { WORKERS } from "./invariants/group-ownership.ts";
+import { WORKER_GROUP } from "./invariants/group-ownership.ts";
 import { Invariants } from "./invariants/invariants.ts";
 import { Violation } from "./invariants/violation.ts";
 import { checkHistory, connect, readResults } from "./final-check.ts";
 import { resultAnomalies } from "./history/transactions.ts";
-import { GROUP, type Program } from "./load/program.ts";
-import { JOBS, type JobSender, jobSettings } from "./load/job-sender.ts";
-import { type Processor, RESULTS, TRANSACTION_TIMEOUT_MS } from "./load/processor.ts";
-import { jobSenderOf, processorsOf, programsOf, sharersOf, tableOf, workersOf } from "./load/programs.ts";
-import type { Sharer } from "./load/sharer.ts";
-import { compactSoon, TABLE, type Table, tableSettings } from "./load/table.ts";
+import { READER_GROUP, type Program } from "./load/program.ts";
+import { JOBS_TOPIC, type JobSender, jobSettings } from "./load/job-sender.ts";
+import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS } from "./load/processor.ts";
+import { jobSenderOf, createProcessors, createPrograms, createShareConsumers, createTableClient, createWorkers } from "./load/programs.ts";
+import type { SimulatedShareConsumer } from "./load/sharer.ts";
+import { fastCleanerSettings, TABLE_TOPIC, type TableClient, tableSettings } from "./load/table.ts";
 import type { Worker } from "./load/worker.ts";
 import { Liveness } from "./measurements/liveness.ts";
 import { MetadataLag } from "./measurements/metadata-lag.ts";
 import { observe } from "./observe.ts";
 import type { SimulationOptions, SimulationReport } from "./report.ts";
-import { scenarioOf, type Scenario } from "./scenario.ts";
+import { drawScenario, type Scenario } from "./scenario.ts";
 import { StepLimit } from "./step-limit.ts";
 import { StreamsLoad } from "./streams/streams-load.ts";
 import { Supervisor } from "./supervisor.ts";
@@ -55,17 +55,17 @@ class Simulation {
   /** Records the requests of the client programs and their results, for the check of the history. */
   readonly #recorder: Recorder;
   readonly #cluster: Cluster;
-  /** Checks the invariants after each step. Its `decisions` track the committed metadata and the groups.
-   * Its `committed` tracks the committed records of each partition. */
+  /** Checks the invariants after each step. Its `metadata` track the committed metadata and the groups.
+   * Its `committedOffsets` tracks the committed records of each partition. */
   readonly #invariants: Invariants;
   readonly #programs: readonly Program[];
-  readonly #table: Table;
+  readonly #table: TableClient;
   readonly #startWorkers: () => Worker[];
   #workers: readonly Worker[] = [];
   readonly #startProcessors: () => Processor[];
   #processors: readonly Processor[] = [];
-  readonly #startSharers: () => Sharer[];
-  #sharers: readonly Sharer[] = [];
+  readonly #startSharers: () => SimulatedShareConsumer[];
+  #sharers: readonly SimulatedShareConsumer[] = [];
   readonly #jobSender: JobSender | null;
   readonly #streams: StreamsLoad | null;
   /** Measures how soon the cluster works again after a fault. */
@@ -86,7 +86,7 @@ class Simulation {
     this.#options = options;
     // `without` holds the indexes of the scenario's faults that are skipped.
     const { seed, listen: keepsLogLines = false, without = new Set() } = options;
-    const scenario = (this.#scenario = scenarioOf(options));
+    const scenario = (this.#scenario = drawScenario(options));
     this.#driver = memoryHost({ seed, hostName: "driver" });
     const { clock } = this.#driver;
     const random = this.#driver.random.fork();
@@ -115,14 +115,14 @@ class Simulation {
         broker.inspect().shareGroups.observeLocks = ({ topicId, index }) =>
           invariants.lockObserver(`${topicId}-${index}`, () => clock.monotonicMs());
       },
-      onReplayed: (nodeId, index, term, records) => invariants.replayed(nodeId, index, term, records),
+      onReplayed: (nodeId, index, term, records) => invariants.onReplayed(nodeId, index, term, records),
       onEnded: (nodeId, error) => supervisor.nodeEnded(nodeId, error),
     }));
     const health = (this.#health = new Health(cluster, clock, invariants));
-    const liveness = (this.#liveness = new Liveness(cluster, clock, invariants.decisions));
-    this.#metadataLag = new MetadataLag(cluster, clock, invariants.decisions, () => liveness.hasFault);
+    const liveness = (this.#liveness = new Liveness(cluster, clock, invariants.metadata));
+    this.#metadataLag = new MetadataLag(cluster, clock, invariants.metadata, () => liveness.hasFault);
     const { partitions } = scenario;
-    const groups = scenario.workers === 0 ? [GROUP] : [GROUP, WORKERS];
+    const groups = scenario.workers === 0 ? [READER_GROUP] : [READER_GROUP, WORKER_GROUP];
     const note = (text: string): void => trace.note(text);
     // Runs admin operations on the cluster, as a human operator would.
     const operator = new Operator({ cluster, clock, random: random.fork(), topic: TOPIC, partitions, groups, note });
@@ -138,11 +138,11 @@ class Simulation {
       acknowledgesUnsynced,
     }));
     const context = { cluster, random, recorder, trace, topic: TOPIC, scenario, invariants, liveness, healing };
-    this.#programs = programsOf(context);
-    this.#table = tableOf(context);
-    this.#startWorkers = () => workersOf(context);
-    this.#startProcessors = () => processorsOf(context);
-    this.#startSharers = () => sharersOf(context);
+    this.#programs = createPrograms(context);
+    this.#table = createTableClient(context);
+    this.#startWorkers = () => createWorkers(context);
+    this.#startProcessors = () => createProcessors(context);
+    this.#startSharers = () => createShareConsumers(context);
     this.#jobSender = scenario.sharers === 0 ? null : jobSenderOf(context);
     this.#streams = scenario.streams === 0 ? null : new StreamsLoad({ cluster, clock, trace, random: random.fork() });
     this.#faultSchedule = new FaultSchedule({ cluster, clock, random, trace, scenario, operator, health, liveness, without });
@@ -172,7 +172,7 @@ class Simulation {
     const { events } = this.#recorder;
     const hasPassed = isOver && this.#findings.length === 0;
     // The measurements of the run.
-    const figures = [this.#healing, this.#liveness, this.#metadataLag, this.#streams].flatMap((measured) => measured?.figures ?? []);
+    const figures = [this.#healing, this.#liveness, this.#metadataLag, this.#streams].flatMap((measured) => measured?.timings ?? []);
     for (const machine of [...this.#cluster.allMachines, ...this.#cluster.programMachines]) machine.kill();
     const sends = events.filter((event) => event.kind === "send");
     return {
@@ -220,11 +220,11 @@ class Simulation {
     await this.#faultSchedule.run();
     await this.#healing.heal();
     // If no node could be spared while faults were injected, the planned permanent loss of a node is tried again now that the cluster has recovered.
-    if (loss !== null && this.#cluster.remaining.length === this.#cluster.machines.length) {
+    if (loss !== null && this.#cluster.survivingMachines.length === this.#cluster.machines.length) {
       await this.#faultSchedule.loseNode(clock.monotonicMs(), clock.monotonicMs() + HEALED_WITHIN_MS);
       await this.#healing.heal();
     }
-    if (damage !== null) await this.#healing.damage(`${TOPIC}-${damage.partition}`, new SeededRandom(damage.seed));
+    if (damage !== null) await this.#healing.damageAllReplicas(`${TOPIC}-${damage.partition}`, new SeededRandom(damage.seed));
     this.#streams?.endFaults();
     await this.#healing.awaitReaders(Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`));
     if (this.#workers.length > 0) await this.#awaitWorkers();
@@ -240,7 +240,7 @@ class Simulation {
 
   /** Waits until no transaction is open any more, and then lets one processor write the results that are still missing. */
   async #finishResults(): Promise<void> {
-    const logs = [...this.#invariants.committed.values()];
+    const logs = [...this.#invariants.committedLogs.values()];
     const decided = (): boolean => logs.every(({ stableOffset, highWatermark }) => stableOffset === highWatermark);
     await this.#health.until("T3", DECIDED_WITHIN_MS, "the end of all programs", decided, "a transaction is still undecided");
     await this.#processors[0]?.finish();
@@ -248,19 +248,23 @@ class Simulation {
 
   /** Waits until the workers share the partitions evenly and have got the records that were there when the faults ended. */
   async #awaitWorkers(): Promise<void> {
-    const { groups } = this.#invariants.decisions;
+    const { groupOwnership } = this.#invariants.metadata;
     for (const worker of this.#workers) worker.endFaults();
     // `logOf` returns the key by which the invariants know a partition: its topic id and its number.
     const logs = Array.from({ length: this.#scenario.partitions }, (_, partition) => this.#invariants.logOf(`${TOPIC}-${partition}`));
-    const ends = logs.map((log) => this.#invariants.committed.get(log)?.highWatermark ?? 0);
+    const ends = logs.map((log) => this.#invariants.committedLogs.get(log)?.highWatermark ?? 0);
     const isEven = (): boolean => {
-      // `shares` has the number of partitions of each worker.
-      const { shares } = groups;
-      const assigned = shares.reduce((sum, share) => sum + share, 0);
-      return shares.length === this.#workers.length && assigned === logs.length && Math.max(...shares) - Math.min(...shares) <= 1;
+      // `partitionCounts` has the number of partitions of each worker.
+      const { partitionCounts } = groupOwnership;
+      const assigned = partitionCounts.reduce((sum, share) => sum + share, 0);
+      return (
+        partitionCounts.length === this.#workers.length &&
+        assigned === logs.length &&
+        Math.max(...partitionCounts) - Math.min(...partitionCounts) <= 1
+      );
     };
-    // `groups.next` is the offset after the last record that a worker got.
-    const hasCaughtUp = (): boolean => logs.every((log, at) => groups.next(log) >= (ends[at] ?? 0));
+    // `groups.nextOffset` is the offset after the last record that a worker got.
+    const hasCaughtUp = (): boolean => logs.every((log, at) => groupOwnership.nextOffset(log) >= (ends[at] ?? 0));
     await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && hasCaughtUp(), "the workers do not share the records");
   }
 
@@ -268,11 +272,11 @@ class Simulation {
    * retention, deletion or compaction has removed (J6), and then reach the last stable offset of each partition (J3). */
   async #awaitSharers(): Promise<void> {
     for (const sharer of this.#sharers) sharer.endFaults();
-    const { shared: shareGroup } = this.#invariants.decisions;
+    const { shareGroup: shareGroup } = this.#invariants.metadata;
     const orders = Array.from({ length: this.#scenario.partitions }, (_, partition) => `${TOPIC}-${partition}`);
-    const ends = [...orders, `${JOBS}-0`, `${TABLE}-0`].map((name) => {
+    const ends = [...orders, `${JOBS_TOPIC}-0`, `${TABLE_TOPIC}-0`].map((name) => {
       const log = this.#invariants.logOf(name);
-      const { stableOffset = 0, startOffset = 0, compactedTo = 0 } = this.#invariants.committed.get(log) ?? {};
+      const { stableOffset = 0, startOffset = 0, compactedTo = 0 } = this.#invariants.committedLogs.get(log) ?? {};
       return { log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(startOffset, compactedTo)) };
     });
     const hasMovedOn = (): boolean => ends.every(({ log, removedTo }) => shareGroup.isFinishedTo(log, removedTo));
@@ -286,10 +290,10 @@ class Simulation {
     const ottla = connect(this.#cluster, this.#trace, clientId);
     try {
       await ottla.admin().createTopic({ name: TOPIC, partitions });
-      await ottla.admin().createTopic({ name: TABLE, partitions: 1, configs: tableSettings });
-      await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: compactSoon }]);
-      if (this.#scenario.sharers > 0) await ottla.admin().createTopic({ name: JOBS, partitions: 1, configs: jobSettings });
-      if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS, partitions });
+      await ottla.admin().createTopic({ name: TABLE_TOPIC, partitions: 1, configs: tableSettings });
+      await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: fastCleanerSettings }]);
+      if (this.#scenario.sharers > 0) await ottla.admin().createTopic({ name: JOBS_TOPIC, partitions: 1, configs: jobSettings });
+      if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
     } finally {
       await ottla.close();
     }
@@ -310,26 +314,26 @@ class Simulation {
     if (this.#options.keepHistory === true) this.#history = history;
     this.#findings.push(...anomalies);
     await this.#checkTable();
-    if (this.#jobSender !== null) this.#checkSharers(history.drains, this.#jobSender.committed);
+    if (this.#jobSender !== null) this.#checkSharers(history.drains, this.#jobSender.committedOffsets);
     if (this.#processors.length === 0) return;
     const { acknowledgesUnsynced, damage } = this.#scenario;
-    const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.losses.length > 0;
-    this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS), mayLoseRecords));
+    const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.electionLosses.length > 0;
+    this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS_TOPIC), mayLoseRecords));
   }
 
   /** Checks J3: each record that the share group counts as finished was processed by a member, or removed from the log.
    * @param drains the records of each partition, as read at the end of the run
    * @param jobs the offsets of the committed records in the jobs topic */
-  #checkSharers(drains: readonly Drain[], jobs: readonly number[]): void {
+  #checkSharers(drains: readonly FinalRead[], jobs: readonly number[]): void {
     const orders = drains.map(({ partition, records }) => ({
       name: this.#recorder.nameOf(partition),
       offsets: records.map(({ offset }) => offset),
     }));
-    for (const { name, offsets } of [...orders, { name: `${JOBS}-0`, offsets: jobs }]) {
+    for (const { name, offsets } of [...orders, { name: `${JOBS_TOPIC}-0`, offsets: jobs }]) {
       const log = this.#invariants.logOf(name);
-      const startOffset = this.#invariants.committed.get(log)?.startOffset ?? 0;
+      const startOffset = this.#invariants.committedLogs.get(log)?.startOffset ?? 0;
       const kept = offsets.filter((offset) => offset >= startOffset);
-      const skipped = this.#invariants.decisions.shared.firstFinishedUnprocessed(log, kept);
+      const skipped = this.#invariants.metadata.shareGroup.firstFinishedUnprocessed(log, kept);
       if (skipped !== null)
         this.#findings.push({ kind: "J3", text: `J3: ${name}@${skipped} counts as finished, but no worker was done with it` });
     }

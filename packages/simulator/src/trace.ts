@@ -35,7 +35,7 @@ export class Trace {
   }
 
   /** Records a frame that one simulated machine sends to another. */
-  frame(from: string, to: string, service: string, frame: Frame): void {
+  recordFrame(from: string, to: string, service: string, frame: Frame): void {
     this.frames += 1;
     if (!this.#hashing) return;
     this.#hashText(from);

@@ -1,10 +1,10 @@
 import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata } from "@ottla/client";
 import { errors, kafka, uuidFromText } from "@ottla/protocol";
-import { caughtUp, ready } from "./operations/groups.ts";
-import { Loader } from "./operations/load.ts";
+import { waitUntilCaughtUp, waitForGroupReady } from "./operations/groups.ts";
+import { CaptureLoader } from "./operations/load.ts";
 import { leaderOf } from "./operations/leaders.ts";
-import { PassedTime } from "./operations/pass-time.ts";
-import { type PlainRecord, received, send } from "./operations/records.ts";
+import { TimeSkipper } from "./operations/pass-time.ts";
+import { type PlainRecord, waitForTopicRecords, send } from "./operations/records.ts";
 import { reset } from "./operations/reset.ts";
 import type { FaultyRequests } from "./brokers/answer-faults.ts";
 import type { BrokerCluster } from "./brokers/broker-cluster.ts";
@@ -28,16 +28,16 @@ export type BrokerAction = keyof BrokerActions;
 /** What a test can ask of its brokers. These methods run in the brokers' thread; the test calls them by sending a message to that thread. */
 export class Calls {
   readonly #cluster: BrokerCluster;
-  readonly #passedTime: PassedTime;
-  readonly #loader: Loader;
+  readonly #passedTime: TimeSkipper;
+  readonly #loader: CaptureLoader;
   readonly #onClosed: () => void;
 
   /** @param onClosed called when the cluster finally closes, if {@link release} has returned false */
   constructor(cluster: BrokerCluster, onClosed: () => void) {
     this.#onClosed = onClosed;
     this.#cluster = cluster;
-    this.#passedTime = new PassedTime(cluster);
-    this.#loader = new Loader(cluster);
+    this.#passedTime = new TimeSkipper(cluster);
+    this.#loader = new CaptureLoader(cluster);
   }
 
   createTopics(topics: readonly NewTopic[]): Promise<CreatedTopic[]> {
@@ -50,17 +50,17 @@ export class Calls {
 
   /** Waits until the topic has at least `count` records, and returns all its records. */
   received(topic: string, count: number, timeoutMs: number): Promise<PlainRecord[]> {
-    return received(this.#cluster, topic, count, timeoutMs);
+    return waitForTopicRecords(this.#cluster, topic, count, timeoutMs);
   }
 
   /** Waits until the group has at least `members` members, which are assigned their partitions and fetch them. */
   ready(group: string, members: number, timeoutMs: number): Promise<void> {
-    return ready(this.#cluster, group, members, timeoutMs);
+    return waitForGroupReady(this.#cluster, group, members, timeoutMs);
   }
 
   /** Waits until a consumer group has committed all records of its topics, or a share group has finished all of them. */
   caughtUp(group: string, timeoutMs: number): Promise<void> {
-    return caughtUp(this.#cluster, group, timeoutMs);
+    return waitUntilCaughtUp(this.#cluster, group, timeoutMs);
   }
 
   leaderOf(topic: string, partition: number, timeoutMs: number): Promise<number> {

@@ -45,8 +45,8 @@ const alice = client("User:alice");
 test("without an authorizer every client may do everything, whatever the rules say", () => {
   const { access, image } = rig({ authorizerClassName: "" });
   image.acls.set(rule({ deny: true }));
-  expect(access.isOn).toBe(false);
-  expect(access.refusal(alice, "write", "topic", "orders")).toBeNull();
+  expect(access.hasAuthorizer).toBe(false);
+  expect(access.denialError(alice, "write", "topic", "orders")).toBeNull();
   expect(access.allowsAnyResource(alice, "write", "topic")).toBe(true);
   expect(access.authorizedOperations(alice, "topic", "orders")).toBe(0b1101_1111_1000);
 });
@@ -91,15 +91,15 @@ test("rules hold for the address of the client, in each form in which a listener
 test("a refusal is logged once a minute for each kind, with the command that allows it", async () => {
   const { access, host, image, logged } = rig();
   for (const name of ["orders", "payments"])
-    expect(access.refusal(alice, "write", "topic", name)).toMatchObject({ error: "TOPIC_AUTHORIZATION_FAILED" });
-  access.refusal(alice, "read", "group", "my group");
+    expect(access.denialError(alice, "write", "topic", name)).toMatchObject({ error: "TOPIC_AUTHORIZATION_FAILED" });
+  access.denialError(alice, "read", "group", "my group");
   expect(logged).toEqual([
     "User:alice at 10.0.0.7 may not write topic 'orders': no rule allows it. Allow it with: ottla acl allow alice write topic:orders",
     "User:alice at 10.0.0.7 may not read group 'my group': no rule allows it. Allow it with: ottla acl allow alice read 'group:my group'",
   ]);
   image.acls.set(rule({ deny: true, host: "10.0.0.0/8" }));
   await host.clock.advance(60_000);
-  access.refusal(alice, "write", "topic", "orders");
+  access.denialError(alice, "write", "topic", "orders");
   expect(logged.at(-1)).toBe(
     "User:alice at 10.0.0.7 may not write topic 'orders': a rule denies it. Remove it with: ottla acl remove deny alice write topic:orders --from 10.0.0.0/8",
   );
@@ -107,8 +107,8 @@ test("a refusal is logged once a minute for each kind, with the command that all
 
 test("a client that may not describe a resource is told which right to use it includes that", () => {
   const { access, logged } = rig();
-  access.refusal(alice, "describe", "topic", "orders");
-  access.refusal(alice, "describe", "group", "billing");
+  access.denialError(alice, "describe", "topic", "orders");
+  access.denialError(alice, "describe", "group", "billing");
   expect(logged).toEqual([
     "User:alice at 10.0.0.7 may not describe topic 'orders': no rule allows it. A producer needs write, a consumer read; both imply describe. Allow it with: ottla acl allow alice describe topic:orders",
     "User:alice at 10.0.0.7 may not describe group 'billing': no rule allows it. A consumer needs read, which implies describe. Allow it with: ottla acl allow alice describe group:billing",
@@ -117,7 +117,7 @@ test("a client that may not describe a resource is told which right to use it in
 
 test("control characters in a name do not reach the terminal of whoever reads the log", () => {
   const { access, logged } = rig();
-  access.refusal(alice, "read", "group", "\u001b[2Jgone");
+  access.denialError(alice, "read", "group", "\u001b[2Jgone");
   expect(logged).toEqual([
     "User:alice at 10.0.0.7 may not read group '\\u{1b}[2Jgone': no rule allows it. Allow it with: ottla acl allow alice read 'group:\\u{1b}[2Jgone'",
   ]);

@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "@ottla/host";
 import {
   accessPolicy,
-  decide,
+  decideAccess,
   decideAny,
   isSuperUser,
   type AccessPolicy,
@@ -24,7 +24,7 @@ import {
 import { isBroker } from "../clients/authentication/identity.ts";
 import { hostOf, type RequestContext } from "../operations/context.ts";
 import { ClientWarnings } from "../client-warnings.ts";
-import { hostExceptionNote, explain } from "./explain.ts";
+import { hostExceptionNote, explainVerdict } from "./explain.ts";
 import { DecisionCache } from "./decision-cache.ts";
 
 export type { AccessOperation, ResourceType };
@@ -54,14 +54,14 @@ interface AccessOptions {
 /** The authorizer: decides what a client may do, from the ACLs in this broker's metadata image. */
 export class Access {
   /** False without an authorizer: then every client may do everything, and callers can skip their checks. */
-  readonly isOn: boolean;
+  readonly hasAuthorizer: boolean;
   readonly #policy: AccessPolicy;
   readonly #image: Pick<ClusterImage, "acls">;
   readonly #denialLog: ClientWarnings;
   readonly #cache = new DecisionCache();
 
   constructor({ config, image, clock, logger }: AccessOptions) {
-    this.isOn = config.authorizerClassName !== "";
+    this.hasAuthorizer = config.authorizerClassName !== "";
     this.#policy = accessPolicy(config);
     this.#image = image;
     this.#denialLog = new ClientWarnings(clock, logger, DENIAL_LOG_INTERVAL_MS);
@@ -74,7 +74,7 @@ export class Access {
     const { principal, host } = question;
     // The first argument is the key by which repeated warnings are suppressed.
     this.#denialLog.warn(`${question.operation} ${question.resourceType} ${principal}`, { principal, host }, () =>
-      explain(question, decide(this.#image.acls, this.#policy, question)),
+      explainVerdict(question, decideAccess(this.#image.acls, this.#policy, question)),
     );
     return false;
   }
@@ -82,20 +82,20 @@ export class Access {
   /** Like {@link allows}, but does not log a denial. For checks in which a denial does not fail the request: a listing just omits the resource, or another
    * right is sufficient. */
   wouldAllow(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): boolean {
-    if (!this.isOn || isBroker(context.principal)) return true;
+    if (!this.hasAuthorizer || isBroker(context.principal)) return true;
     const { acls } = this.#image;
     const decisions = this.#cache.decisionsFor(acls, context, resourceTypes[type]);
     const code = accessOperations[operation];
     const cached = decisions.get(name, code);
     if (cached !== undefined) return cached;
-    const { allowed } = decide(acls, this.#policy, accessQuestionOf(context, operation, type, name));
+    const { allowed } = decideAccess(acls, this.#policy, accessQuestionOf(context, operation, type, name));
     decisions.set(name, code, allowed);
     return allowed;
   }
 
   /** Whether there can be a resource of this type on which the client may do this operation (KIP-679). A denial is not logged. */
   allowsAnyResource(context: RequestingClient, operation: AccessOperation, type: ResourceType): boolean {
-    return !this.isOn || decideAny(this.#image.acls, this.#policy, accessQuestionOf(context, operation, type, ""));
+    return !this.hasAuthorizer || decideAny(this.#image.acls, this.#policy, accessQuestionOf(context, operation, type, ""));
   }
 
   /** The operations that the client may perform on the resource, as a bit field of Kafka's ACL operations (KIP-430). */
@@ -111,7 +111,7 @@ export class Access {
   patternSubscriberOf(context: RequestingClient): pb.Reader | undefined {
     const { principal, peer, alias } = context;
     const name = principal ?? ANONYMOUS;
-    if (!this.isOn || isSuperUser(this.#policy.superUsers, { principal: name, alias })) return undefined;
+    if (!this.hasAuthorizer || isSuperUser(this.#policy.superUsers, { principal: name, alias })) return undefined;
     const [firstName = name] = this.namesInRules(context);
     // `seesWithoutRule`: the consumer also sees topics that have no ACL at all (allow.everyone.if.no.acl.found).
     return { principal: firstName, host: hostOf(peer), seesWithoutRule: this.#policy.allowWithoutAcl };
@@ -128,13 +128,13 @@ export class Access {
   }
 
   /** The error for a client that may not do this; null if it may. The text does not tell whether the resource exists. */
-  refusal(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): ProtocolError | null {
+  denialError(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): ProtocolError | null {
     if (this.allows(context, operation, type, name)) return null;
     return new ProtocolError(errorByResourceType[type], `${context.principal ?? ANONYMOUS} may not ${operation} ${type} "${name}"`);
   }
 
   /** Explains whether the requesting client itself is authorized, and why. An empty resource name stands for any resource of this type. */
-  explainOwn(
+  explainForCaller(
     { principal, alias, peer }: RequestingClient,
     { operation, resourceType, resource }: AuthorizationRequest,
   ): pb.ExplainAccessAnswer {
@@ -149,11 +149,11 @@ export class Access {
   /** Explains whether the principal in the question is authorized, and why. Without an authorizer, the reason says what the ACLs would decide. */
   explain(question: AuthorizationRequest): pb.ExplainAccessAnswer {
     const { acls } = this.#image;
-    const verdict = decide(acls, this.#policy, question);
+    const verdict = decideAccess(acls, this.#policy, question);
     // If the question names no host, the note mentions an ACL for one particular host that would reverse the decision.
-    const reason = explain(question, verdict) + hostExceptionNote(acls, question, verdict);
+    const reason = explainVerdict(question, verdict) + hostExceptionNote(acls, question, verdict);
     const acl = verdict.acl ?? undefined;
-    if (this.isOn) return { allowed: verdict.allowed, reason, acl };
+    if (this.hasAuthorizer) return { allowed: verdict.allowed, reason, acl };
     return {
       allowed: true,
       reason: `Everybody may do everything, because authorizer.class.name is not set. If it were set: ${reason}`,

@@ -6,7 +6,7 @@ import type { AccessOperation, RequestingClient, ResourceType } from "./access.t
 /** A `Requirement` maps resource types to the right (ACL operation) that is needed on each. These are the resource types in `N`, except the cluster,
  * which has no resource name. */
 type NamedType<N extends Requirement> = Exclude<keyof N & ResourceType, "cluster">;
-/** The components of the broker that the checks use: `access` evaluates the ACLs (`isOn` is false without an authorizer), `image` is the cluster metadata. */
+/** The components of the broker that the checks use: `access` evaluates the ACLs (`hasAuthorizer` is false without an authorizer), `image` is the cluster metadata. */
 type Parts = Pick<BrokerParts, "access" | "image">;
 
 /** The authorization error for an operation on a topic, a group or a transactional id; null if the client is authorized. The result does not depend on
@@ -19,10 +19,10 @@ export function authorizationError<N extends Requirement>(
   type: NamedType<N>,
   name: string,
 ): ProtocolError | null {
-  if (!access.isOn) return null;
+  if (!access.hasAuthorizer) return null;
   const right: AccessOperation | undefined = needed[type];
   if (right === undefined || hasSubstituteRight(access, context, needed)) return null;
-  return access.refusal(context, right, type, name);
+  return access.denialError(context, right, type, name);
 }
 
 /** @throws ProtocolError as {@link authorizationError} returns it */
@@ -43,8 +43,8 @@ export function clusterAuthorizationError(
   context: RequestingClient,
   needed: Requirement,
 ): ProtocolError | null {
-  if (!access.isOn || needed.cluster === undefined || hasSubstituteRight(access, context, needed)) return null;
-  return access.refusal(context, needed.cluster, "cluster", CLUSTER_RESOURCE);
+  if (!access.hasAuthorizer || needed.cluster === undefined || hasSubstituteRight(access, context, needed)) return null;
+  return access.denialError(context, needed.cluster, "cluster", CLUSTER_RESOURCE);
 }
 
 /** @throws ProtocolError as {@link clusterAuthorizationError} returns it */
@@ -56,7 +56,7 @@ export function requireClusterRight(parts: Pick<Parts, "access">, context: Reque
 /** Requires the right to produce with an idempotent producer. The right to write to any topic is sufficient (KIP-679).
  * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED */
 export function requireIdempotentWrite({ access }: Pick<Parts, "access">, context: RequestingClient): void {
-  if (!access.isOn || access.allowsAnyResource(context, "write", "topic")) return;
+  if (!access.hasAuthorizer || access.allowsAnyResource(context, "write", "topic")) return;
   const refusal = clusterAuthorizationError({ access }, context, requiredRights.produceIdempotently);
   // Usually the client lacks the right to write to a topic, so the message says that first.
   if (refusal !== null)
@@ -71,7 +71,7 @@ export function mayList<N extends Requirement>(
   type: NamedType<N>,
   name: string,
 ): boolean {
-  if (!access.isOn) return true;
+  if (!access.hasAuthorizer) return true;
   const right: AccessOperation | undefined = needed[type];
   return right === undefined || hasSubstituteRight(access, context, needed) || access.wouldAllow(context, right, type, name);
 }
@@ -87,7 +87,7 @@ export function authorizationErrorByTopicId(
   needed: TopicRequirement,
   topicId: Uuid,
 ): ProtocolError | null {
-  if (!parts.access.isOn) return null;
+  if (!parts.access.hasAuthorizer) return null;
   const name = parts.image.topic(topicId)?.name;
   if (name === undefined) return null;
   const refusal = authorizationError(parts, context, needed, "topic", name);
@@ -102,7 +102,7 @@ export function topicAuthorizer(
   context: RequestingClient,
   needed: TopicRequirement,
 ): ((topicId: Uuid) => ProtocolError | null) | null {
-  if (!parts.access.isOn) return null;
+  if (!parts.access.hasAuthorizer) return null;
   // A request may name many partitions of one topic, so each topic is checked only once.
   const refusalByTopic = new Map<Uuid, ProtocolError | null>();
   return (topicId) => {
@@ -137,7 +137,7 @@ export async function runForAuthorized<T, R>(
   });
 }
 
-/** Whether the client has a right on the whole cluster that makes the right on a single resource unnecessary, see {@link Requirement.instead}. */
-function hasSubstituteRight(access: Parts["access"], context: RequestingClient, { instead }: Requirement): boolean {
-  return instead !== undefined && access.wouldAllow(context, instead, "cluster", CLUSTER_RESOURCE);
+/** Whether the client has a right on the whole cluster that makes the right on a single resource unnecessary, see {@link Requirement.clusterAlternative}. */
+function hasSubstituteRight(access: Parts["access"], context: RequestingClient, { clusterAlternative }: Requirement): boolean {
+  return clusterAlternative !== undefined && access.wouldAllow(context, clusterAlternative, "cluster", CLUSTER_RESOURCE);
 }

@@ -11,7 +11,7 @@ import {
   accessOperations,
   type NodeConfig,
   aclAsCommandArguments,
-  operationWord,
+  formatOperation,
   patternTypes,
   resourceTypes,
   resourceTypeWord,
@@ -28,7 +28,7 @@ const describeAdvice: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Puts an authorization decision into words: whether the principal is allowed and why, and for a denial the command that would allow it. */
-export function explain(question: AuthorizationRequest, { allowed, by, acl }: Verdict): string {
+export function explainVerdict(question: AuthorizationRequest, { allowed, by, acl }: Verdict): string {
   const { principal, alias, host, operation, resourceType, resource } = question;
   const what =
     resourceType === resourceTypes.cluster ? "the cluster" : `${resourceTypeWord(resourceType)} '${escapeControlCharacters(resource)}'`;
@@ -37,7 +37,7 @@ export function explain(question: AuthorizationRequest, { allowed, by, acl }: Ve
     alias === undefined
       ? escapeControlCharacters(principal)
       : `${escapeControlCharacters(principal)} (in Kafka ${escapeControlCharacters(alias)})`;
-  const answer = `${who}${host === "" ? "" : ` at ${host}`} may ${allowed ? "" : "not "}${operationWord(operation)} ${what}`;
+  const answer = `${who}${host === "" ? "" : ` at ${host}`} may ${allowed ? "" : "not "}${formatOperation(operation)} ${what}`;
   if (by === "superUsers") return `${answer}: super.users names this user`;
   if (acl !== null && allowed) return `${answer}: a rule allows it, ${aclAsCommandArguments(acl)}`;
   if (acl !== null) return `${answer}: a rule denies it. Remove it with: ottla acl remove ${aclAsCommandArguments(acl)}`;

@@ -30,7 +30,7 @@ function holds(rules: readonly Rule[], type: ResourceType, operation: AccessOper
 }
 
 function shouldAllow({ needs: needed, uses, lists }: TestRequest, rules: readonly Rule[]): boolean {
-  if (lists || (needed.instead !== undefined && holds(rules, "cluster", needed.instead))) return true;
+  if (lists || (needed.clusterAlternative !== undefined && holds(rules, "cluster", needed.clusterAlternative))) return true;
   // Writing to any one topic is enough.
   if (needed === requiredRights.produceIdempotently && holds(rules, "topic", "write")) return true;
   return uses.every((type) => needed[type] === undefined || holds(rules, type, needed[type]));
@@ -41,7 +41,7 @@ function rulesFor({ needs: needed, uses }: TestRequest): Rule[][] {
   const exact = uses.flatMap((type): Rule[] => (needed[type] === undefined ? [] : [{ type, operation: needed[type] }]));
   const without = exact.map((left) => exact.filter((rule) => rule !== left));
   const denied = exact.map((rule): Rule[] => [...exact, { ...rule, deny: true }]);
-  const instead = needed.instead === undefined ? [] : [[{ type: "cluster", operation: needed.instead } as const]];
+  const instead = needed.clusterAlternative === undefined ? [] : [[{ type: "cluster", operation: needed.clusterAlternative } as const]];
   return [exact, ...without, ...denied, ...instead];
 }
 

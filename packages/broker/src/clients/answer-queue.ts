@@ -1,6 +1,6 @@
 import type { Frame } from "@ottla/host";
 import type { Transport } from "./client-protocol.ts";
-import type { ClientWatch } from "./client-watch.ts";
+import type { StallDetector } from "./client-watch.ts";
 import type { PendingRequest } from "./pending-request.ts";
 import type { SharedByClients } from "./shared-by-clients.ts";
 
@@ -9,10 +9,10 @@ export interface AnswerQueueOptions {
   /** Whether answers are sent in the order of the requests. Otherwise each is sent as soon as it is ready. */
   readonly inOrder: boolean;
   /** Detects a client that has stopped reading its answers. */
-  readonly watch: ClientWatch;
+  readonly stallDetector: StallDetector;
   readonly shared: SharedByClients;
   /** Called when the client has read an answer, when the answer is dropped, or when a request that gets no answer has finished. */
-  readonly done: (request: PendingRequest) => void;
+  readonly onRequestDone: (request: PendingRequest) => void;
 }
 
 /** Sends the answers of one connection, in the order of the requests if its protocol demands that. */
@@ -31,20 +31,20 @@ export class AnswerQueue {
   }
 
   /** Resolves when all earlier requests are answered; null if they already are, or if answers are not sent in order. */
-  earlierAnswered(request: PendingRequest): Promise<void> | null {
+  whenEarlierAnswered(request: PendingRequest): Promise<void> | null {
     const first = this.#unanswered[0] ?? request;
     return first === request ? null : new Promise((resolve) => (request.onTurn = resolve));
   }
 
   /** Call this with the answer of a request, or null if it has none. With `inOrder` the answer is held back until all earlier ones are sent. */
-  ready(request: PendingRequest, answer: Frame | null): void {
+  submitAnswer(request: PendingRequest, answer: Frame | null): void {
     request.releaseSlot(); // it no longer counts against the limit of concurrent requests
     if (!this.#options.inOrder) return this.#send(request, answer);
     request.answer = answer;
     this.#sendReady();
   }
 
-  /** Sends the answers that are ready, up to the first request that is still unanswered, and resolves that request's {@link earlierAnswered}. */
+  /** Sends the answers that are ready, up to the first request that is still unanswered, and resolves that request's {@link whenEarlierAnswered}. */
   #sendReady(): void {
     const unanswered = this.#unanswered;
     // `answer` is undefined while the request runs, and null for a finished request that gets no answer.
@@ -55,19 +55,19 @@ export class AnswerQueue {
     unanswered[0]?.onTurn?.();
   }
 
-  /** Sends an answer. For a request without one (null), this only updates the metrics and calls `done`. */
+  /** Sends an answer. For a request without one (null), this only updates the metrics and calls `onRequestDone`. */
   #send(request: PendingRequest, answer: Frame | null): void {
-    const { transport, watch, shared, done } = this.#options;
+    const { transport, stallDetector, shared, onRequestDone } = this.#options;
     const { clock, metrics } = shared;
     const nowMs = clock.monotonicMs();
     // The name is empty if the request could not be decoded.
     if (request.name !== "") metrics.answered(request.name, nowMs - request.arrivedMs);
-    if (answer === null) return done(request);
+    if (answer === null) return onRequestDone(request);
     request.chargeForAnswer(answer);
-    watch.answerReady(nowMs);
+    stallDetector.answerReady(nowMs);
     const sent = (): void => {
-      watch.answerRead(clock.monotonicMs());
-      done(request);
+      stallDetector.answerRead(clock.monotonicMs());
+      onRequestDone(request);
     };
     // An answer to a disconnected client is dropped.
     transport.send(answer).then(sent, sent);

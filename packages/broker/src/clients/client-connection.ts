@@ -4,7 +4,7 @@ import { hostOf, type RequestContext } from "../operations/context.ts";
 import { AnswerQueue } from "./answer-queue.ts";
 import { Budget } from "./budget.ts";
 import type { AuthSession, ClientIdentity, ClientProtocol, Transport } from "./client-protocol.ts";
-import { ClientWatch, OTHERS_WAIT_MAX_MS } from "./client-watch.ts";
+import { StallDetector, OTHERS_WAIT_MAX_MS } from "./client-watch.ts";
 import { PendingRequest } from "./pending-request.ts";
 import { ClientQuota, PERCENT_MS } from "./quotas/client-quota.ts";
 import type { SharedByClients } from "./shared-by-clients.ts";
@@ -25,7 +25,7 @@ export class ClientConnection {
   readonly ended: Promise<void>;
   readonly #transport: Transport;
   /** Notices a client that does not read its answers, or that stops in the middle of a request. */
-  readonly #watch: ClientWatch;
+  readonly #watch: StallDetector;
   readonly #disconnected = abortController();
   /** Aborted to make fetches that wait for records return at once. */
   #draining = abortController();
@@ -45,9 +45,15 @@ export class ClientConnection {
     this.authSession = authSession;
     this.shared = shared;
     this.#transport = transport;
-    this.#watch = new ClientWatch(shared.clock.monotonicMs());
+    this.#watch = new StallDetector(shared.clock.monotonicMs());
     const { inOrder } = protocol;
-    this.answers = new AnswerQueue({ transport, inOrder, watch: this.#watch, shared, done: (request) => this.#done(request) });
+    this.answers = new AnswerQueue({
+      transport,
+      inOrder,
+      stallDetector: this.#watch,
+      shared,
+      onRequestDone: (request) => this.#done(request),
+    });
     const quota = new ClientQuota({
       answerBytes: new Budget(Math.max(1, Math.floor(shared.answerBytes.limit / ANSWER_MEMORY_DIVISOR))),
       clock: shared.clock,
@@ -97,7 +103,7 @@ export class ClientConnection {
 
   /** Closes the connection when it has been idle for too long, or when its client has stopped reading or sending. Also ends waits during which the
    * connection holds memory that other clients need. Call this about once a second. */
-  check(nowMs: number): void {
+  checkTimeouts(nowMs: number): void {
     const { answerBytes, logger, maxIdleMs } = this.shared;
     const othersNeedMemory = this.#othersNeedMemory;
     // Wakes #pause, which ends the quota pause early because other clients need the memory.
@@ -105,7 +111,7 @@ export class ClientConnection {
     if (othersNeedMemory && this.#waitingSinceMs !== null && nowMs - this.#waitingSinceMs >= OTHERS_WAIT_MAX_MS)
       this.#releaseWaitingFetches();
     // A stalled client gets less time while others wait for it to read its answers (`toRead`), or to finish sending its request (`toSend`).
-    const stallReason = this.#watch.check(nowMs, this.#transport, {
+    const stallReason = this.#watch.whyStalled(nowMs, this.#transport, {
       // A budget is `contended` while somebody waits for it. A shutdown waits, too, until the answers are read.
       toRead: answerBytes.contended || this.#draining.signal.aborted,
       toSend: othersNeedMemory,
@@ -123,7 +129,7 @@ export class ClientConnection {
   /** Reads requests and starts them one after the other. Each waits until the limits of the client and of the broker allow it. */
   async #serve(): Promise<void> {
     const { clock, logger, scheduler } = this.shared;
-    const { arrivingBytes } = this.protocol;
+    const { largeFrameBudget } = this.protocol;
     try {
       for await (const frame of this.#transport.frames) {
         const arrivedMs = clock.monotonicMs();
@@ -132,9 +138,9 @@ export class ClientConnection {
         if (this.#context.quota.pauseMs > 0) await this.#pause();
         if (this.#isFull(frame.length) || !request.tryAdmit()) await this.#waitForAdmission(request);
         if (frame.length > LARGE_FRAME_BYTES) {
-          // To receive a large frame, the transport reserved the frame's size from `arrivingBytes`, or the whole budget if that is less. Give it back,
+          // To receive a large frame, the transport reserved the frame's size from `largeFrameBudget`, or the whole budget if that is less. Give it back,
           // because an admitted request counts against `shared.requestBytes` instead.
-          arrivingBytes?.give(Math.min(frame.length, arrivingBytes.limit));
+          largeFrameBudget?.give(Math.min(frame.length, largeFrameBudget.limit));
           // All connections together start one large request per turn of the event loop.
           // There must be no await between this loop and #start, or several waiting connections could start theirs in the same turn.
           for (let turn = scheduler.waitBeforeLargeRequest(); turn !== null; turn = scheduler.waitBeforeLargeRequest()) await turn;
@@ -147,7 +153,7 @@ export class ClientConnection {
         // If this request has exceeded a quota, pause before reading the next one. Once read, the next request would hold memory throughout the pause.
         if (this.#context.quota.pauseMs > 0) await this.#pause();
         // The scheduler counts the request, and may make this connection wait so that others get their turn.
-        const nextTurn = scheduler.started(this, frame.length, request.itemCount);
+        const nextTurn = scheduler.chargeRequest(this, frame.length, request.itemCount);
         if (nextTurn !== null) await nextTurn;
       }
     } catch (error) {
@@ -187,7 +193,7 @@ export class ClientConnection {
 
   /** Whether other clients wait for memory to send their requests. */
   get #othersNeedMemory(): boolean {
-    return this.protocol.arrivingBytes?.contended === true;
+    return this.protocol.largeFrameBudget?.contended === true;
   }
 
   /** Whether this client has too much in flight for another request of this size: too many requests, too many bytes of requests, or more unread
@@ -209,12 +215,12 @@ export class ClientConnection {
     this.#inFlightBytes += request.bytes;
     this.answers.add(request);
     try {
-      const isTimed = this.#context.quota.limits("request_percentage");
+      const isTimed = this.#context.quota.hasLimit("request_percentage");
       const answer = isTimed ? this.#timedAnswer(frame, request) : this.protocol.answer(frame, request);
-      if (!(answer instanceof Promise)) this.answers.ready(request, answer);
+      if (!(answer instanceof Promise)) this.answers.submitAnswer(request, answer);
       else
         answer.then(
-          (ready) => this.answers.ready(request, ready),
+          (ready) => this.answers.submitAnswer(request, ready),
           (error: unknown) => this.#failed(request, error),
         );
     } catch (error) {
@@ -230,14 +236,14 @@ export class ClientConnection {
       return this.protocol.answer(frame, request);
     } finally {
       // PERCENT_MS is one percent of a second, the unit of this quota.
-      this.#context.quota.use("request_percentage", (clock.monotonicMs() - beganMs) / PERCENT_MS);
+      this.#context.quota.charge("request_percentage", (clock.monotonicMs() - beganMs) / PERCENT_MS);
     }
   }
 
   #failed(request: PendingRequest, error: unknown): void {
     // A request that throws gets no answer (null), and closes the connection. Answers that were already sent still reach the client.
-    if (!this.#disconnected.signal.aborted) this.#transport.close(this.protocol.failed(request, error));
-    this.answers.ready(request, null);
+    if (!this.#disconnected.signal.aborted) this.#transport.close(this.protocol.onRequestFailed(request, error));
+    this.answers.submitAnswer(request, null);
   }
 
   #done(request: PendingRequest): void {

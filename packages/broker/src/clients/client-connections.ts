@@ -16,7 +16,7 @@ import { kafkaApis } from "./kafka/apis.ts";
 import type { KafkaAcceptor } from "./kafka/kafka-acceptor.ts";
 import { kafkaProtocol } from "./kafka/kafka-protocol.ts";
 import { ClientQuota, PERCENT_MS } from "./quotas/client-quota.ts";
-import { Rates } from "./quotas/rates.ts";
+import { QuotaUsage } from "./quotas/rates.ts";
 import type { SharedByClients } from "./shared-by-clients.ts";
 
 /** How often connections are checked for clients that are idle or have stopped reading or sending. */
@@ -45,7 +45,7 @@ function sharedByClients({ config, clock, logger, image }: Omit<BrokerParts, "an
     answerBytes: new Budget(config.queuedMaxRequestBytes),
     maxIdleMs: config.connectionsMaxIdleMs,
     image,
-    rates: new Rates(clock),
+    rates: new QuotaUsage(clock),
   };
 }
 
@@ -106,7 +106,7 @@ export class ClientConnections {
     const { clock, image, rates, answerBytes } = this.#shared;
     const quota = new ClientQuota({ answerBytes, clock, image, rates, client: () => client });
     // The unit of this quota is one percent of a second, which is PERCENT_MS (10 ms).
-    quota.use("request_percentage", ms / PERCENT_MS);
+    quota.charge("request_percentage", ms / PERCENT_MS);
     return quota.pauseMs;
   }
 
@@ -204,7 +204,7 @@ export class ClientConnections {
     const { clock } = this.#shared;
     return coalescedTimer(clock, CHECK_EVERY_MS, () => {
       const nowMs = clock.monotonicMs();
-      for (const connection of this.#connections) connection.check(nowMs);
+      for (const connection of this.#connections) connection.checkTimeouts(nowMs);
       this.#timer = this.#connections.size === 0 ? null : this.#checkLater();
     });
   }

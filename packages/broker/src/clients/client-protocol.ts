@@ -44,11 +44,11 @@ export interface ClientProtocol {
   readonly inOrder: boolean;
   /** Memory for large requests that are being received. The transport has already taken a large request's bytes from this budget when it delivers the
    * request. Null if the transport limits that memory itself. */
-  readonly arrivingBytes: Budget | null;
+  readonly largeFrameBudget: Budget | null;
   /** Decodes and carries out a request. Called in the order of arrival: work that depends on that order, such as appends, must be done before this returns.
    * @returns null for a request that has no answer */
   answer(frame: Uint8Array, request: PendingRequest): Frame | null | Promise<Frame | null>;
   /** Called when `answer` throws; the connection is then closed.
    * @returns the reason to send to the client, if the protocol can send one */
-  failed(request: PendingRequest, error: unknown): { code: string; message: string } | undefined;
+  onRequestFailed(request: PendingRequest, error: unknown): { code: string; message: string } | undefined;
 }

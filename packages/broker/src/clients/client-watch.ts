@@ -19,7 +19,7 @@ interface ReceiveProgress {
 }
 
 /** Notices a client that does not read its answers, or that stops in the middle of a request. */
-export class ClientWatch {
+export class StallDetector {
   #lastRequestMs: number;
   #unreadAnswers = 0;
   /** When the client last read an answer or, if none was waiting then, when the first unread answer was ready. */
@@ -54,7 +54,11 @@ export class ClientWatch {
    * @param othersWait `toRead`: whether other clients wait for memory for their answers, or a shutdown waits for this client to read.
    * `toSend`: whether other clients wait for memory for their requests.
    * @returns why the connection is to be closed, else null */
-  check(nowMs: number, { arriving = null }: Transport, othersWait: { readonly toRead: boolean; readonly toSend: boolean }): string | null {
+  whyStalled(
+    nowMs: number,
+    { arriving = null }: Transport,
+    othersWait: { readonly toRead: boolean; readonly toSend: boolean },
+  ): string | null {
     const unreadMs = this.#unreadAnswers === 0 ? 0 : nowMs - this.#readMs;
     if (unreadMs >= (othersWait.toRead ? OTHERS_WAIT_MAX_MS : STALL_MAX_MS))
       return `it read no response for ${Math.round(unreadMs / 1000)} s`;

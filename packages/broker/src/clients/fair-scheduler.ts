@@ -30,7 +30,7 @@ export class FairScheduler {
   /** Counts a request that was started.
    * @param items the number of partitions that the request names
    * @returns null, or a promise to await before the connection's next request */
-  started(connection: object, bytes: number, items: number): Promise<void> | null {
+  chargeRequest(connection: object, bytes: number, items: number): Promise<void> | null {
     if (!this.#isResetScheduled) {
       this.#isResetScheduled = true;
       this.#clock.soon(() => this.#beginNextTurn());

@@ -84,8 +84,8 @@ export class PendingRequest {
 
   /** Resolves once all earlier requests are answered, if answers are sent in order; null if there is nothing to wait for. A handler must wait for this
    * before it takes memory for its answer: a later request must not hold memory that an earlier one needs, or the two would deadlock. */
-  earlierAnswered(): Promise<void> | null {
-    return this.connection.answers.earlierAnswered(this);
+  whenEarlierAnswered(): Promise<void> | null {
+    return this.connection.answers.whenEarlierAnswered(this);
   }
 
   /** Reserves memory for a large answer without records, before it is built. Waits for earlier requests first.
@@ -98,7 +98,7 @@ export class PendingRequest {
   async #reserveMemory(bytes: number): Promise<void> {
     const { signal } = this.context;
     this.releaseSlot();
-    await this.earlierAnswered();
+    await this.whenEarlierAnswered();
     const memory = await MemoryReservation.take(this.#answerBudgets, bytes, signal);
     this.whenSent(() => memory.shrinkTo(0), bytes);
   }

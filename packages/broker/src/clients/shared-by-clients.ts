@@ -3,7 +3,7 @@ import type { ClusterImage } from "@ottla/metadata";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Budget } from "./budget.ts";
 import type { FairScheduler } from "./fair-scheduler.ts";
-import type { Rates } from "./quotas/rates.ts";
+import type { QuotaUsage } from "./quotas/rates.ts";
 
 /** The state and the resource limits that all client connections of a broker share. */
 export interface SharedByClients {
@@ -23,5 +23,5 @@ export interface SharedByClients {
   /** This broker's copy of the cluster metadata. */
   readonly image: ClusterImage;
   /** How much of their quotas clients use. */
-  readonly rates: Rates;
+  readonly rates: QuotaUsage;
 }

@@ -2,12 +2,12 @@ import { memoryHost } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Timeouts } from "../timeouts.ts";
-import { Commands } from "./commands.ts";
+import { CommandQueue } from "./commands.ts";
 
 const listGroups: pb.Command["command"] = { case: "listGroups", value: {} };
 
-function openCommands({ clock } = memoryHost()): Commands {
-  return new Commands(
+function openCommands({ clock } = memoryHost()): CommandQueue {
+  return new CommandQueue(
     clock,
     new Timeouts(clock),
     () => {},

@@ -37,7 +37,7 @@ interface PendingCommand {
 
 export interface CommandOptions {
   /** Puts the command at the front of the queue, even if the queue is full. */
-  readonly first?: boolean;
+  readonly atFront?: boolean;
   /** Aborts when the caller disconnects. A command that was not sent by then is dropped. */
   readonly signal?: AbortSignal;
   /** Treats the empty string as a valid group id, as Kafka does. */
@@ -52,7 +52,7 @@ export interface CommandOptions {
 
 /** The queue of this broker's commands to the controllers. A command gets a sequence number when it is first sent, and keeps it when it is resent after a
  * broken session, so that the controllers execute it only once. */
-export class Commands {
+export class CommandQueue {
   readonly #clock: Clock;
   readonly #timeouts: Timeouts;
   readonly #onQueued: () => void;
@@ -85,10 +85,10 @@ export class Commands {
   /** Queues a command and resolves with the reply.
    * @throws ProtocolError from the reply; REQUEST_TIMED_OUT when no reply came in time, so that the outcome is unknown; the signal's abort reason */
   ask(command: pb.Command["command"], timeoutMs: number, options: CommandOptions = {}): Promise<pb.CommandReply> {
-    const { first = false, signal, allowEmptyGroup = false, member, requester } = options;
+    const { atFront = false, signal, allowEmptyGroup = false, member, requester } = options;
     const { waitMs = Math.min(POSTPONE_MAX_MS, timeoutMs / 2) } = options;
     if (signal?.aborted) return Promise.reject(reasonOf(signal));
-    if (!first && this.#queue.length >= QUEUED_MAX) {
+    if (!atFront && this.#queue.length >= QUEUED_MAX) {
       return Promise.reject(
         new ProtocolError("COORDINATOR_NOT_AVAILABLE", `${QUEUED_MAX} commands are already queued for the controllers: try again later`),
       );
@@ -119,7 +119,7 @@ export class Commands {
       };
       pending.timer = this.#timeouts.after(timeoutMs, () => this.#expire(pending, timeoutMs));
       signal?.addEventListener("abort", abort, { once: true });
-      if (first) this.#queue.unshift(pending);
+      if (atFront) this.#queue.unshift(pending);
       else this.#queue.push(pending);
       this.#onQueued();
     });

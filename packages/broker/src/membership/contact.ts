@@ -7,7 +7,7 @@ const MAX_SILENCE_IN_SESSION_TIMEOUTS = 1.5;
 
 /** Decides whether this broker has lost contact with the controllers. A broker that is cut off from them is not told that it was fenced, so it has to infer
  * that from their silence. */
-export class Contact {
+export class ControllerContact {
   readonly #clock: Clock;
   readonly #nodeId: number;
   readonly #maxSilenceMs: number;

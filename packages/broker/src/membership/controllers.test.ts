@@ -2,11 +2,11 @@ import { createSessionPair } from "@ottla/host";
 import { ClusterImage } from "@ottla/metadata";
 import { type NodeConfig, type pb, testConfig } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { Controllers } from "./controllers.ts";
+import { ControllerDirectory } from "./controllers.ts";
 
 function names(nodeId: number, config: Partial<NodeConfig>, options: { image?: ClusterImage; own?: boolean } = {}): string[] {
   const [session] = createSessionPair("s", {}, {}, { dialling: "a", accepting: "b" });
-  const controllers = new Controllers({
+  const controllers = new ControllerDirectory({
     nodeId,
     config: testConfig({ nodeId, ...config }),
     image: options.image ?? new ClusterImage(),

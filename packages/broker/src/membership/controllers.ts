@@ -14,7 +14,7 @@ export interface DialTarget {
   dial(service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
 }
 
-export interface ControllersOptions {
+export interface ControllerDirectoryOptions {
   readonly nodeId: number;
   readonly config: Pick<NodeConfig, "controllerQuorumVoters" | "controllerQuorumBootstrapServers">;
   readonly image: ClusterImage;
@@ -24,10 +24,10 @@ export interface ControllersOptions {
 }
 
 /** Lists where controllers may be found: in this process, at the addresses in the metadata, and at the addresses in the configuration. */
-export class Controllers {
-  readonly #options: ControllersOptions;
+export class ControllerDirectory {
+  readonly #options: ControllerDirectoryOptions;
 
-  constructor(options: ControllersOptions) {
+  constructor(options: ControllerDirectoryOptions) {
     this.#options = options;
   }
 

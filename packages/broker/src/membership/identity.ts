@@ -7,7 +7,7 @@ import { PROTOCOL_VERSIONS } from "../versions.ts";
 /** How this broker identifies itself: by its node id, its log directory, and an id of this start of the process (its incarnation). */
 export class Identity {
   /** The damaged logs that were found at startup. */
-  damaged: pb.DamagedReplica[] = [];
+  damagedReplicas: pb.DamagedReplica[] = [];
   /** The ids of earlier incarnations that may still be registered with the controllers. */
   #formerIncarnations: readonly Uuid[] = [];
   readonly #nodeId: number;
@@ -39,12 +39,12 @@ export class Identity {
   }
 
   /** Records this incarnation on disk. Must be called before the broker registers. */
-  async begin(): Promise<void> {
+  async recordIncarnation(): Promise<void> {
     this.#formerIncarnations = await this.#directory.beginIncarnation(this.#incarnation);
   }
 
   /** Call this when the broker is registered. */
-  registered(): void {
+  onRegistered(): void {
     this.#directory.incarnationRegistered();
   }
 
@@ -72,7 +72,7 @@ export class Identity {
       metadataVersionMin: metadataVersions.min,
       metadataVersionMax: metadataVersions.max,
       cleanShutdownEpoch: this.#directory.cleanShutdown?.brokerEpoch ?? 0,
-      damaged: this.damaged,
+      damaged: this.damagedReplicas,
       formerIncarnations: this.#formerIncarnations.map((each) => uuidToBytes(each)),
     };
   }

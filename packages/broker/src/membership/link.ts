@@ -11,15 +11,15 @@ import {
 import { assert, pb, ProtocolError, services } from "@ottla/protocol";
 import type { Timeouts } from "../timeouts.ts";
 import type { AppliedIndex } from "./applied-index.ts";
-import { type CommandKind, type CommandOf, type CommandOptions, Commands, type ReplyOf } from "./commands.ts";
+import { type CommandKind, type CommandOf, type CommandOptions, CommandQueue, type ReplyOf } from "./commands.ts";
 import type { DialTarget } from "./controllers.ts";
 import { SharedQuery } from "./shared-query.ts";
-import { Contact } from "./contact.ts";
+import { ControllerContact } from "./contact.ts";
 import { ControllerConnector } from "./controller-connector.ts";
 import { duplicateNodeIdDebouncer, Registration } from "./registration.ts";
 import { ResponseWatchdog } from "./response-watchdog.ts";
 
-/** Timeout of {@link ControllerLink.caughtUp}, which waits for changes that were made through other brokers. */
+/** Timeout of {@link ControllerLink.waitUntilCaughtUp}, which waits for changes that were made through other brokers. */
 const CATCH_UP_TIMEOUT_MS = 500;
 /** Longest wait for this broker to apply the result of a command, so that the caller can read its own write here. */
 const APPLY_TIMEOUT_MS = 1000;
@@ -55,9 +55,9 @@ export interface ControllerLinkOptions {
 /** This broker's session with the leader of the controllers, for its registration, its heartbeats and all commands. */
 export class ControllerLink {
   /** Tells whether the controllers have been silent for so long that this broker may have been fenced. */
-  readonly contact: Contact;
+  readonly contact: ControllerContact;
   readonly #options: ControllerLinkOptions;
-  readonly #commands: Commands;
+  readonly #commands: CommandQueue;
   readonly #registration: Registration;
   readonly #connector: ControllerConnector;
   /** Delays the report that another process uses this node's id until that has lasted for a while. */
@@ -74,9 +74,9 @@ export class ControllerLink {
   constructor(options: ControllerLinkOptions) {
     const { clock, timeouts, heartbeatIntervalMs, nodeId, sessionTimeoutMs } = options;
     this.#options = options;
-    this.contact = new Contact(clock, nodeId, sessionTimeoutMs);
+    this.contact = new ControllerContact(clock, nodeId, sessionTimeoutMs);
     this.#duplicateNodeId = duplicateNodeIdDebouncer(clock, sessionTimeoutMs);
-    this.#commands = new Commands(
+    this.#commands = new CommandQueue(
       clock,
       timeouts,
       () => this.#sendSoon(),
@@ -86,7 +86,7 @@ export class ControllerLink {
     this.#registration = new Registration({
       ...options,
       ask: async (value, timeoutMs) =>
-        replyValue(await this.#commands.ask({ case: "register", value }, timeoutMs, { first: true }), "register"),
+        replyValue(await this.#commands.ask({ case: "register", value }, timeoutMs, { atFront: true }), "register"),
       onRegistered: (brokerEpoch) => {
         options.onRegistered(brokerEpoch);
         this.#sendSoon();
@@ -128,8 +128,8 @@ export class ControllerLink {
 
   /** Waits until this broker has applied everything that the controllers had committed at the time of this call.
    * @returns false if the controllers cannot be reached, or on a timeout */
-  caughtUp(): Promise<boolean> {
-    return this.#session === null || this.brokerEpoch === null ? Promise.resolve(false) : this.#catchUp.next();
+  waitUntilCaughtUp(): Promise<boolean> {
+    return this.#session === null || this.brokerEpoch === null ? Promise.resolve(false) : this.#catchUp.freshResult();
   }
 
   /** Reports the applied index to the controllers, which answer some commands only when brokers have applied them. */
@@ -138,7 +138,7 @@ export class ControllerLink {
   }
 
   /** Call this with the controller leader according to the metadata. The broker may learn of a new leader this way before the old one stops answering. */
-  controllerElected(nodeId: number, term: number): void {
+  onControllerElected(nodeId: number, term: number): void {
     if (nodeId === -1 || term <= this.#term) return;
     this.#term = term;
     this.#connector.prefer(nodeId);

@@ -37,7 +37,7 @@ export class LostBrokers {
   }
 
   /** Call this after each change of the image, with the brokers that have changed. */
-  changed(brokers: Iterable<number>): void {
+  onBrokersChanged(brokers: Iterable<number>): void {
     const { host, image } = this.#options;
     for (const nodeId of brokers) {
       const wasUnfenced = this.#unfenced.delete(nodeId);
@@ -87,7 +87,7 @@ export class LostBrokers {
   #sharedProbe(nodeId: number): Promise<boolean> {
     let probe = this.#probes.get(nodeId);
     if (probe === undefined) this.#probes.set(nodeId, (probe = new SharedQuery(() => this.#probe(nodeId))));
-    return probe.next();
+    return probe.freshResult();
   }
 
   /** Probes a broker. If its machine refuses the connection, the process has died. A timeout proves nothing: the machine or network may be slow.

@@ -50,7 +50,7 @@ test("the broker follows another controller when the metadata from one are more 
   });
   follower.start();
   await clock.advance(10);
-  follower.committed(5);
+  follower.onCommitted(5);
   await clock.advance(999);
   expect(asked).toEqual(["one"]);
   await clock.advance(2);

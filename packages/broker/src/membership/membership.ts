@@ -5,7 +5,7 @@ import type { NodeConfig, pb } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
 import type { Timeouts } from "../timeouts.ts";
 import { AppliedIndex } from "./applied-index.ts";
-import { Controllers } from "./controllers.ts";
+import { ControllerDirectory } from "./controllers.ts";
 import { LostMarkers } from "../transactions/lost-markers.ts";
 import { MarkerWriter } from "../transactions/marker-writer.ts";
 import { TopicDeletions } from "./topic-deletions.ts";
@@ -74,7 +74,7 @@ export class Membership {
     this.lostBrokers = new LostBrokers(options);
     const identity = new Identity(options, directory, image);
     const applied = new AppliedIndex(timeouts, () => this.#onApplied());
-    const controllers = new Controllers(options);
+    const controllers = new ControllerDirectory(options);
     const commonOptions = {
       clock,
       logger,
@@ -99,16 +99,16 @@ export class Membership {
       },
       onRegistered: (epoch) => this.#onRegistered(epoch),
       // If the image does not reach the committed index in time, the follower switches to another controller.
-      onCommitted: (index) => this.#metadataFollower.committed(index),
-      onTransactionsEnded: (producerIds) => this.markers.ended(producerIds),
+      onCommitted: (index) => this.#metadataFollower.onCommitted(index),
+      onTransactionsEnded: (producerIds) => this.markers.onTransactionsEnded(producerIds),
     });
     this.#metadataFollower = new MetadataFollower({
       ...commonOptions,
       image,
       applyToPartitions: (change) => this.#applyChange(change),
       onLeader: (leader, term) => {
-        this.controllerLink.controllerElected(leader, term);
-        this.markers.controllerElected(term);
+        this.controllerLink.onControllerElected(leader, term);
+        this.markers.onControllerElected(term);
       },
     });
     const confirmDeletion = (topicIds: Uint8Array[]): Promise<unknown> =>
@@ -126,7 +126,7 @@ export class Membership {
       clock,
       logger,
       partitions,
-      ask: (value) => this.controllerLink.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
+      findOutcomes: (value) => this.controllerLink.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
     });
     const { directoryId } = directory;
     this.#deletions = new TopicDeletions({ clock, logger, image, partitions, nodeId, directoryId, confirm: confirmDeletion });
@@ -147,7 +147,7 @@ export class Membership {
   }
 
   /** Why this broker is not a working member of its cluster; empty if it is. */
-  get troubles(): string[] {
+  get whyUnhealthy(): string[] {
     const { failures } = this.controllerLink;
     const unreachable = failures.length === 0 ? [] : [`no controller can be reached (${failures.join("; ")})`];
     if (this.controllerLink.brokerEpoch === null) return ["not registered with the controllers yet", ...unreachable];
@@ -185,9 +185,9 @@ export class Membership {
   /** Joins the cluster in the background.
    * @param damaged the damaged logs that were found at startup */
   async join(damaged: pb.DamagedReplica[]): Promise<void> {
-    this.#identity.damaged = damaged;
+    this.#identity.damagedReplicas = damaged;
     // Records this run of the process (its incarnation) on disk, which must happen before the registration.
-    await this.#identity.begin();
+    await this.#identity.recordIncarnation();
     this.controllerLink.start();
     this.#metadataFollower.start();
   }
@@ -202,7 +202,7 @@ export class Membership {
 
   async #applyChange(change: ImageChange): Promise<void> {
     const partitionsOpen = this.#options.partitions.applyChange(change);
-    this.lostBrokers.changed(change.brokers);
+    this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();
     this.markers.applyChange(change);
     if (change.snapshot) this.#reportStrays();
@@ -212,7 +212,7 @@ export class Membership {
   #onRegistered(epoch: number): void {
     const { logger, nodeId } = this.#options;
     logger.info({ brokerEpoch: epoch }, `Broker ${nodeId} is registered with the controllers, in broker epoch ${epoch}`);
-    this.#identity.registered();
+    this.#identity.onRegistered();
     this.#options.partitions.brokerEpoch = epoch;
     this.#onApplied();
   }
@@ -222,7 +222,7 @@ export class Membership {
   #onApplied(): void {
     // The index goes out on both connections: to the active controller, and to the controller that sends the metadata, which may be another one.
     this.controllerLink.reportApplied();
-    this.#metadataFollower.acknowledge();
+    this.#metadataFollower.reportApplied();
     const { nodeId, image, onFatal } = this.#options;
     const self = image.brokers.get(nodeId);
     const { brokerEpoch } = this.controllerLink;
@@ -241,7 +241,7 @@ export class Membership {
   #reportStrays(): void {
     if (this.#reportedStrays) return;
     this.#reportedStrays = true;
-    const strays = this.#options.partitions.strays();
+    const strays = this.#options.partitions.strayPartitions();
     if (strays.length === 0) return;
     const logs = strays.slice(0, STRAY_LOGS_LISTED_MAX).map(({ log }) => log.directory);
     this.#options.logger.warn(

@@ -58,7 +58,7 @@ test("a stopped broker no longer checks whether its metadata are behind", async 
   });
   await clock.run(follower.close());
   // The last answer of the controllers may come while the broker closes its connections.
-  follower.committed(9);
+  follower.onCommitted(9);
   await clock.advance(60_000);
   expect(logged).toEqual([]);
 });

@@ -55,7 +55,7 @@ export class MetadataFollower {
   }
 
   /** Reports the applied index to the controller, once per turn of the event loop. */
-  acknowledge(): void {
+  reportApplied(): void {
     if (this.#acknowledgeTimer !== null || this.#session === null) return;
     this.#acknowledgeTimer = this.#options.clock.soon(() => {
       this.#acknowledgeTimer = null;
@@ -65,7 +65,7 @@ export class MetadataFollower {
 
   /** Call this when the controllers have committed up to `index`. If the image does not reach that index in time, the broker switches to another
    * controller. */
-  committed(index: number): void {
+  onCommitted(index: number): void {
     const { clock, image, logger } = this.#options;
     if (this.#closed || index <= image.index || this.#behindTimer !== null) return;
     this.#behindTimer = clock.after(BEHIND_MAX_MS, () => {

@@ -4,8 +4,8 @@ import { SharedQuery } from "./shared-query.ts";
 test("callers that come while a query runs share the next one", async () => {
   const answers: ((caughtUp: boolean) => void)[] = [];
   const catchUp = new SharedQuery(() => new Promise((resolve) => answers.push(resolve)));
-  const first = catchUp.next();
-  const [second, third] = [catchUp.next(), catchUp.next()];
+  const first = catchUp.freshResult();
+  const [second, third] = [catchUp.freshResult(), catchUp.freshResult()];
   expect(answers.length).toBe(1);
   answers[0]?.(false);
   expect(await first).toBe(false);
@@ -13,7 +13,7 @@ test("callers that come while a query runs share the next one", async () => {
   expect(answers.length).toBe(2);
   answers[1]?.(true);
   expect([await second, await third]).toEqual([true, true]);
-  const later = catchUp.next();
+  const later = catchUp.freshResult();
   expect(answers.length).toBe(3);
   answers[2]?.(true);
   expect(await later).toBe(true);

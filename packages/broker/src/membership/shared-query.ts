@@ -10,7 +10,7 @@ export class SharedQuery {
   }
 
   /** The result of a query that begins after this call. */
-  next(): Promise<boolean> {
+  freshResult(): Promise<boolean> {
     if (this.#running === null) return this.#start();
     this.#queued ??= this.#running.then(
       () => this.#startQueued(),

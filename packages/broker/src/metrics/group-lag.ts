@@ -111,7 +111,7 @@ export class GroupLag {
         ...position,
         // The group has received the records below `endOffset`. Left to process are the `unfinished` ones among them, and all from `endOffset` up to the
         // high watermark (`position.end`).
-        left: unfinished + Math.max(0, position.end - endOffset),
+        unfinishedCount: unfinished + Math.max(0, position.end - endOffset),
       })),
     );
   }

@@ -18,7 +18,7 @@ export class RequestMetrics {
   }
 
   /** Counts an error in the answer, for one partition or for the whole request. */
-  failed(operation: string, code: number): void {
+  countError(operation: string, code: number): void {
     const { errors } = this.#entry(operation);
     const name = errorName(code);
     errors.set(name, (errors.get(name) ?? 0) + 1);

@@ -50,7 +50,7 @@ export function brokerSamples(parts: SampledParts): Metric[] {
     gauge("kafka_server_socket_server_metrics_connection_count", "Open connections of Kafka clients", parts.kafkaConnections),
     gauge("ottla_broker_request_bytes", "Bytes of requests being worked on", parts.requestBytes),
     gauge("ottla_broker_answer_bytes", "Bytes of fetched records and of large responses that are not yet sent", parts.answerBytes),
-    gauge("ottla_broker_stray_logs", "Logs on the disk that belong to no topic", partitions.strays().length),
+    gauge("ottla_broker_stray_logs", "Logs on the disk that belong to no topic", partitions.strayPartitions().length),
     gauge("ottla_broker_failed_logs", "Logs that reject writes because an earlier write failed", all.filter(({ failed }) => failed).length),
     gauge(
       "ottla_broker_damaged_ranges",

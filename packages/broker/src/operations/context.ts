@@ -67,10 +67,10 @@ export interface Quota {
   /** The client's share of {@link BrokerParts.answerBytes}. It keeps a client that does not read its responses from using up all of that memory. */
   readonly answerBytes: Budget;
   /** Whether the client has a quota of this kind. If not, its usage need not be measured. */
-  limits(kind: QuotaKind): boolean;
+  hasLimit(kind: QuotaKind): boolean;
   /** Charges usage to the client's quota. A client that exceeds its quota is throttled. */
-  use(kind: QuotaKind, amount: number): void;
-  /** Like {@link use}, for requests that are rejected while the client exceeds its quota.
+  charge(kind: QuotaKind, amount: number): void;
+  /** Like {@link charge}, for requests that are rejected while the client exceeds its quota.
    * @returns whether the request is allowed */
   useIfAllowed(kind: QuotaKind, amount: number): boolean;
   /** The throttle time in milliseconds; 0 for a client within its quotas. */
@@ -93,7 +93,7 @@ export interface BrokerParts {
   readonly image: ClusterImage;
   readonly directory: LogDirectory;
   /** Reads the free and the total space of the file system that stores the logs. */
-  readonly space: () => Promise<{ freeBytes: number; totalBytes: number }>;
+  readonly diskSpace: () => Promise<{ freeBytes: number; totalBytes: number }>;
   /** The earliest expiry of the node's certificates, in milliseconds since the Unix epoch; null without certificates. */
   readonly certificateEndsMs: () => number | null;
   readonly partitions: Partitions;

@@ -28,7 +28,7 @@ export function findPartition({ partitions, image, nodeId }: BrokerParts, topicI
 /** The partition's leader as far as this broker knows, -1 for none. Also -1 if this broker is the leader, but is cut off and may have been
  * replaced without knowing it. */
 export function knownLeader({ partitions, nodeId }: BrokerParts, topicId: Uuid, { partition, leader }: pb.PartitionRecord): number {
-  return leader === nodeId && partitions.get(topicId, partition)?.leader?.uncertain === true ? -1 : leader;
+  return leader === nodeId && partitions.get(topicId, partition)?.leader?.mayBeDeposed === true ? -1 : leader;
 }
 
 /** The current leader and its epoch, to send along with an error that says that this broker is not the leader. */

@@ -6,7 +6,7 @@ import type { Timeouts } from "../timeouts.ts";
 import type { Follower } from "./follower/follower.ts";
 import type { InSyncProposal } from "./leader/in-sync.ts";
 import type { Leader } from "./leader/leader.ts";
-import type { RefusedBefore } from "./producers/refused-batches.ts";
+import type { RefusedBatchLookup } from "./producers/refused-batches.ts";
 
 /** The services and settings that all partitions of a broker share. */
 export interface PartitionEnvironment {
@@ -49,15 +49,15 @@ export interface PartitionPeers {
   reportTruncation(truncation: pb.Truncation): void;
   /** Call this when the metadata image has changed, or when this broker has become the leader of a partition, so that replication adapts to it.
    * @param brokers the ids of the brokers whose registration has changed */
-  changed(brokers: Iterable<number>): void;
+  onImageChanged(brokers: Iterable<number>): void;
 }
 
 /** A fetch that waits for records. Its methods are called in the turn of the event loop in which the change happens. */
-export interface Reader {
+export interface WaitingFetch {
   /** Called when the high watermark rises, with the number of newly committed bytes. */
-  committed(bytes: number): void;
+  onCommitted(bytes: number): void;
   /** Called when the leadership, the log or the topic has changed, so that the fetch must check the partition again. */
-  changed(): void;
+  onPartitionChanged(): void;
 }
 
 /** Options for appending a batch. */
@@ -67,14 +67,14 @@ export interface ProduceOptions {
   readonly timeoutMs: number;
   readonly nowMs: number;
   /** Finds an earlier batch of the same producer that this broker has refused, so that this batch does not overtake it. By default none is found. */
-  readonly refusedBefore?: RefusedBefore;
+  readonly refusedBefore?: RefusedBatchLookup;
   /** The controllers number a producer's transactions within each producer epoch. This is the number of the transaction that they have confirmed as open;
    * null if they were not asked. */
   readonly transaction?: number | null;
 }
 
 /** An appended batch. */
-export interface Appended {
+export interface AppendedBatch {
   readonly baseOffset: number;
   /** -1 unless the topic has message.timestamp.type=LogAppendTime. */
   readonly appendTimeMs: number;

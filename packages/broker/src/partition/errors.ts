@@ -8,7 +8,7 @@ export function notLeading(partition: string, nodeId: number): ProtocolError {
 
 /** The error of a leader that may have been replaced without knowing it. Producers that wait for an acknowledgement get it too: it is unknown whether their
  * batches survive. */
-export function leadershipUncertain(partition: string, nodeId: number): ProtocolError {
+export function leadershipUncertainError(partition: string, nodeId: number): ProtocolError {
   return new ProtocolError(
     "NOT_LEADER_OR_FOLLOWER",
     `Node ${nodeId} has lost contact with the controllers and with followers of ${partition}, so another node may be its leader: refresh the metadata from another broker`,
@@ -22,7 +22,7 @@ export function followerCannotServe(partition: string, nodeId: number, why: stri
 }
 
 /** The error for a request whose leader epoch differs from the current one (KIP-320). */
-export function wrongEpoch(partition: string, requested: number, epoch: number): ProtocolError {
+export function wrongEpochError(partition: string, requested: number, epoch: number): ProtocolError {
   if (requested < epoch) {
     return new ProtocolError(
       "FENCED_LEADER_EPOCH",
@@ -66,7 +66,7 @@ export function logNotWritable(action: string, failure: Error | null): ProtocolE
 }
 
 /** The error for producers that wait for an acknowledgement when the log fails. */
-export function logFailed(partition: string, failure: Error): ProtocolError {
+export function logFailedError(partition: string, failure: Error): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
     `${partition} accepts no writes: ${failure.message}. Whether the batch survives is not known`,
@@ -75,7 +75,7 @@ export function logFailed(partition: string, failure: Error): ProtocolError {
 }
 
 /** @param until exclusive */
-export function lostBatch(partition: string, from: number, until: number): ProtocolError {
+export function lostBatchError(partition: string, from: number, until: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
     `The batch was appended to ${partition}, but offsets ${from} to ${until - 1} are damaged at its leader, and no other replica has them: it is lost`,
@@ -83,7 +83,7 @@ export function lostBatch(partition: string, from: number, until: number): Proto
 }
 
 /** @param action such as "append to partition 0 of topic orders" */
-export function lowSpace(action: string, path: string, freeBytes: number, limitBytes: number): ProtocolError {
+export function lowSpaceError(action: string, path: string, freeBytes: number, limitBytes: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
     `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes is ${limitBytes}. Free some space, and writes resume automatically; reads are not affected`,

@@ -1,5 +1,5 @@
 import type { Timer } from "@ottla/host";
-import type { Slots } from "../slots.ts";
+import type { Semaphore } from "../slots.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionEnvironment } from "./environment.ts";
 
@@ -11,7 +11,7 @@ const REOPEN_EVERY_MS = 1000;
 export class FailedLogs {
   readonly #environment: PartitionEnvironment;
   /** A semaphore that limits how many logs are opened concurrently. */
-  readonly #slots: Slots;
+  readonly #slots: Semaphore;
   readonly #allPartitions: () => readonly Partition[];
   /** Opens the logs that this broker should have, but could not open so far. */
   readonly #openMissing: () => Promise<unknown>;
@@ -19,7 +19,7 @@ export class FailedLogs {
   #reopening: Promise<void> = Promise.resolve();
   #closed = false;
 
-  constructor(environment: PartitionEnvironment, slots: Slots, all: () => readonly Partition[], openMissing: () => Promise<unknown>) {
+  constructor(environment: PartitionEnvironment, slots: Semaphore, all: () => readonly Partition[], openMissing: () => Promise<unknown>) {
     this.#environment = environment;
     this.#slots = slots;
     this.#allPartitions = all;

@@ -24,7 +24,7 @@ export class LocalTopics {
   }
 
   /** Finds or adds a topic, and updates its settings from the metadata image. */
-  of(topic: Topic): LocalTopic {
+  getOrAdd(topic: Topic): LocalTopic {
     const settings = effectiveSettings(this.#config, this.#image, topic);
     const settingsKey = JSON.stringify(settings);
     let local = this.#topics.get(topic.id);

@@ -33,7 +33,7 @@ export const nobody: PartitionPeers = {
   reportProgress: () => {},
   sendAttachRequest: () => {},
   reportTruncation: () => {},
-  changed: () => {},
+  onImageChanged: () => {},
 };
 
 export interface RigOptions {

@@ -1,4 +1,4 @@
-import type { Compacted, Log, ReadResult } from "@ottla/log";
+import type { CompactionResult, Log, ReadResult } from "@ottla/log";
 import { type pb, ProtocolError, type TopicSettings, type Uuid } from "@ottla/protocol";
 import type { TopicTraffic } from "../metrics/traffic.ts";
 import { type CompactionResources, compactLog, dirtyRatio, isCompacted } from "./cleanup/compaction.ts";
@@ -8,18 +8,18 @@ import { Leader } from "./leader/leader.ts";
 import { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import { ProducerSnapshotFiles } from "./producers/producer-snapshot-files.ts";
 import type { ReadableRange } from "./reading/readable.ts";
-import { logFailed, leadershipUncertain, notLeading, followerCannotServe, wrongEpoch } from "./errors.ts";
+import { logFailedError, leadershipUncertainError, notLeading, followerCannotServe, wrongEpochError } from "./errors.ts";
 import { Replica } from "./replica.ts";
 import { deleteExpiredSegments } from "./cleanup/retention.ts";
 import { Roles } from "./roles.ts";
 import { logSettings } from "./settings.ts";
 import {
-  type Appended,
+  type AppendedBatch,
   logName,
   type PartitionOptions,
   type PartitionEnvironment,
   type ProduceOptions,
-  type Reader,
+  type WaitingFetch,
 } from "./environment.ts";
 
 /** Limit on the producers whose state one partition keeps. Beyond it, the least recently active producer is evicted. */
@@ -129,8 +129,8 @@ export class Partition {
 
   /** Whether the log has failed. It accepts no writes until {@link reopen} has succeeded. */
   get failed(): boolean {
-    // A failure shows as a producers' state that does not match the log. But a mismatch is normal while a follower is `busy` truncating or resetting the log.
-    return !this.#replica.producers.matchesLog && this.#roles.busy === null;
+    // A failure shows as a producers' state that does not match the log. But a mismatch is normal while a follower is `pendingLogChange` truncating or resetting the log.
+    return !this.#replica.producers.matchesLog && this.#roles.pendingLogChange === null;
   }
 
   configure(topicName: string, settings: TopicSettings, traffic: TopicTraffic): void {
@@ -164,14 +164,14 @@ export class Partition {
   }
 
   /** After {@link close}, resolves once no former role and no recovery changes the log any more. */
-  async released(): Promise<void> {
-    await this.#roles.released();
+  async whenLogReleased(): Promise<void> {
+    await this.#roles.whenLogReleased();
     await this.#reopening?.catch(() => {});
   }
 
   /** Appends one batch. If this method throws, the batch was not appended. Otherwise `acknowledged` in the result tells the outcome.
    * @throws ProtocolError as {@link requireLeader} and {@link Leader.produce} */
-  produce(batch: Uint8Array, options: ProduceOptions): Appended {
+  produce(batch: Uint8Array, options: ProduceOptions): AppendedBatch {
     return this.requireLeader(-1).produce(batch, options);
   }
 
@@ -182,8 +182,8 @@ export class Partition {
     if (this.#unavailable !== null) throw this.#unavailable;
     const { leader } = this;
     if (leader === null) throw notLeading(this.#replica.name, this.#replica.environment.nodeId);
-    if (leader.uncertain) throw leadershipUncertain(this.#replica.name, this.#replica.environment.nodeId);
-    if (clientEpoch !== -1 && clientEpoch !== leader.epoch) throw wrongEpoch(this.#replica.name, clientEpoch, leader.epoch);
+    if (leader.mayBeDeposed) throw leadershipUncertainError(this.#replica.name, this.#replica.environment.nodeId);
+    if (clientEpoch !== -1 && clientEpoch !== leader.epoch) throw wrongEpochError(this.#replica.name, clientEpoch, leader.epoch);
     return leader;
   }
 
@@ -213,7 +213,7 @@ export class Partition {
     const { name, environment } = this.#replica;
     if (!(role instanceof Follower)) throw notLeading(name, environment.nodeId);
     const { epoch, readableTo: highWatermark } = role;
-    if (clientEpoch !== -1 && clientEpoch !== epoch) throw wrongEpoch(name, clientEpoch, epoch);
+    if (clientEpoch !== -1 && clientEpoch !== epoch) throw wrongEpochError(name, clientEpoch, epoch);
     if (!role.inSync) throw followerCannotServe(name, environment.nodeId, "it is not in sync");
     if (highWatermark < 0)
       throw new ProtocolError(
@@ -239,12 +239,12 @@ export class Partition {
     return this.log.read({ from, until, maxBytes });
   }
 
-  addReader(reader: Reader): void {
-    this.#replica.readers.add(reader);
+  addReader(reader: WaitingFetch): void {
+    this.#replica.waitingFetches.add(reader);
   }
 
-  removeReader(reader: Reader): void {
-    this.#replica.readers.delete(reader);
+  removeReader(reader: WaitingFetch): void {
+    this.#replica.waitingFetches.delete(reader);
   }
 
   /** Raises the log start offset to `before` (-1 means the high watermark) at all replicas that are alive or could be elected leader.
@@ -270,13 +270,13 @@ export class Partition {
   }
 
   /** Compacts the log: see {@link compactLog}. */
-  compact(nowMs: number, resources: CompactionResources): Promise<Compacted | null> {
+  compact(nowMs: number, resources: CompactionResources): Promise<CompactionResult | null> {
     return compactLog(this.#replica, () => this.leader, nowMs, resources);
   }
 
   /** Lets a leader check whether followers lag, and a follower whether its disk has become full or has space again. Must be called regularly. */
-  review(): void {
-    this.#roles.current?.review();
+  checkLagAndDisk(): void {
+    this.#roles.current?.checkLagAndDisk();
   }
 
   /** Saves the producers' state before a clean shutdown. */
@@ -304,21 +304,21 @@ export class Partition {
     environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
     this.#onLogChanged();
     this.#replica.wakeReaders();
-    // A follower cannot reset its log without the producers' state, so it may have put off replication until this recovery. `peers.changed` makes
+    // A follower cannot reset its log without the producers' state, so it may have put off replication until this recovery. `peers.onImageChanged` makes
     // followers try again. Its argument lists the brokers that have changed: none.
-    environment.peers.changed([]);
+    environment.peers.onImageChanged([]);
   }
 
   /** Called when more of the log is written or durable, when its start has moved, when its settings have changed, or when it has failed or recovered. */
   #onLogChanged(): void {
     const role = this.#roles.current;
-    if (role instanceof Leader) role.replicaChanged();
-    else role?.logChanged();
+    if (role instanceof Leader) role.onReplicaChanged();
+    else role?.onLogChanged();
     const { failure } = this.log;
     if (failure === null || this.#reopening !== null) return;
-    this.leader?.failWaiting(logFailed(this.#replica.name, failure));
+    this.leader?.failWaiting(logFailedError(this.#replica.name, failure));
     // Review the ISR now, so that another replica can take over as the leader.
-    this.leader?.review();
+    this.leader?.checkLagAndDisk();
     this.#replica.wakeReaders();
     this.#onFailed();
   }

@@ -2,14 +2,14 @@ import { type Logger, type Timer, coalescedTimer } from "@ottla/host";
 import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
 import { type NodeConfig, type pb, ProtocolError, topicSettings, type TopicSettings, type Uuid, uuidToText } from "@ottla/protocol";
 import { TopicTraffic } from "../metrics/traffic.ts";
-import { Slots } from "../slots.ts";
+import { Semaphore } from "../slots.ts";
 import { damagedReplica } from "./damaged-replica.ts";
 import { FailedLogs } from "./failed-logs.ts";
 import { HighWatermarks } from "./high-watermarks.ts";
 import { type LocalTopic, LocalTopics } from "./local-topics.ts";
 import { Partition } from "./partition.ts";
 import { RefusedBatches } from "./producers/refused-batches.ts";
-import { Removals } from "./removals.ts";
+import { LogRemovals } from "./removals.ts";
 import { logName, parseLogName, type PartitionEnvironment } from "./environment.ts";
 
 /** Limit on the logs that are opened concurrently: enough to keep the disk busy. */
@@ -34,11 +34,11 @@ export class Partitions {
   readonly #opening = new Map<string, Promise<void>>();
   readonly #topics: LocalTopics;
   /** A semaphore that limits concurrent disk work. */
-  readonly #ioSlots = new Slots(CONCURRENT_OPENS_MAX);
+  readonly #ioSlots = new Semaphore(CONCURRENT_OPENS_MAX);
   /** After a call of `scheduleReopen`, periodically tries to reopen failed logs and to open missing ones. */
   readonly #failedLogs: FailedLogs;
   /** Deletes the logs of deleted topics and of reassigned partitions. */
-  readonly #removals: Removals;
+  readonly #removals: LogRemovals;
   /** Saves the high watermarks to disk, and restores them after a restart. */
   readonly #highWatermarks: HighWatermarks;
   #brokerEpoch = -1;
@@ -61,7 +61,7 @@ export class Partitions {
       () => this.all(),
       () => Promise.all([...image.topics()].flatMap((topic) => this.#applyTopic(topic))),
     );
-    this.#removals = new Removals(environment);
+    this.#removals = new LogRemovals(environment);
     this.#highWatermarks = new HighWatermarks(environment, () => this.all());
     this.#scheduleReview();
   }
@@ -125,13 +125,13 @@ export class Partitions {
       change.configs || hasJustCaughtUp ? [...this.#image.topics()] : [...change.topics].flatMap((id) => this.#image.topic(id) ?? []);
     const opened = topics.flatMap((topic) => this.#applyTopic(topic));
     // Tells replication that the image has changed, and passes the ids of the brokers whose registration has changed.
-    this.#environment.peers.changed(change.brokers);
+    this.#environment.peers.onImageChanged(change.brokers);
     await Promise.all(opened);
   }
 
   /** The stray partitions: their topics neither exist in the cluster nor are being deleted. Their logs are kept, because only an explicit deletion of the
    * topic deletes a log. */
-  strays(): Partition[] {
+  strayPartitions(): Partition[] {
     return this.all().filter(({ topicId }) => this.#image.topic(topicId) === undefined && !this.#image.deletedTopics.has(topicId));
   }
 
@@ -156,7 +156,7 @@ export class Partitions {
     const hasFailed = this.#closed !== null;
     this.#closed ??= reason;
     this.#reviewTimer?.cancel();
-    await Promise.all([...this.#opening.values(), this.#removals.settled(), this.#failedLogs.close()]);
+    await Promise.all([...this.#opening.values(), this.#removals.whenIdle(), this.#failedLogs.close()]);
     for (const partition of this.all()) partition.close(reason);
     const savesHighWatermarks = !hasFailed;
     await this.#highWatermarks.close(savesHighWatermarks);
@@ -178,7 +178,7 @@ export class Partitions {
   /** Updates the topic's open partitions, and starts to open the missing ones.
    * @returns a promise for each partition that is being opened */
   #applyTopic(topic: Topic): Promise<void>[] {
-    const local = this.#topics.of(topic);
+    const local = this.#topics.getOrAdd(topic);
     const opening: Promise<void>[] = [];
     for (const record of topic.partitions) {
       const partition = this.get(topic.id, record.partition);
@@ -196,7 +196,7 @@ export class Partitions {
     const opened = this.#ioSlots
       .run(async () => {
         // An earlier log of this partition may still be being deleted.
-        await this.#removals.done(name);
+        await this.#removals.whenRemoved(name);
         await this.#openOne(topic.id, index, topic.name, local.settings, local.traffic);
       })
       .catch((error: unknown) => {
@@ -225,7 +225,7 @@ export class Partitions {
     // The image may have changed while the log was opened.
     const topic = this.#image.topic(topicId);
     const record = topic?.partitions[index];
-    if (topic && record) this.#update(partition, topic, record, this.#topics.of(topic));
+    if (topic && record) this.#update(partition, topic, record, this.#topics.getOrAdd(topic));
   }
 
   #update(partition: Partition, topic: Topic, record: pb.PartitionRecord, local: LocalTopic): void {
@@ -258,7 +258,7 @@ export class Partitions {
   /** Periodically lets each leader check whether its followers lag, and each follower whether its disk has space. */
   #scheduleReview(): void {
     this.#reviewTimer = coalescedTimer(this.#environment.clock, REVIEW_EVERY_MS, () => {
-      for (const partition of this.all()) partition.review();
+      for (const partition of this.all()) partition.checkLagAndDisk();
       if (this.#closed === null) this.#scheduleReview();
     });
   }
@@ -267,8 +267,8 @@ export class Partitions {
   #closeTopic(topicId: Uuid): void {
     const name = this.#topics.delete(topicId);
     // Refused batches are kept under the topic's name or under its id, whichever the producer sent.
-    if (name !== undefined) this.refusedBatches.forget(name);
-    this.refusedBatches.forget(topicId);
+    if (name !== undefined) this.refusedBatches.forgetTopic(name);
+    this.refusedBatches.forgetTopic(topicId);
     const partitions = this.#open.get(topicId);
     if (partitions === undefined) return;
     this.#open.delete(topicId);

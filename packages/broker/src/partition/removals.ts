@@ -3,7 +3,7 @@ import type { Partition } from "./partition.ts";
 import { logName, parseLogName, type PartitionEnvironment } from "./environment.ts";
 
 /** Removes the logs of deleted topics, and of partitions that were reassigned to other brokers. */
-export class Removals {
+export class LogRemovals {
   readonly #environment: PartitionEnvironment;
   /** By {@link logName}. */
   readonly #running = new Map<string, Promise<void>>();
@@ -13,12 +13,12 @@ export class Removals {
   }
 
   /** Resolves once no log of this name is being removed, so that a new one may be opened. */
-  async done(name: string): Promise<void> {
+  async whenRemoved(name: string): Promise<void> {
     await this.#running.get(name);
   }
 
   /** Resolves once nothing is being removed. */
-  async settled(): Promise<void> {
+  async whenIdle(): Promise<void> {
     await Promise.all(this.#running.values());
   }
 
@@ -39,7 +39,7 @@ export class Removals {
       `Removing the log of partition ${index} of topic ${topicName}, which was reassigned to brokers ${replicas.join(", ")}`,
     );
     const removed = partition
-      .released()
+      .whenLogReleased()
       .then(() => directory.removeLog(name))
       .catch((error: unknown) =>
         logger.error(
@@ -55,7 +55,7 @@ export class Removals {
   async removeTopic(topicId: Uuid): Promise<void> {
     const { directory } = this.#environment;
     for (const name of directory.names().filter((each) => parseLogName(each)?.topicId === topicId)) {
-      await this.done(name);
+      await this.whenRemoved(name);
       await directory.removeLog(name);
     }
   }

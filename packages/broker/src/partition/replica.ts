@@ -2,7 +2,7 @@ import type { Log } from "@ottla/log";
 import type { TopicSettings, Uuid } from "@ottla/protocol";
 import type { TopicTraffic } from "../metrics/traffic.ts";
 import type { ProducerStateManager } from "./producers/producer-state-manager.ts";
-import type { PartitionOptions, PartitionEnvironment, Reader } from "./environment.ts";
+import type { PartitionOptions, PartitionEnvironment, WaitingFetch } from "./environment.ts";
 
 /** The state of one partition on this broker that the leader role and the follower role share: its log, the state of its producers, and its high watermark. */
 export class Replica {
@@ -13,7 +13,7 @@ export class Replica {
   /** The services and settings that all partitions of the broker share. */
   readonly environment: PartitionEnvironment;
   /** The fetches that wait for records. */
-  readonly readers = new Set<Reader>();
+  readonly waitingFetches = new Set<WaitingFetch>();
   topicName: string;
   settings: TopicSettings;
   /** The topic's counters of records and bytes, for metrics. */
@@ -72,6 +72,6 @@ export class Replica {
 
   /** Wakes all waiting fetches, so that they check the partition again. */
   wakeReaders(): void {
-    for (const reader of this.readers) reader.changed();
+    for (const reader of this.waitingFetches) reader.onPartitionChanged();
   }
 }

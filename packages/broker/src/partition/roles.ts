@@ -35,8 +35,8 @@ export class Roles {
   }
 
   /** While the follower is truncating or resetting the log, a promise that resolves when it is done; otherwise null. */
-  get busy(): Promise<void> | null {
-    return this.#role instanceof Follower ? this.#role.busy : null;
+  get pendingLogChange(): Promise<void> | null {
+    return this.#role instanceof Follower ? this.#role.pendingLogChange : null;
   }
 
   /** Makes this replica the leader. If it already leads in this leader epoch, only its copy of the partition's metadata (`record`) is updated. */
@@ -46,7 +46,7 @@ export class Roles {
       const leader = new Leader(this.#replica, record);
       this.#role = leader;
       // Let replication to the followers adapt to the new leadership. The list is empty because no broker's registration has changed.
-      this.#replica.environment.peers.changed([]);
+      this.#replica.environment.peers.onImageChanged([]);
       this.#replica.wakeReaders();
       this.#replica.environment.onLeading(leader);
     });
@@ -79,7 +79,7 @@ export class Roles {
   }
 
   /** Resolves once no former role uses the log any more. */
-  released(): Promise<void> {
+  whenLogReleased(): Promise<void> {
     return this.#logReleased;
   }
 
@@ -90,7 +90,7 @@ export class Roles {
     this.#next = next;
     // An earlier call has already ended the old role and waits for the log. When the log is free, that call starts whichever role is in `#next`.
     if (isWaiting) return;
-    const logFree = this.busy ?? this.#pendingWrites();
+    const logFree = this.pendingLogChange ?? this.#pendingWrites();
     this.#endRole(
       new ProtocolError(
         "NOT_LEADER_OR_FOLLOWER",
@@ -117,7 +117,7 @@ export class Roles {
   #endRole(reason: ProtocolError): void {
     const role = this.#role;
     // A follower may be in the middle of truncating or resetting the log, which goes on after its role has ended.
-    this.#logReleased = this.busy ?? this.#logReleased;
+    this.#logReleased = this.pendingLogChange ?? this.#logReleased;
     this.#role = null;
     if (role instanceof Leader) role.end(reason);
     else role?.end();

@@ -29,7 +29,7 @@ test("P16: a follower returns only records that its leader has reported as commi
   await cluster.clock.advance(1000);
   expect(readable(follower, 1)).toBe(1);
   let woken = 0;
-  follower.addReader({ committed: () => woken++, changed: () => {} });
+  follower.addReader({ onCommitted: () => woken++, onPartitionChanged: () => {} });
   // Node 3 leaves the in-sync set after replica.lag.time.max.ms. No other record comes that could bring the news.
   await cluster.until(() => readable(follower, 1) === 2);
   expect(woken).toBe(1);
@@ -57,7 +57,7 @@ test("a follower that is not in sync, or lacks the offset, sends consumers back 
   const follower = cluster.partition(2);
   expect(readable(follower, 3)).toBe("NOT_LEADER_OR_FOLLOWER");
   let woken = 0;
-  follower.addReader({ committed: () => {}, changed: () => woken++ });
+  follower.addReader({ onCommitted: () => {}, onPartitionChanged: () => woken++ });
   cluster.change({ isr: [1, 3] });
   expect([readable(follower), woken]).toEqual(["NOT_LEADER_OR_FOLLOWER", 1]);
 });

@@ -5,9 +5,9 @@ import type { Follower } from "../partition/follower/follower.ts";
 import type { InSyncProposal } from "../partition/leader/in-sync.ts";
 import type { Partition } from "../partition/partition.ts";
 import type { PartitionPeers } from "../partition/environment.ts";
-import { Leaders } from "./follower/leaders.ts";
-import { Truncations } from "./follower/truncations.ts";
-import { Followers } from "./leader/followers.ts";
+import { LeaderLinks } from "./follower/leaders.ts";
+import { TruncationReporter } from "./follower/truncations.ts";
+import { FollowerSessions } from "./leader/followers.ts";
 import { InSyncChanges } from "./leader/in-sync-changes.ts";
 
 export interface ReplicationOptions {
@@ -36,11 +36,11 @@ export class Replication implements PartitionPeers {
   readonly #image: ClusterImage;
   readonly #controllersLost: () => boolean;
   /** Sessions with the brokers that follow this one. */
-  readonly #leaderSide: Followers;
+  readonly #leaderSide: FollowerSessions;
   /** Sessions with the brokers that this one follows. */
-  readonly #followerSide: Leaders;
+  readonly #followerSide: LeaderLinks;
   readonly #isrChanges: InSyncChanges;
-  readonly #truncations: Truncations;
+  readonly #truncations: TruncationReporter;
   #changedBrokers = new Set<number>();
   #changeTimer: Timer | null = null;
 
@@ -49,23 +49,27 @@ export class Replication implements PartitionPeers {
     this.#clock = clock;
     this.#image = options.image;
     this.#controllersLost = () => options.controllersLost();
-    this.#leaderSide = new Followers(options);
-    this.#followerSide = new Leaders(options);
+    this.#leaderSide = new FollowerSessions(options);
+    this.#followerSide = new LeaderLinks(options);
     this.#isrChanges = new InSyncChanges({ clock, logger, command: (value, timeoutMs) => options.alterPartitions(value, timeoutMs) });
-    this.#truncations = new Truncations({ clock, logger, command: (value, timeoutMs) => options.reportTruncations(value, timeoutMs) });
+    this.#truncations = new TruncationReporter({
+      clock,
+      logger,
+      command: (value, timeoutMs) => options.reportTruncations(value, timeoutMs),
+    });
     this.service = this.#leaderSide.service;
   }
 
   /** Call this when the metadata image or a leadership has changed. The calls of one turn of the event loop are handled together.
    * @param brokers the brokers whose registration in the metadata has changed */
-  changed(brokers: Iterable<number>): void {
+  onImageChanged(brokers: Iterable<number>): void {
     for (const broker of brokers) this.#changedBrokers.add(broker);
     this.#changeTimer ??= this.#clock.soon(() => {
       this.#changeTimer = null;
       const changed = this.#changedBrokers;
       this.#changedBrokers = new Set();
-      this.#leaderSide.changed();
-      this.#followerSide.changed(changed);
+      this.#leaderSide.onImageChanged();
+      this.#followerSide.onImageChanged(changed);
     });
   }
 

@@ -290,8 +290,8 @@ test("a replica that was proposed for the in-sync set, and is now detached, may 
   await cluster.createTopic([{ replicas: [1, 2], isr: [1] }], { "min.insync.replicas": "1" });
   const { leader } = cluster.partition(1);
   await cluster.until(() => leader?.inSync.maximal.includes(2) === true);
-  expect(leader?.inSync.someDetached).toBe(false);
+  expect(leader?.inSync.hasDetachedCandidate).toBe(false);
   cluster.crash(2);
   await cluster.clock.advance(100);
-  expect(leader?.inSync.someDetached).toBe(true);
+  expect(leader?.inSync.hasDetachedCandidate).toBe(true);
 });

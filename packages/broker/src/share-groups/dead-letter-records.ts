@@ -44,7 +44,7 @@ export async function readOriginals(
 
 /** Builds the record for a dead-letter topic, with Kafka's headers that say where it comes from.
  * @param original key, value and headers of the failed record, if the group copies them */
-export function deadLetter(
+export function buildDeadLetter(
   { group, partition }: SharePartition,
   { offset, deliveries, isRejected }: DeadRecord,
   wallMs: number,

@@ -14,7 +14,7 @@ import type { AskBroker } from "../clients/grpc/ask-broker.ts";
 import { ClientWarnings } from "../client-warnings.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import { effectiveSettings } from "../partition/settings.ts";
-import { deadLetter, readOriginals } from "./dead-letter-records.ts";
+import { buildDeadLetter, readOriginals } from "./dead-letter-records.ts";
 import { deadLetterTopic, requireDeadLetterName } from "./dead-letter-topic.ts";
 import type { DeadRecord } from "./deliveries.ts";
 import type { ShareRecordReader } from "./record-reading.ts";
@@ -57,7 +57,7 @@ export class DeadLetters {
   /** Starts to write the dead letters of a partition, unless they are being written already. If writing fails for half a minute, the records are finished
    * without a dead letter and a warning names them, so that the group is not blocked.
    * @param onFinished called after each batch, so that the caller reports its records to the controllers as finished */
-  collect(from: SharePartition, onFinished: () => void): void {
+  startWriting(from: SharePartition, onFinished: () => void): void {
     if (this.#busy.has(from)) return;
     this.#busy.add(from);
     void this.#collect(from, onFinished).finally(() => this.#busy.delete(from));
@@ -71,7 +71,7 @@ export class DeadLetters {
     let failures = 0;
     while (from.isOpen && !this.#closed.signal.aborted) {
       // The records that the group has given up and that still need a dead letter.
-      const dead = from.dead(RECORDS_MAX);
+      const dead = from.deadRecords(RECORDS_MAX);
       if (dead.length === 0) return;
       // After a successful write, the written records are finished. If writing fails for good, all of `dead` are finished, without dead letters.
       let finishedCount = dead.length;
@@ -109,7 +109,7 @@ export class DeadLetters {
     const { originals, count } = copiesContent
       ? await readOriginals(recordReader, codecs, from, dead)
       : { originals: null, count: dead.length };
-    const letters = dead.slice(0, count).map((one) => deadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
+    const letters = dead.slice(0, count).map((one) => buildDeadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
     // Halves the number of dead letters until their batch fits the topic's max.message.bytes. If even a single one is too large, only its headers are sent.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {
       const batch = encodeBatchSync(letters.slice(0, fitting));

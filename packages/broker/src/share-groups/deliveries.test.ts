@@ -11,26 +11,26 @@ const offsets = (taken: readonly { readonly offset: number }[]): number[] => tak
  * @returns whether a record has become free */
 function commit(group: Deliveries): boolean {
   group.takeChanges(1024);
-  return group.changesCommitted();
+  return group.onChangesCommitted();
 }
 
 test("each record goes to one member, and comes again to another one when it is given back", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1), record(2)], 3);
-  expect(offsets(group.take("ann", 2, 10, limits))).toEqual([0, 1]);
-  expect(offsets(group.take("bob", 5, 10, limits))).toEqual([2]);
+  expect(offsets(group.acquire("ann", 2, 10, limits))).toEqual([0, 1]);
+  expect(offsets(group.acquire("bob", 5, 10, limits))).toEqual([2]);
   expect(group.firstNotHeld("bob", 0, 0)).toBe(0);
   group.release(0, 0, limits);
-  expect(group.take("bob", 5, 10, limits)).toEqual([{ offset: 0, deliveries: 2 }]);
+  expect(group.acquire("bob", 5, 10, limits)).toEqual([{ offset: 0, deliveries: 2 }]);
 });
 
 test("a member that has lost a record does not have it any more, also when it has taken it again", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
-  const first = group.take("ann", 1, 10, limits);
+  const first = group.acquire("ann", 1, 10, limits);
   expect(first.map((taken) => group.isHeld(taken))).toEqual([true]);
   group.releaseAllUntouched("ann");
-  const second = group.take("ann", 1, 10, limits);
+  const second = group.acquire("ann", 1, 10, limits);
   expect([...first, ...second].map((taken) => group.isHeld(taken))).toEqual([false, true]);
 });
 
@@ -38,24 +38,24 @@ test("a record that is never done is given up, and holds up no others", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1)], 2);
   for (const deliveries of [1, 2, 3]) {
-    expect(group.take("ann", 1, 10, limits)).toEqual([{ offset: deliveries % 2 === 1 ? 0 : 1, deliveries: Math.ceil(deliveries / 2) }]);
+    expect(group.acquire("ann", 1, 10, limits)).toEqual([{ offset: deliveries % 2 === 1 ? 0 : 1, deliveries: Math.ceil(deliveries / 2) }]);
     group.release(deliveries % 2 === 1 ? 0 : 1, deliveries % 2 === 1 ? 0 : 1, limits);
   }
-  while (group.size > 0) for (const { offset } of group.take("ann", 2, 10, limits)) group.release(offset, offset, limits);
-  expect(group.givenUp).toBe(2);
+  while (group.size > 0) for (const { offset } of group.acquire("ann", 2, 10, limits)) group.release(offset, offset, limits);
+  expect(group.givenUpCount).toBe(2);
 });
 
 test("with the order of keys, a record waits until the earlier ones of its key are finished, retries included", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7), record(1, 8), record(2, 7), record(3)], 4);
-  expect(offsets(group.take("ann", 9, 10, limits))).toEqual([0, 1, 3]);
+  expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([0, 1, 3]);
   group.release(0, 0, limits, 500);
-  expect(group.take("ann", 9, 10, limits)).toEqual([]);
+  expect(group.acquire("ann", 9, 10, limits)).toEqual([]);
   expect([group.endDueWaits(1e12, 499), group.endDueWaits(0, 500)]).toEqual([false, true]);
-  expect(offsets(group.take("bob", 9, 10, limits))).toEqual([0]);
+  expect(offsets(group.acquire("bob", 9, 10, limits))).toEqual([0]);
   group.finish(0, 0);
   commit(group);
-  expect(offsets(group.take("bob", 9, 10, limits))).toEqual([2]);
+  expect(offsets(group.acquire("bob", 9, 10, limits))).toEqual([2]);
 });
 
 describe("the next record of a key waits for the controllers", () => {
@@ -69,30 +69,30 @@ describe("the next record of a key waits for the controllers", () => {
   ])("when the one before %s", (_, end) => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
-    group.take("ann", 9, 10, once);
+    group.acquire("ann", 9, 10, once);
     end(group);
     expect([group.availableCount, group.hasBlockedKeys, group.hasChanges]).toEqual([0, true, true]);
     expect([commit(group), group.hasBlockedKeys]).toEqual([true, false]);
-    expect(offsets(group.take("ann", 9, 10, once))).toEqual([1]);
+    expect(offsets(group.acquire("ann", 9, 10, once))).toEqual([1]);
   });
 
   test("also if it is found later, and a change that was under way does not count", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 8)], 2);
-    group.take("ann", 9, 10, limits);
+    group.acquire("ann", 9, 10, limits);
     group.finish(0, 0);
     group.takeChanges(1024);
     group.finish(1, 1);
     group.addScanned([record(2, 7), record(3, 8)], 4);
     expect(group.availableCount).toBe(0);
-    group.changesCommitted();
-    expect(offsets(group.take("ann", 9, 10, limits))).toEqual([2]);
+    group.onChangesCommitted();
+    expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
   });
 
   test("until a change that has failed is repeated", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
-    group.take("ann", 9, 10, limits);
+    group.acquire("ann", 9, 10, limits);
     group.finish(0, 0);
     group.takeChanges(1024);
     group.markBlockUnreported(0);
@@ -102,30 +102,30 @@ describe("the next record of a key waits for the controllers", () => {
   test("and is not given out if it was removed meanwhile", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7), record(2, 7)], 3);
-    group.take("ann", 9, 10, limits);
+    group.acquire("ann", 9, 10, limits);
     group.finish(0, 0);
     group.takeChanges(1024);
     group.finishRemovedBelow(2);
-    expect([group.changesCommitted(), commit(group)]).toEqual([false, true]);
-    expect(offsets(group.take("ann", 9, 10, limits))).toEqual([2]);
+    expect([group.onChangesCommitted(), commit(group)]).toEqual([false, true]);
+    expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
   });
 });
 
 test("a record that was sent for later comes at its time, and counts for no limit until then", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7, 1_000), record(1, 7)], 2);
-  expect(offsets(group.take("ann", 9, 10, { taken: 1, deliveries: 3, hasDeadLetterTopic: false }))).toEqual([1]);
+  expect(offsets(group.acquire("ann", 9, 10, { taken: 1, deliveries: 3, hasDeadLetterTopic: false }))).toEqual([1]);
   expect(group.endDueWaits(999, 1e12)).toBe(false);
   group.finish(1, 1);
   commit(group);
   expect(group.endDueWaits(1_000, 0)).toBe(true);
-  expect(offsets(group.take("ann", 9, 10, limits))).toEqual([0]);
+  expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([0]);
 });
 
 test("a member loses its records when its lock ends, unless it has renewed that", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1)], 2);
-  group.take("ann", 2, 10, limits);
+  group.acquire("ann", 2, 10, limits);
   group.renew(1, 1, 20);
   expect(group.unlock(({ lockedUntilMs }) => lockedUntilMs <= 10, limits)).toBe(1);
   expect([group.firstNotHeld("ann", 0, 0), group.firstNotHeld("ann", 1, 1)]).toEqual([0, null]);
@@ -136,8 +136,8 @@ describe("what the controllers keep", () => {
   /** In this log every third offset is that of a marker. */
   const isRecord = (offset: number): boolean => offset % 3 !== 1;
   const look = (group: Deliveries): void => {
-    const until = Math.min(LAST, group.next + 3);
-    const found = Array.from({ length: until - group.next }, (_, at) => group.next + at).filter(isRecord);
+    const until = Math.min(LAST, group.firstUnseenOffset + 3);
+    const found = Array.from({ length: until - group.firstUnseenOffset }, (_, at) => group.firstUnseenOffset + at).filter(isRecord);
     group.addScanned(
       found.map((offset) => record(offset)),
       until,
@@ -183,7 +183,7 @@ describe("what the controllers keep", () => {
       const action = random.below(6);
       if (action === 0) look(group);
       else if (action === 1)
-        for (const { offset } of group.take(member, 1 + random.below(4), 10, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false }))
+        for (const { offset } of group.acquire(member, 1 + random.below(4), 10, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false }))
           mine.add(offset);
       else if (action === 2 && any !== undefined) {
         group.finish(any, any);
@@ -201,11 +201,11 @@ describe("what the controllers keep", () => {
       }
     };
     for (let i = 0; i < 3_000; i++) step();
-    while (group.next < LAST || group.size > 0) {
+    while (group.firstUnseenOffset < LAST || group.size > 0) {
       look(group);
       for (const [member, mine] of held)
         for (const { offset } of [
-          ...group.take(member, 50, 10, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false }),
+          ...group.acquire(member, 50, 10, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false }),
           ...[...mine].map((offset) => ({ offset })),
         ]) {
           expect(done.has(offset)).toBe(false);
@@ -227,12 +227,12 @@ describe("with a dead-letter topic", () => {
   test("what was given up is finished only once it is there, and comes to nobody", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0), record(1)], 2);
-    group.take("ann", 2, 10, withDeadLetters);
+    group.acquire("ann", 2, 10, withDeadLetters);
     group.reject(0, 0, withDeadLetters);
     group.release(1, 1, withDeadLetters);
-    group.take("ann", 2, 10, withDeadLetters);
+    group.acquire("ann", 2, 10, withDeadLetters);
     group.release(1, 1, withDeadLetters);
-    expect(group.take("ann", 2, 10, withDeadLetters)).toEqual([]);
+    expect(group.acquire("ann", 2, 10, withDeadLetters)).toEqual([]);
     expect(group.deadRecords(10)).toEqual([rejected, failed]);
     expect(group.start).toBe(0);
     group.finishDead([0, 1]);
@@ -242,45 +242,45 @@ describe("with a dead-letter topic", () => {
   test("the next leader of the partition knows what was given up", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0), record(1)], 2);
-    group.take("ann", 2, 10, { ...withDeadLetters, deliveries: 1 });
+    group.acquire("ann", 2, 10, { ...withDeadLetters, deliveries: 1 });
     group.reject(0, 0, withDeadLetters);
     group.release(1, 1, { ...withDeadLetters, deliveries: 1 });
     const { end = 0, blocks } = group.takeChanges(1024) ?? {};
     const next = new Deliveries(end, [...(blocks?.values() ?? [])].flat());
-    expect(next.take("bob", 2, 10, withDeadLetters)).toEqual([]);
+    expect(next.acquire("bob", 2, 10, withDeadLetters)).toEqual([]);
     expect(next.deadRecords(10)).toEqual([rejected, { ...failed, deliveries: 1 }]);
   });
 
   test("records of a key wait until the one before them is there", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
-    group.take("ann", 1, 10, withDeadLetters);
+    group.acquire("ann", 1, 10, withDeadLetters);
     group.reject(0, 0, withDeadLetters);
-    expect(group.take("ann", 1, 10, withDeadLetters)).toEqual([]);
+    expect(group.acquire("ann", 1, 10, withDeadLetters)).toEqual([]);
     group.finishDead([0]);
     expect([group.availableCount, commit(group)]).toEqual([0, true]);
-    expect(offsets(group.take("ann", 1, 10, withDeadLetters))).toEqual([1]);
+    expect(offsets(group.acquire("ann", 1, 10, withDeadLetters))).toEqual([1]);
   });
 });
 
 test("records that were removed from the log do not wait for their time any more", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, null, 5_000), record(1), record(2, null, 5_000)], 3);
-  group.take("ann", 1, 10, limits);
+  group.acquire("ann", 1, 10, limits);
   group.release(1, 1, limits, 5_000);
   group.finishRemovedBelow(2);
-  expect([group.size, group.waiting]).toEqual([1, 1]);
+  expect([group.size, group.delayedCount]).toEqual([1, 1]);
   group.endDueWaits(5_000, 5_000);
-  expect(offsets(group.take("ann", 9, 10, limits))).toEqual([2]);
+  expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
 });
 
 test("the change after a large backlog was removed is small, and names the records that members still have", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
-  group.take("ann", 1, 10, limits);
+  group.acquire("ann", 1, 10, limits);
   group.finishRemovedBelow(1_000_000);
   group.addScanned([record(1_000_000)], 1_000_001);
-  group.take("bob", 1, 10, limits);
+  group.acquire("bob", 1, 10, limits);
   group.finish(1_000_000, 1_000_000);
   const changes = group.takeChanges(1024);
   expect(changes?.end).toBe(1_000_001);

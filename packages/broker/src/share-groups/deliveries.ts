@@ -12,7 +12,7 @@ interface Unfinished {
   deliveries: number;
   /** The member that holds its lock; null if none does. */
   member: string | null;
-  /** The object that {@link Deliveries.take} last returned for this record. {@link Deliveries.isHeld} compares it by identity to tell deliveries apart. */
+  /** The object that {@link Deliveries.acquire} last returned for this record. {@link Deliveries.isHeld} compares it by identity to tell deliveries apart. */
   lastDelivery: AcquiredRecord | null;
   /** When the lock expires, on the monotonic clock. */
   lockedUntilMs: number;
@@ -50,7 +50,7 @@ export interface DeadRecord extends AcquiredRecord {
 }
 
 /** The delivery state of one partition's records for a share group (KIP-932). It uses no disk, network or clock. A record is finished when nothing
- * remains to be done with it: no delivery, and no write to the dead-letter topic. Every record below {@link next} is finished unless it is in `#unfinished`.
+ * remains to be done with it: no delivery, and no write to the dead-letter topic. Every record below {@link firstUnseenOffset} is finished unless it is in `#unfinished`.
  * The controllers store this state durably. Changes are "reported" to them in blocks, which are fixed ranges of offsets. */
 export class Deliveries {
   readonly #unfinished = new Map<number, Unfinished>();
@@ -64,7 +64,7 @@ export class Deliveries {
   /** The records of each key, in a queue of which only the first may be delivered. A finished record keeps blocking its queue until the controllers have
    * committed that it is finished. Without that wait, the next leader could redeliver the record after a later one with the same key. */
   readonly #order = new KeyOrder<Unfinished>();
-  /** Finished records that still block their queues in `#order`. {@link takeChanges} moves them from `unreported` to `reported`, and {@link changesCommitted}
+  /** Finished records that still block their queues in `#order`. {@link takeChanges} moves them from `unreported` to `reported`, and {@link onChangesCommitted}
    * then removes them. */
   readonly #finished = { unreported: new Array<Unfinished>(), reported: new Array<Unfinished>() };
   /** Records that were given up and are not yet in the dead-letter topic. */
@@ -73,9 +73,9 @@ export class Deliveries {
   readonly #unreported: UnreportedChanges;
   #next: number;
   /** How many records were given up, because a member rejected them or they reached the delivery limit. */
-  givenUp = 0;
+  givenUpCount = 0;
   /** How many redeliveries there have been. */
-  repeated = 0;
+  redeliveryCount = 0;
 
   /** @param end every record before it is finished, except the unfinished ones
    * @param keyOf returns the hash of an unfinished record's key, for groups that keep the order of each key */
@@ -102,7 +102,7 @@ export class Deliveries {
   }
 
   /** The offset of the first record that the group has not seen. */
-  get next(): number {
+  get firstUnseenOffset(): number {
     return this.#next;
   }
 
@@ -167,7 +167,7 @@ export class Deliveries {
     const paused = this.#paused.takeDue(monotonicMs).filter(isWaiting);
     for (const record of scheduled) {
       record.notBeforeMs = 0;
-      // The record now joins the queue of its key. `add` returns true if it is the first there. If not, `changesCommitted` makes it available in its turn.
+      // The record now joins the queue of its key. `add` returns true if it is the first there. If not, `onChangesCommitted` makes it available in its turn.
       if (record.key === null || this.#order.add(record.key, record)) this.#available.add(record);
     }
     for (const record of paused) {
@@ -178,12 +178,12 @@ export class Deliveries {
   }
 
   /** How many records wait for their delivery time or for a retry. */
-  get waiting(): number {
+  get delayedCount(): number {
     return this.#scheduled.size + this.#paused.size;
   }
 
   /** Acquires available records for a member and locks them, starting with those that have been available longest. */
-  take(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits): AcquiredRecord[] {
+  acquire(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits): AcquiredRecord[] {
     const count = Math.min(max, limits.taken - this.#locked.size);
     const chosen: Unfinished[] = [];
     for (const record of this.#available) {
@@ -196,7 +196,7 @@ export class Deliveries {
       record.member = member;
       record.lockedUntilMs = lockedUntilMs;
       record.deliveries++;
-      if (record.deliveries > 1) this.repeated++;
+      if (record.deliveries > 1) this.redeliveryCount++;
       return (record.lastDelivery = { offset: record.offset, deliveries: record.deliveries });
     });
     return taken.sort((one, other) => one.offset - other.offset);
@@ -325,7 +325,7 @@ export class Deliveries {
   /** Unblocks the keys of all finished records that were reported. Call this when the controllers have committed the last result of {@link takeChanges}. That
    * commit covers earlier results too, because the blocks of a failed write are reported again.
    * @returns whether a record has become available */
-  changesCommitted(): boolean {
+  onChangesCommitted(): boolean {
     const before = this.#available.size;
     for (const record of this.#finished.reported.splice(0)) {
       // `remove` returns the record that has become the first of the key. It becomes available unless it is finished too, paused or given up.
@@ -372,7 +372,7 @@ export class Deliveries {
   }
 
   #giveUp(record: Unfinished, { hasDeadLetterTopic }: DeliveryLimits, reason: NonNullable<DeadReason>): void {
-    this.givenUp++;
+    this.givenUpCount++;
     if (!hasDeadLetterTopic) return this.#finish(record);
     this.#locked.delete(record);
     record.member = null;

@@ -4,10 +4,10 @@ import type { pb } from "@ottla/protocol";
  * Times are on the broker's monotonic clock. */
 export interface LockObserver {
   /** The member has acquired the ranges of offsets in `taken`. */
-  acquired(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
+  onAcquired(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
   /** The member has acknowledged records.
    * @param renewedUntilMs the new expiry time of the locks that this acknowledgement renews */
-  acknowledged(member: string, outcomes: readonly pb.ShareOutcome[], renewedUntilMs: number): void;
+  onAcknowledged(member: string, outcomes: readonly pb.ShareOutcome[], renewedUntilMs: number): void;
   /** The member has left, or its process has died. */
-  left(member: string): void;
+  onMemberLeft(member: string): void;
 }

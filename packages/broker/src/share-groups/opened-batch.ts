@@ -4,7 +4,7 @@ import type { Partition } from "../partition/partition.ts";
 import type { FoundRecord } from "./deliveries.ts";
 
 /** A decompressed batch of the log with the position of each record, so that a member of a share group can be sent some records without the others. */
-export class OpenedBatch {
+export class DecompressedBatch {
   readonly partition: Partition;
   readonly header: BatchHeader;
   /** The offset, key hash and delivery time of each record. */
@@ -29,7 +29,7 @@ export class OpenedBatch {
 
   /** @param batch is not copied, so the caller must not change it afterwards
    * @throws ProtocolError CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE */
-  static async open(partition: Partition, batch: Uint8Array, codecs: Codecs): Promise<OpenedBatch> {
+  static async open(partition: Partition, batch: Uint8Array, codecs: Codecs): Promise<DecompressedBatch> {
     const { recordCount } = readBatchHeader(batch);
     const cursor = await openBatch(batch, 0, codecs);
     const starts = new Uint32Array(recordCount + 1);
@@ -42,7 +42,7 @@ export class OpenedBatch {
       found.push({ offset, key: keyHash, notBeforeMs: headers.length === 0 ? 0 : deliverAtMs(headers) });
     }
     starts[found.length] = cursor.until;
-    return new OpenedBatch(partition, batch, cursor.bytes, starts, found);
+    return new DecompressedBatch(partition, batch, cursor.bytes, starts, found);
   }
 
   /** The memory that this batch uses. */

@@ -55,9 +55,9 @@ export class ProgressWriter {
     const outcomes = new Map<SharePartition, ProtocolError | null>();
     const changed = [...partitions].flatMap((partition) => {
       // The change of a closed partition is dropped: the next leader may already have read the state without it.
-      // `closed` is the error that closed the partition.
-      if (partition.closed !== null) {
-        outcomes.set(partition, partition.closed);
+      // `closeReason` is the error that closed the partition.
+      if (partition.closeReason !== null) {
+        outcomes.set(partition, partition.closeReason);
         return [];
       }
       const change = partition.takeChange();
@@ -66,14 +66,14 @@ export class ProgressWriter {
     if (changed.length === 0) return outcomes;
     const fail = ({ partition, change }: (typeof changed)[number], error: ProtocolError): void => {
       outcomes.set(partition, error);
-      if (RETRIABLE_ERRORS.has(error.error)) partition.changeFailed(change);
+      if (RETRIABLE_ERRORS.has(error.error)) partition.onChangeFailed(change);
       else partition.close(error);
     };
     try {
       const reply = await this.#link.command("writeShareProgress", { changes: changed.map(({ change }) => change) }, TIMEOUT_MS);
       for (const [at, one] of changed.entries()) {
         const { errorCode = 0, errorMessage = "" } = reply.outcomes[at] ?? {};
-        if (errorCode === 0) one.partition.changeCommitted();
+        if (errorCode === 0) one.partition.onChangeCommitted();
         else fail(one, new ProtocolError(errorName(errorCode), errorMessage));
       }
     } catch (error) {

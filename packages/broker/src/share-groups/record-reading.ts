@@ -4,7 +4,7 @@ import type { Partition } from "../partition/partition.ts";
 import { readRecords } from "../partition/reading/read-records.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
 import type { FoundRecord, AcquiredRecord } from "./deliveries.ts";
-import { OpenedBatch } from "./opened-batch.ts";
+import { DecompressedBatch } from "./opened-batch.ts";
 
 /** How many bytes of the log one scan reads. */
 const LOOK_AHEAD_BYTES = 256 * 1024;
@@ -16,7 +16,7 @@ const CACHE_BATCHES = 256;
 export class ShareRecordReader {
   readonly #codecs: Codecs;
   /** The cache, with the most recently used batch last. */
-  #opened: OpenedBatch[] = [];
+  #opened: DecompressedBatch[] = [];
   #bytes = 0;
 
   constructor(codecs: Codecs) {
@@ -79,7 +79,7 @@ export class ShareRecordReader {
     return { parts, bytes, count: at, gone };
   }
 
-  #cached(partition: Partition, offset: number): OpenedBatch | null {
+  #cached(partition: Partition, offset: number): DecompressedBatch | null {
     const at = this.#opened.findLastIndex((batch) => batch.has(partition, offset));
     const found = this.#opened[at];
     if (found === undefined) return null;
@@ -91,15 +91,15 @@ export class ShareRecordReader {
   }
 
   /** Reads and opens the first batch at or after `offset`. A read with a limit of 1 byte still returns one whole batch. */
-  async #readAt(partition: Partition, offset: number): Promise<OpenedBatch | null> {
+  async #readAt(partition: Partition, offset: number): Promise<DecompressedBatch | null> {
     const { parts } = await readRecords(partition, offset, partition.log.endOffset, 1);
     for (const part of parts) for (const { bytes } of batches(part)) return this.#open(partition, bytes);
     return null;
   }
 
-  async #open(partition: Partition, bytes: Uint8Array): Promise<OpenedBatch> {
+  async #open(partition: Partition, bytes: Uint8Array): Promise<DecompressedBatch> {
     // Copied, because the log may reuse the memory of `bytes`.
-    const opened = await OpenedBatch.open(partition, bytes.slice(), this.#codecs);
+    const opened = await DecompressedBatch.open(partition, bytes.slice(), this.#codecs);
     this.#opened.push(opened);
     this.#bytes += opened.bytes;
     while ((this.#bytes > CACHE_BYTES || this.#opened.length > CACHE_BATCHES) && this.#opened.length > 1)

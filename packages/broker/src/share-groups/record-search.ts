@@ -14,7 +14,7 @@ export class RecordSearch {
   /** The partition, and the group's settings for reading it. */
   readonly #source: ShareSource;
   /** The group's unfinished records. `size` counts them, `availableCount` counts those that members could acquire now.
-   * `next` is the first offset that has not been scanned yet. */
+   * `firstUnseenOffset` is the first offset that has not been scanned yet. */
   readonly #deliveries: Deliveries;
   #runningScan: Promise<void> | null = null;
   /** The log start offset that {@link forgetRemoved} saw last. */
@@ -32,7 +32,7 @@ export class RecordSearch {
    * stops, for example at an open transaction, or the fetch would spin. */
   get mayFindMore(): boolean {
     const { partition, isolation } = this.#source;
-    return this.#deliveries.size < UNFINISHED_MAX && this.#deliveries.next < readableEnd(partition, isolation);
+    return this.#deliveries.size < UNFINISHED_MAX && this.#deliveries.firstUnseenOffset < readableEnd(partition, isolation);
   }
 
   /** Scans the log until `wanted` records are available or its end is reached. Concurrent fetches share one scan.
@@ -40,8 +40,8 @@ export class RecordSearch {
   async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
     for (;;) {
       requireOpen();
-      const { availableCount, size, next } = this.#deliveries;
-      if (availableCount >= wanted || next >= this.#readableEnd()) return;
+      const { availableCount, size, firstUnseenOffset } = this.#deliveries;
+      if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
       if (size >= UNFINISHED_MAX) return this.#warnOfLimit();
       this.#runningScan ??= this.#findNext().finally(() => (this.#runningScan = null));
       await this.#runningScan;
@@ -63,10 +63,10 @@ export class RecordSearch {
     if (clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return;
     this.#warnedMs = clock.monotonicMs();
     const { topicName: topic, index: partition } = this.#source.partition;
-    const { size, waiting, next } = this.#deliveries;
+    const { size, delayedCount, firstUnseenOffset } = this.#deliveries;
     logger.warn(
-      { group: this.#group, topic, partition, offset: next },
-      `Share group "${this.#group}" has ${size} unfinished records in partition ${partition} of topic "${topic}", of which ${waiting} wait for their delivery time or a retry. It gets no records from offset ${next} on until fewer than ${UNFINISHED_MAX} are left: send delayed records to a separate topic with enough partitions`,
+      { group: this.#group, topic, partition, offset: firstUnseenOffset },
+      `Share group "${this.#group}" has ${size} unfinished records in partition ${partition} of topic "${topic}", of which ${delayedCount} wait for their delivery time or a retry. It gets no records from offset ${firstUnseenOffset} on until fewer than ${UNFINISHED_MAX} are left: send delayed records to a separate topic with enough partitions`,
     );
   }
 
@@ -74,7 +74,7 @@ export class RecordSearch {
   async #findNext(): Promise<void> {
     const { partition, isolation, keepsOrder } = this.#source;
     this.forgetRemoved();
-    const from = this.#deliveries.next;
+    const from = this.#deliveries.firstUnseenOffset;
     const end = this.#readableEnd();
     if (from >= end) return;
     const { records, until } = await this.#parts.records.find(partition, isolation, from, end);
@@ -95,7 +95,8 @@ export class RecordSearch {
     // The argument -1 skips the check of a client's leader epoch. The leader's `startOffset` is the log end at the start of its epoch.
     const { startOffset: epochStartOffset } = partition.requireLeader(-1);
     // A new leader's high watermark may be outdated until it reaches the start of the epoch. A group at or beyond that high watermark stays where it is.
-    if (partition.highWatermark < epochStartOffset && this.#deliveries.next >= partition.highWatermark) return this.#deliveries.next;
+    if (partition.highWatermark < epochStartOffset && this.#deliveries.firstUnseenOffset >= partition.highWatermark)
+      return this.#deliveries.firstUnseenOffset;
     return readableEnd(partition, isolation);
   }
 }

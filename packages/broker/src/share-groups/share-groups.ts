@@ -107,8 +107,8 @@ export class ShareGroups {
   }
 
   /** Extends the locks of all records that a member holds. */
-  renew(group: string, member: string): void {
-    for (const share of this.#open.values()) if (share.group === group) share.renew(member);
+  renewLocks(group: string, member: string): void {
+    for (const share of this.#open.values()) if (share.group === group) share.renewLocks(member);
   }
 
   /** Releases the records of a member that has left, and ends its waiting fetch.
@@ -172,10 +172,10 @@ export class ShareGroups {
         // `isBusy` means that there is something to check, such as a locked or delayed record. `tick` expires locks and returns whether to write now.
         // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
         if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
-        // "Dead" records are those that the group has given up. `collect` starts to write them to the dead-letter topic.
-        if (share.hasDead) this.#deadLetters.collect(share, () => this.writeSoon(share));
+        // "Dead" records are those that the group has given up. `startWriting` starts to write them to the dead-letter topic.
+        if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
         if (share.isOpen && share.idleMs(nowMs) < EVICT_AFTER_MS) continue;
-        if (share.isOpen && share.hasUnreported) {
+        if (share.isOpen && share.hasUnreportedChanges) {
           // The controllers have not confirmed all changes. Write before dropping the share partition, or the next fetch would load a state without them.
           this.writeSoon(share);
           continue;

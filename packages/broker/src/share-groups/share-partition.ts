@@ -1,6 +1,6 @@
 import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
 import { type GroupConfig, groupConfig, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
-import type { Reader } from "../partition/environment.ts";
+import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
 import { encodeRuns } from "./blocks.ts";
 import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
@@ -36,7 +36,7 @@ interface WriteFence {
 
 /** The state of one share group in one partition that this broker leads: which member holds which records, and which records are finished (never delivered
  * again). Locks are in memory only. The controllers store what is finished, and refuse writes from a former leader. */
-export class SharePartition implements Reader {
+export class SharePartition implements WaitingFetch {
   readonly group: string;
   readonly partition: Partition;
   /** Set by simulations, which check the locks. */
@@ -112,12 +112,12 @@ export class SharePartition implements Reader {
   }
 
   /** The reason given to {@link close}; null until then. */
-  get closed(): ProtocolError | null {
+  get closeReason(): ProtocolError | null {
     return this.#closed;
   }
 
   /** Whether there are changes that the controllers have not confirmed. */
-  get hasUnreported(): boolean {
+  get hasUnreportedChanges(): boolean {
     return this.#isWriting || this.#deliveries.hasChanges;
   }
 
@@ -128,8 +128,8 @@ export class SharePartition implements Reader {
 
   /** Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the dead-letter topic, or blocks its key. */
   get isBusy(): boolean {
-    const { lockedCount, waiting, hasDead, hasBlockedKeys } = this.#deliveries;
-    return lockedCount > 0 || waiting > 0 || hasDead || hasBlockedKeys || this.#waitingFetches.size > 0;
+    const { lockedCount, delayedCount, hasDead, hasBlockedKeys } = this.#deliveries;
+    return lockedCount > 0 || delayedCount > 0 || hasDead || hasBlockedKeys || this.#waitingFetches.size > 0;
   }
 
   /** How long ago a member last fetched; 0 while the partition is busy. */
@@ -145,22 +145,22 @@ export class SharePartition implements Reader {
   /** Counts for metrics and descriptions of the group: locked records (`taken`), records that wait for their delivery time or a retry, redeliveries
    * (`repeated`), and records that were rejected or reached the delivery limit (`givenUp`). The controllers do not store them. */
   get activity(): pb.ShareActivity {
-    const { lockedCount, waiting, repeated, givenUp } = this.#deliveries;
-    return { taken: lockedCount, waiting, repeated, givenUp };
+    const { lockedCount, delayedCount, redeliveryCount, givenUpCount } = this.#deliveries;
+    return { taken: lockedCount, waiting: delayedCount, repeated: redeliveryCount, givenUp: givenUpCount };
   }
 
   close(reason: ProtocolError): void {
     if (this.#closed !== null) return;
     this.#closed = reason;
     this.partition.removeReader(this);
-    this.changed();
+    this.onPartitionChanged();
   }
 
   /** Acquires records for a member and reads them from the log.
    * @param isAbandoned whether the fetch was abandoned meanwhile; its records are then released again
    * @returns null if no record is available now
    * @throws ProtocolError when this broker does not lead any more, or the log cannot be read */
-  async take(member: string, maxRecords: number, maxBytes: number, isAbandoned: () => boolean): Promise<TakenRecords | null> {
+  async acquire(member: string, maxRecords: number, maxBytes: number, isAbandoned: () => boolean): Promise<TakenRecords | null> {
     this.#fetchedMs = this.#parts.clock.monotonicMs();
     // The group was switched to ordering by key. The keys of the records found so far were not kept, so the share partition has to be loaded again.
     if (!this.#keepsOrder && this.#settings.shareOrder === "key")
@@ -175,7 +175,7 @@ export class SharePartition implements Reader {
     await this.#search.findUntil(maxRecords, () => this.requireOpen());
     this.requireOpen();
     const lockEndMs = this.#lockEndMs();
-    const taken = this.#deliveries.take(member, maxRecords, lockEndMs, this.#limits());
+    const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits());
     if (taken.length === 0) return null;
     // The number of acquired records that go into the response. The `finally` block releases the others without counting their delivery.
     let kept = 0;
@@ -191,7 +191,7 @@ export class SharePartition implements Reader {
       const given = read.filter(({ offset }) => !gone.has(offset));
       if (given.length === 0) return null;
       const runs = runsOfTaken(given);
-      this.observer?.acquired(member, runs, lockEndMs);
+      this.observer?.onAcquired(member, runs, lockEndMs);
       return { records: Buffer.concat(batches, bytes), taken: runs, count: given.length };
     } finally {
       for (const { offset } of held(taken.slice(kept))) this.#deliveries.releaseUntouched(offset, offset);
@@ -247,7 +247,7 @@ export class SharePartition implements Reader {
           `Member "${member}" of share group "${this.group}" does not hold the lock on the record at offset ${notHeld} of partition ${this.partition.index} of topic ${this.partition.topicName}: the lock has expired, or the record was already acknowledged`,
         );
     }
-    this.observer?.acknowledged(member, outcomes, this.#lockEndMs());
+    this.observer?.onAcknowledged(member, outcomes, this.#lockEndMs());
     const limits = this.#limits();
     const nowMs = this.#parts.clock.monotonicMs();
     // For a release, `pauseMs` delays the next delivery.
@@ -264,19 +264,19 @@ export class SharePartition implements Reader {
   }
 
   /** Extends the locks of all records that a member holds, if the group allows renewals. */
-  renew(member: string): void {
+  renewLocks(member: string): void {
     if (this.#settings.shareRenewAcknowledgeEnable) this.#deliveries.renewAll(member, this.#lockEndMs());
   }
 
   /** Releases all records of a member that may have begun to process them. These deliveries are counted. */
   releaseMember(member: string): void {
-    this.observer?.left(member);
+    this.observer?.onMemberLeft(member);
     if (this.#deliveries.unlock((record) => record.member === member, this.#limits()) > 0) this.wakeNext();
   }
 
   /** Releases all records of a member that has not begun to process them. These deliveries are not counted. */
   releaseMemberUntouched(member: string): void {
-    this.observer?.left(member);
+    this.observer?.onMemberLeft(member);
     this.#deliveries.releaseAllUntouched(member);
     this.wakeNext();
   }
@@ -294,7 +294,7 @@ export class SharePartition implements Reader {
   }
 
   /** Records that were given up (rejected, or at the delivery limit) and must be written to the group's dead-letter topic. */
-  dead(max: number): DeadRecord[] {
+  deadRecords(max: number): DeadRecord[] {
     return this.#deliveries.deadRecords(max);
   }
 
@@ -328,12 +328,12 @@ export class SharePartition implements Reader {
   }
 
   /** Called when the partition's high watermark rises. */
-  committed(): void {
+  onCommitted(): void {
     this.wakeNext();
   }
 
   /** Wakes all waiting fetches, because the leadership, the log or the topic has changed. */
-  changed(): void {
+  onPartitionChanged(): void {
     for (const wake of [...this.#waitingFetches]) wake();
   }
 
@@ -351,13 +351,13 @@ export class SharePartition implements Reader {
   }
 
   /** Call this when the controllers have committed the last result of {@link takeChange}. */
-  changeCommitted(): void {
+  onChangeCommitted(): void {
     this.#isWriting = false;
-    if (this.#deliveries.changesCommitted()) this.wakeNext();
+    if (this.#deliveries.onChangesCommitted()) this.wakeNext();
   }
 
   /** Call this when a write has failed and may not have reached the controllers. The next change includes its blocks again. */
-  changeFailed({ blocks }: pb.ShareProgressChange): void {
+  onChangeFailed({ blocks }: pb.ShareProgressChange): void {
     this.#isWriting = false;
     for (const { block } of blocks) this.#deliveries.markBlockUnreported(block * OFFSETS_PER_SHARE_BLOCK);
   }

@@ -15,7 +15,7 @@ async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.Transaction
     clock: rig.host.clock,
     logger: silentLogger,
     partitions: { get: () => rig.partition },
-    ask: async ({ transactions }) => {
+    findOutcomes: async ({ transactions }) => {
       expect(transactions).toMatchObject([{ ...transactional, lastEnded: 0 }]);
       return { outcomes: [await answer(rig, ++asked)] };
     },

@@ -15,7 +15,7 @@ export interface LostMarkersOptions {
   readonly logger: Logger;
   readonly partitions: Pick<Partitions, "get">;
   /** Asks the controllers whether each of the transactions is still open, committed or aborted. */
-  ask(command: pb.FindOutcomesCommand): Promise<pb.FindOutcomesReply>;
+  findOutcomes(command: pb.FindOutcomesCommand): Promise<pb.FindOutcomesReply>;
 }
 
 /** Writes end markers that the log of a new leader has lost, for example in a power failure. The leader asks the controllers which of the transactions that
@@ -49,12 +49,12 @@ export class LostMarkers {
   /** Asks the controllers how the open transactions have ended, and writes the missing end markers.
    * @returns false if the controllers must be asked again */
   async #askAndWrite(leader: Leader): Promise<boolean> {
-    const { logger, ask } = this.#options;
+    const { logger, findOutcomes } = this.#options;
     const { topicId, index, name } = leader.replica;
     const open = this.#openTransactions(leader);
     if (open.length === 0) return true;
     try {
-      const { outcomes } = await ask({ topicId: uuidToBytes(topicId), partition: index, transactions: open });
+      const { outcomes } = await findOutcomes({ topicId: uuidToBytes(topicId), partition: index, transactions: open });
       return this.#write(leader, open, outcomes);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
@@ -70,7 +70,7 @@ export class LostMarkers {
     const { topicId, index, producers } = leader.replica;
     const isLeading = this.#options.partitions.get(topicId, index)?.leader === leader;
     // `leader.startOffset` is the log end at the start of the leader epoch, so these transactions began in earlier epochs.
-    return isLeading && !this.#stop.signal.aborted ? producers.openBefore(leader.startOffset) : [];
+    return isLeading && !this.#stop.signal.aborted ? producers.transactionsOpenBefore(leader.startOffset) : [];
   }
 
   /** Writes the end markers of the transactions that have ended.
@@ -81,7 +81,7 @@ export class LostMarkers {
     const { partitions, clock, logger } = this.#options;
     const { topicId, index, name, producers } = leader.replica;
     partitions.get(topicId, index)?.requireLeader(leader.epoch);
-    const open = new Map(producers.openBefore(leader.startOffset).map((transaction) => [transaction.producerId, transaction]));
+    const open = new Map(producers.transactionsOpenBefore(leader.startOffset).map((transaction) => [transaction.producerId, transaction]));
     let isComplete = true;
     for (const [at, { producerId, producerEpoch, lastEnded, lastOffset }] of asked.entries()) {
       const stillOpen = open.get(producerId);

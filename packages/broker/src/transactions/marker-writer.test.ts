@@ -47,17 +47,17 @@ test("markers are confirmed to each new leader of the controllers until the meta
     ),
   );
   await rig.host.clock.advance(10);
-  markers.controllerElected(1);
+  markers.onControllerElected(1);
   await rig.host.clock.advance(10);
-  markers.controllerElected(2);
-  markers.controllerElected(2);
+  markers.onControllerElected(2);
+  markers.onControllerElected(2);
   await rig.host.clock.advance(10);
   const once = [{ producerId, producerEpoch, number: 1, topicId: id, partition: 0 }];
   expect(confirmed).toEqual([once, once, once]);
   expect([rig.partition.log.endOffset, rig.partition.lastStableOffset]).toEqual([2, 2]);
 
   markers.applyChange(apply(2, { case: "removeMarkers", value: { producerId } }));
-  markers.controllerElected(3);
+  markers.onControllerElected(3);
   await rig.host.clock.advance(10);
   expect(confirmed).toHaveLength(3);
 });

@@ -50,7 +50,7 @@ export class MarkerWriter {
 
   /** Writes and confirms all pending markers again when the controllers have a new leader, because the former leader may have received confirmations
    * without replicating them. */
-  controllerElected(term: number): void {
+  onControllerElected(term: number): void {
     if (term <= this.#term) return;
     this.#term = term;
     for (const producerId of this.#options.image.markers.keys()) this.#write(producerId);
@@ -58,7 +58,7 @@ export class MarkerWriter {
 
   /** Call this with the producers whose last transaction has its end marker in all partitions. The controllers report them to this broker directly,
    * before the metadata shows it. */
-  ended(producerIds: readonly number[]): void {
+  onTransactionsEnded(producerIds: readonly number[]): void {
     for (const producerId of producerIds) this.#resolveWaiters(producerId);
   }
 

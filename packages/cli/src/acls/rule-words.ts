@@ -3,9 +3,9 @@ import {
   accessOperations,
   CLUSTER_RESOURCE,
   editDistance,
-  EVERYBODY,
+  WILDCARD_PRINCIPAL,
   operationsOn,
-  operationWord,
+  formatOperation,
   resourceTypes,
   resourceTypeWord,
 } from "@ottla/protocol";
@@ -21,7 +21,7 @@ export interface Resource {
 
 /** The parsed arguments of an `ottla acl` command: principal, operations and resources. Each may be missing.
  * Messages to the user call an operation a "right". */
-export interface RuleWords {
+export interface AclArguments {
   readonly principal: string | undefined;
   readonly operations: readonly Operation[];
   readonly resources: readonly Resource[];
@@ -45,7 +45,7 @@ const everybody = ["everybody", "everyone", "anybody", "*"];
 
 /** Parses the arguments of an `ottla acl` command, in any order: alice read,write topic:orders group:billing.
  * @throws UsageError for an unknown word */
-export function parseRuleWords(words: readonly string[]): RuleWords {
+export function parseRuleWords(words: readonly string[]): AclArguments {
   let principal: string | undefined;
   const operations: Operation[] = [];
   const resources: Resource[] = [];
@@ -66,7 +66,7 @@ export function parseRuleWords(words: readonly string[]): RuleWords {
 export function pairOperationsWithResources({
   operations: wanted,
   resources,
-}: RuleWords): (Resource & { readonly operation: Operation })[] {
+}: AclArguments): (Resource & { readonly operation: Operation })[] {
   const supports = ({ resourceType }: Resource, operation: Operation): boolean =>
     operation === "all" || operationsOn[resourceType].includes(operation);
   for (const operation of wanted)
@@ -84,7 +84,7 @@ export function pairOperationsWithResources({
 
 /** The operation as it is written on the command line, such as `describe-configs`. */
 export function operationName(operation: Operation): string {
-  return operation === "all" ? operation : operationWord(accessOperations[operation]);
+  return operation === "all" ? operation : formatOperation(accessOperations[operation]);
 }
 
 function typeWordOf(type: ResourceType): string {
@@ -92,7 +92,7 @@ function typeWordOf(type: ResourceType): string {
 }
 
 function principalOf(word: string): string {
-  if (everybody.includes(word.toLowerCase())) return EVERYBODY;
+  if (everybody.includes(word.toLowerCase())) return WILDCARD_PRINCIPAL;
   return word.startsWith("User:") ? word : `User:${word}`;
 }
 

@@ -1,8 +1,8 @@
-import { Authority, type Issued, readIssued, revokedEntries, type Subject } from "@ottla/certificates";
+import { Authority, type IssuedCertificate, parseIssuedCertificate, revokedEntries, type Subject } from "@ottla/certificates";
 import { chown, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectories, messageOf } from "@ottla/host";
-import { nameOf } from "./subject.ts";
+import { certificateName } from "./subject.ts";
 
 /** The certificates of one cluster as files: `ca.pem`, `ca-key.pem`, `crl.pem` with the list of revoked ones, and one file with certificate and key for each node
  * and client. */
@@ -21,11 +21,11 @@ export class CertificateDirectory {
   }
 
   fileOf(subject: Subject): string {
-    return join(this.path, `${nameOf(subject)}.pem`);
+    return join(this.path, `${certificateName(subject)}.pem`);
   }
 
   /** All certificates of nodes and clients, sorted by file name. */
-  async issued(): Promise<Issued[]> {
+  async listIssued(): Promise<IssuedCertificate[]> {
     const names = (await readdir(this.path).catch(nothingIfMissing)) ?? [];
     const certificateNames = names.filter((name) => /^(node|client)-.+\.pem$/.test(name));
     certificateNames.sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
@@ -36,17 +36,17 @@ export class CertificateDirectory {
 
   /** Issues a certificate, which replaces an earlier one of the subject. In a new directory it also creates the certificate authority (CA).
    * @throws Error when a file of the authority is missing or wrong, naming it */
-  async issue(subject: Subject, days: number): Promise<Issued> {
+  async issue(subject: Subject, days: number): Promise<IssuedCertificate> {
     this.#authority ??= this.#openOrCreateAuthority();
     const pem = await (await this.#authority).issue(subject, days);
     await replaceFile(this.fileOf(subject), pem, 0o600);
-    return readIssued(pem);
+    return parseIssuedCertificate(pem);
   }
 
   /** Adds a certificate to the list of revoked ones.
    * @param file the path of the certificate, which need not be in the directory
    * @throws Error when the file holds no certificate, or one of another authority */
-  async revoke(file: string): Promise<Issued> {
+  async revoke(file: string): Promise<IssuedCertificate> {
     const authority = await this.#openAuthority();
     if (authority === null) throw new Error(`Cannot revoke ${file}: ${this.path} has no authority; name its folder with --dir`);
     const issued = await readCertificate(file);
@@ -68,7 +68,7 @@ export class CertificateDirectory {
       return await Authority.open(certificate, key).catch((error: unknown) => {
         throw new Error(`Cannot sign with ${this.authorityFile} and ${this.authorityKeyFile}: ${messageOf(error)}`, { cause: error });
       });
-    if (certificate === null && key === null && (await this.issued()).length === 0) return null;
+    if (certificate === null && key === null && (await this.listIssued()).length === 0) return null;
     throw new Error(
       `Cannot sign certificates: ${certificate === null ? this.authorityFile : this.authorityKeyFile} is missing; put it back, or make a new authority in another folder with --dir`,
     );
@@ -100,10 +100,10 @@ async function replaceFile(file: string, text: string, mode: number): Promise<vo
   await rename(next, file);
 }
 
-async function readCertificate(file: string, revoked?: ReadonlySet<string>): Promise<Issued> {
+async function readCertificate(file: string, revoked?: ReadonlySet<string>): Promise<IssuedCertificate> {
   const text = await readFile(file, "utf8");
   try {
-    return readIssued(text, revoked);
+    return parseIssuedCertificate(text, revoked);
   } catch (error) {
     throw new Error(`Cannot read ${file} as a certificate: ${messageOf(error)}`, { cause: error });
   }

@@ -1,9 +1,9 @@
 import { sep } from "node:path";
 import type { CertificateDirectory } from "./directory.ts";
-import type { Issued } from "@ottla/certificates";
+import type { IssuedCertificate } from "@ottla/certificates";
 
 /** What to do with new certificates: the settings of a node and the flags of a command, ready to copy. */
-export function nextSteps(directory: CertificateDirectory, issued: readonly Issued[]): string {
+export function nextSteps(directory: CertificateDirectory, issued: readonly IssuedCertificate[]): string {
   const { authorityFile, authorityKeyFile, revocationsFile } = directory;
   const node = issued.find(({ subject }) => subject.kind === "node");
   const client = issued.find(({ subject }) => subject.kind === "client");

@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { LoadedConfig } from "@ottla/protocol";
 import { CertificateDirectory } from "./directory.ts";
-import { nameOf, parseNode } from "./subject.ts";
+import { certificateName, parseNode } from "./subject.ts";
 
 const ADMINISTRATOR = "admin";
 const PASSWORD_BYTES = 18;
@@ -40,7 +40,7 @@ export async function secureNode(
   const { config } = await load({ ...secured, "ssl.keystore.location": path });
   // The subject of the node's certificate. An id without host names stands for a node on this machine.
   const node = parseNode(String(config.nodeId));
-  const hasCertificate = (await directory.issued()).some(({ subject }) => nameOf(subject) === nameOf(node));
+  const hasCertificate = (await directory.listIssued()).some(({ subject }) => certificateName(subject) === certificateName(node));
   if (!hasCertificate) await directory.issue(node, CERTIFICATE_DAYS);
   const passwordFile = join(path, `${ADMINISTRATOR}-password`);
   const password = await readOrCreatePassword(passwordFile);

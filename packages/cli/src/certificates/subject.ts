@@ -32,7 +32,7 @@ export function parseClient(name: string): Subject {
 }
 
 /** The name of the certificate and, with `.pem`, of its file. */
-export function nameOf(subject: Subject): string {
+export function certificateName(subject: Subject): string {
   return subject.kind === "node" ? `node-${subject.id}` : `client-${subject.name}`;
 }
 

@@ -1,11 +1,11 @@
 import type { Acl } from "@ottla/client";
-import { operationsOn, principalWord } from "@ottla/protocol";
+import { operationsOn, formatPrincipal } from "@ottla/protocol";
 import { Command } from "commander";
-import { pairOperationsWithResources, parseRuleWords, type Resource, type RuleWords } from "../acls/rule-words.ts";
+import { pairOperationsWithResources, parseRuleWords, type Resource, type AclArguments } from "../acls/rule-words.ts";
 import { showAcls } from "../acls/show-acls.ts";
 import { UsageError } from "../exit-codes.ts";
 import { clusterOptions, type ClusterFlags, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { collect } from "../option-values.ts";
+import { collectRepeated } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
 
 interface Options extends ClusterFlags {
@@ -31,8 +31,8 @@ export function aclCommand(context: CommandContext): Command {
 
 function withResourceOptions(command: Command): Command {
   return command
-    .option("--topic <name>", "the same as topic:NAME, may be repeated", collect, [])
-    .option("--group <name>", "the same as group:NAME, may be repeated", collect, []);
+    .option("--topic <name>", "the same as topic:NAME, may be repeated", collectRepeated, [])
+    .option("--group <name>", "the same as group:NAME, may be repeated", collectRepeated, []);
 }
 
 function listCommand(context: CommandContext): Command {
@@ -54,7 +54,7 @@ function listCommand(context: CommandContext): Command {
         if (!first.enabled)
           context.terminal.error("The rules are not in force: every client may do everything until authorizer.class.name is set\n");
         else if (first.superUsers.length > 0)
-          context.terminal.error(`Super users, who may do everything: ${first.superUsers.map(principalWord).join(", ")}\n`);
+          context.terminal.error(`Super users, who may do everything: ${first.superUsers.map(formatPrincipal).join(", ")}\n`);
       });
     });
 }
@@ -160,12 +160,12 @@ function explainCommand(context: CommandContext): Command {
 }
 
 /** Sorts the arguments of a command, with `--topic` and `--group`, into the principal, the operations (rights) and the resources of a rule. */
-function parse(words: readonly string[], { topic, group }: Options): RuleWords {
+function parse(words: readonly string[], { topic, group }: Options): AclArguments {
   return parseRuleWords([...words, ...topic.map((name) => `topic:${name}`), ...group.map((name) => `group:${name}`)]);
 }
 
 /** @throws UsageError naming what is missing */
-function requireComplete(rule: RuleWords): RuleWords & { readonly principal: string } {
+function requireComplete(rule: AclArguments): AclArguments & { readonly principal: string } {
   const { principal, operations, resources } = rule;
   const missing =
     principal === undefined
@@ -181,7 +181,7 @@ function requireComplete(rule: RuleWords): RuleWords & { readonly principal: str
 
 /** Builds a filter for each combination of a resource and a right. A part that the arguments leave out matches every rule.
  * @param includeCoveringRules whether `topic:orders` also matches the rules for `topic:ord*` and `topic:*`, which cover that topic */
-function filtersOf({ principal, operations, resources }: RuleWords, includeCoveringRules: boolean) {
+function filtersOf({ principal, operations, resources }: AclArguments, includeCoveringRules: boolean) {
   const who = principal === undefined ? {} : { principal };
   const resourceFilter = (resource: Resource): Partial<Resource> & { concerning?: boolean } => {
     // A prefix, such as `topic:ord*`, always matches only the rules that were written with that same prefix.

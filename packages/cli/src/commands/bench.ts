@@ -3,11 +3,11 @@ import type { Ottla, Producer } from "@ottla/client";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
-import { Progress } from "../output/progress.ts";
+import { parseWholeNumber } from "../option-values.ts";
+import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
 import { formatBytes, formatCount } from "../output/size.ts";
-import { Latencies } from "../records/latencies.ts";
+import { LatencyHistogram } from "../records/latencies.ts";
 import { RateLimit } from "../records/rate-limit.ts";
 
 interface Options extends ClusterFlags {
@@ -40,11 +40,11 @@ function produceBench(context: CommandContext): Command {
     .action(async (topicArg: string | undefined, options: Options & { size: string; rate?: string; linger: string; warmup: string }) => {
       const cluster = clusterOptions(options, context);
       const topic = topicOf(topicArg, options);
-      const records = wholeNumber("--records", options.records, 1);
-      const size = wholeNumber("--size", options.size, 1, 64 * 1024 * 1024);
-      const rate = options.rate === undefined ? undefined : wholeNumber("--rate", options.rate, 1);
-      const lingerMs = wholeNumber("--linger", options.linger, 0, 60_000);
-      const warmup = wholeNumber("--warmup", options.warmup, 0);
+      const records = parseWholeNumber("--records", options.records, 1);
+      const size = parseWholeNumber("--size", options.size, 1, 64 * 1024 * 1024);
+      const rate = options.rate === undefined ? undefined : parseWholeNumber("--rate", options.rate, 1);
+      const lingerMs = parseWholeNumber("--linger", options.linger, 0, 60_000);
+      const warmup = parseWholeNumber("--warmup", options.warmup, 0);
       await withClient(cluster, async (ottla) => {
         await ensureTopic(ottla, topic);
         await using producer = ottla.producer({ lingerMs });
@@ -71,7 +71,7 @@ function consumeBench(context: CommandContext): Command {
     .action(async (topicArg: string | undefined, options: Options) => {
       const topic = topicOf(topicArg, options);
       const cluster = clusterOptions(options, context);
-      const count = wholeNumber("--records", options.records, 1);
+      const count = parseWholeNumber("--records", options.records, 1);
       await withClient(cluster, async (ottla) => {
         await using consumer = ottla.consumer({
           assign: [{ topic, offset: "beginning" }],
@@ -79,7 +79,7 @@ function consumeBench(context: CommandContext): Command {
           count,
           signal: context.signal,
         });
-        using progress = new Progress(context.terminal, `Reading ${topic}`, count);
+        using progress = new ProgressLine(context.terminal, `Reading ${topic}`, count);
         let records = 0;
         let bytes = 0;
         for await (const batch of consumer.batches()) {
@@ -111,9 +111,9 @@ async function produce(
   { producer, topic, records, size }: Load,
   rateLimit: RateLimit,
   { terminal, signal }: CommandContext,
-): Promise<{ elapsedMs: number; latencies: Latencies; sent: number }> {
-  using progress = new Progress(terminal, `Producing to ${topic}`, records);
-  const latencies = new Latencies();
+): Promise<{ elapsedMs: number; latencies: LatencyHistogram; sent: number }> {
+  using progress = new ProgressLine(terminal, `Producing to ${topic}`, records);
+  const latencies = new LatencyHistogram();
   // Each value is a slice of these random bytes, from one of 4096 start positions: equal values would compress better than real data.
   const pool = randomBytes(size + 4096);
   let inFlight = 0;
@@ -126,7 +126,7 @@ async function produce(
     wake();
   };
   while (sent < records && !signal.aborted && !failure) {
-    const pause = rateLimit.next(signal);
+    const pause = rateLimit.waitForTurn(signal);
     if (pause !== null) await pause;
     if (inFlight >= maxInFlight) await new Promise<void>((resolve) => (wake = resolve));
     const at = sent % 4096;

@@ -3,8 +3,8 @@ import { Command } from "commander";
 import { noteHiddenTopics } from "../acls/missing-right.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
-import { show, showJson } from "../output/show.ts";
+import { parseWholeNumber } from "../option-values.ts";
+import { printItems, showJson } from "../output/show.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { bytesPerSecond } from "../records/rate.ts";
 
@@ -31,8 +31,8 @@ function listCommand(context: CommandContext): Command {
           replicas: partitions.filter(({ replicas }) => replicas.includes(node.nodeId)).length,
           leads: partitions.filter(({ leader }) => leader === node.nodeId).length,
         }));
-      await show(context.terminal, cluster.json, brokers, {
-        empty: "No broker has registered",
+      await printItems(context.terminal, cluster.json, brokers, {
+        emptyMessage: "No broker has registered",
         columns: [
           { title: "BROKER", align: "right" },
           { title: "ADDRESS" },
@@ -69,7 +69,7 @@ function drainCommand(context: CommandContext): Command {
     )
     .action(async (id: string, options: ClusterFlags & { rate?: string; wait: boolean; cancel: boolean }) => {
       const cluster = clusterOptions(options, context);
-      const nodeId = wholeNumber("ID", id, 0);
+      const nodeId = parseWholeNumber("ID", id, 0);
       if (options.cancel && (options.wait || options.rate !== undefined))
         throw new UsageError("--cancel ends a drain: it cannot be combined with --wait or --rate");
       const request = {
@@ -98,11 +98,11 @@ function removeCommand(context: CommandContext): Command {
     .argument("<id>", "the broker's node.id")
     .action(async (id: string, options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
-      const nodeId = wholeNumber("ID", id, 0);
+      const nodeId = parseWholeNumber("ID", id, 0);
       await withClient(cluster, async (ottla) => {
         await ottla.admin().removeBroker(nodeId, { signal: context.signal });
-        await show(context.terminal, cluster.json, [{ nodeId, removed: true }], {
-          empty: "",
+        await printItems(context.terminal, cluster.json, [{ nodeId, removed: true }], {
+          emptyMessage: "",
           columns: [{ title: "BROKER", align: "right" }, { title: "" }],
           row: (one) => [one.nodeId, "removed"],
         });

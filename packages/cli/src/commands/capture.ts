@@ -1,6 +1,6 @@
 import { type FileHandle, open, writeFile } from "node:fs/promises";
 import type { ConsumerRecord, Ottla } from "@ottla/client";
-import { endsOf, parsePosition, type Position, recordJson, startsOf } from "@ottla/records";
+import { findEndOffsets, parsePosition, type Position, recordJson, findStartOffsets } from "@ottla/records";
 import { Command } from "commander";
 import { Mask } from "../capture/mask.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
@@ -101,8 +101,8 @@ async function* readOttla(
   const described = await ottla.admin().describeTopics(topics, { signal });
   const partitions = described.flatMap(({ name, partitions: all }) => all.map(({ partition }) => ({ topic: name, partition })));
   const reading = { signal, isolation: "read_committed" as const };
-  const { ends } = await endsOf(ottla, partitions, until, reading);
-  const starts = await startsOf(ottla, partitions, from, reading, (text) => terminal.error(`${text}\n`));
+  const { ends } = await findEndOffsets(ottla, partitions, until, reading);
+  const starts = await findStartOffsets(ottla, partitions, from, reading, (text) => terminal.error(`${text}\n`));
   // `ends` has the exclusive end offset of each partition, and tracks which partitions are finished. Those with nothing to read are finished at once.
   for (const [at, partition] of partitions.entries()) if ((starts[at] ?? 0) >= ends.endOffsetOf(partition)) ends.finish(partition);
   if (ends.finished) return;

@@ -2,12 +2,12 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command } from "commander";
 import type { CertificateDirectory } from "../certificates/directory.ts";
-import type { Issued } from "@ottla/certificates";
-import { isValidFor, nameOf, parseBroker, parseClient, parseNode } from "../certificates/subject.ts";
+import type { IssuedCertificate } from "@ottla/certificates";
+import { isValidFor, certificateName, parseBroker, parseClient, parseNode } from "../certificates/subject.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { collect, wholeNumber } from "../option-values.ts";
-import { show } from "../output/show.ts";
+import { collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
 
 const MAX_DAYS = 3650;
 
@@ -17,7 +17,7 @@ interface Options {
 }
 
 /** A certificate, and what the command has done with it. */
-type Outcome = Issued & {
+type Outcome = IssuedCertificate & {
   /** `cert list` changes nothing: it gives "revoked" for a revoked certificate, and null for the others. */
   readonly done: "created" | "renewed" | "kept" | "revoked" | null;
   /** The path of the certificate. Only `cert revoke` sets it, because it also accepts files outside the folder. */
@@ -43,16 +43,16 @@ function createCommand(context: CommandContext): Command {
     .option(
       "--node <id=host,…>",
       "a node, and the names and addresses at which others reach it, may be repeated; default: node 1 on this machine",
-      collect,
+      collectRepeated,
       [],
     )
     .option(
       "--broker <id=host,…>",
       "the same for a node with process.roles=broker, which then cannot impersonate a controller",
-      collect,
+      collectRepeated,
       [],
     )
-    .option("--client <name>", "a client that authenticates with a certificate, may be repeated", collect, [])
+    .option("--client <name>", "a client that authenticates with a certificate, may be repeated", collectRepeated, [])
     .option("--days <number>", "how long the certificates are valid", "365")
     .addHelpText(
       "after",
@@ -66,11 +66,11 @@ function createCommand(context: CommandContext): Command {
       ];
       const days = parseDays(options.days);
       const directory = await open(options);
-      const existing = await directory.issued();
+      const existing = await directory.listIssued();
       const outcomes: Outcome[] = [];
       // A subject is the node or client that a certificate is for. An existing certificate is kept if it covers the requested hosts and role.
       for (const subject of asked.length === 0 ? [parseNode("1")] : asked) {
-        const before = existing.find((one) => nameOf(one.subject) === nameOf(subject));
+        const before = existing.find((one) => certificateName(one.subject) === certificateName(subject));
         if (before === undefined || before.isRevoked) outcomes.push({ ...(await directory.issue(subject, days)), done: "created" });
         else if (isValidFor(before.subject, subject)) outcomes.push({ ...before, done: "kept" });
         else
@@ -93,8 +93,8 @@ function renewCommand(context: CommandContext): Command {
     .action(async (names: string[], options: Options & { days: string }) => {
       const days = parseDays(options.days);
       const directory = await open(options);
-      const existing = await directory.issued();
-      const known = existing.map(({ subject }) => nameOf(subject));
+      const existing = await directory.listIssued();
+      const known = existing.map(({ subject }) => certificateName(subject));
       const unknown = names.find((name) => !known.includes(name));
       if (unknown !== undefined || known.length === 0)
         throw new UsageError(
@@ -102,7 +102,7 @@ function renewCommand(context: CommandContext): Command {
         );
       const outcomes: Outcome[] = [];
       for (const { subject, isRevoked } of existing)
-        if (names.length === 0 ? !isRevoked : names.includes(nameOf(subject)))
+        if (names.length === 0 ? !isRevoked : names.includes(certificateName(subject)))
           outcomes.push({ ...(await directory.issue(subject, days)), done: "renewed" });
       await report(outcomes, directory, options, context);
     });
@@ -118,9 +118,9 @@ function revokeCommand(context: CommandContext): Command {
     )
     .action(async (files: string[], options: Options) => {
       const directory = await open(options);
-      const existing = await directory.issued();
+      const existing = await directory.listIssued();
       const fileOf = (file: string): string => {
-        const named = existing.find(({ subject }) => nameOf(subject) === file);
+        const named = existing.find(({ subject }) => certificateName(subject) === file);
         if (named === undefined && !existsSync(file))
           throw new UsageError(
             `There is neither a file ${file} nor a certificate of this name in ${directory.path} (--dir names another folder)`,
@@ -140,13 +140,13 @@ function revokeCommand(context: CommandContext): Command {
 function listCommand(context: CommandContext): Command {
   return new Command("list").description("the certificates in the folder, and when they expire").action(async (options: Options) => {
     const directory = await open(options);
-    const outcomes = (await directory.issued()).map((one): Outcome => ({ ...one, done: one.isRevoked ? "revoked" : null }));
+    const outcomes = (await directory.listIssued()).map((one): Outcome => ({ ...one, done: one.isRevoked ? "revoked" : null }));
     await report(outcomes, directory, options, context);
   });
 }
 
 function parseDays(text: string): number {
-  return wholeNumber("--days", text, 1, MAX_DAYS);
+  return parseWholeNumber("--days", text, 1, MAX_DAYS);
 }
 
 // The import is dynamic because the certificate library is slow to load, and other commands do not need it.
@@ -162,8 +162,8 @@ function report(outcomes: readonly Outcome[], directory: CertificateDirectory, {
     endsAt: endsAt.toISOString(),
     ...(done === null ? {} : { done }),
   }));
-  return show(context.terminal, json, rows, {
-    empty: `No certificates in ${directory.path}; create them with: ottla cert create`,
+  return printItems(context.terminal, json, rows, {
+    emptyMessage: `No certificates in ${directory.path}; create them with: ottla cert create`,
     columns: [{ title: "FILE" }, { title: "FOR" }, { title: "EXPIRES" }, { title: "" }],
     row: (one) => [one.file, one.kind === "node" ? one.hosts.join(", ") : one.name, one.endsAt.slice(0, 10), one.done ?? ""],
   });

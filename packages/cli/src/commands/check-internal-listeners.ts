@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { messageOf } from "@ottla/host";
-import { readPage } from "../http-page.ts";
+import { fetchHttpPage } from "../http-page.ts";
 import { type ClusterOptions, withClientUnchecked } from "../invocation.ts";
 import { openSocket, tlsOptions } from "../open-socket.ts";
 import { type AdvertisedListener, type CheckedAddress, isLoopback } from "./check-advice.ts";
@@ -60,7 +60,7 @@ async function httpProblem(address: string, cluster: ClusterOptions, signal: Abo
   try {
     const tls = (await finishesHandshake(address, cluster, signal)) ? tlsOptions(cluster.security, address) : null;
     // With exclude=replicas the node reports ready without waiting for its replicas to be in sync.
-    const { status, text } = await readPage(address, "/readyz?exclude=replicas", { tls, signal: limit });
+    const { status, text } = await fetchHttpPage(address, "/readyz?exclude=replicas", { tls, signal: limit });
     return status === 200 ? null : `${status}: ${text.trim()}`;
   } catch (error) {
     signal.throwIfAborted();

@@ -2,7 +2,7 @@ import { messageOf } from "@ottla/host";
 import { formatAddress } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { type ClusterFlags, clusterOptions, type ClusterOptions, type CommandContext, withClientUnchecked } from "../invocation.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress, duplicateAdvice, bootstrapAdvice } from "./check-advice.ts";
 import { checkInternalListener } from "./check-internal-listeners.ts";
 import { checkKafka } from "./check-kafka.ts";
@@ -35,8 +35,8 @@ export function clusterCheckCommand(context: CommandContext): Command {
     .action(async (options: Options) => {
       const cluster = clusterOptions(options, context);
       const checked = await checkAll(cluster, options.allListeners || options.allDoors, context.signal);
-      await show(context.terminal, cluster.json, checked, {
-        empty: "",
+      await printItems(context.terminal, cluster.json, checked, {
+        emptyMessage: "",
         columns: [{ title: "ADDRESS" }, { title: "WHAT" }, { title: "ANSWER" }, { title: "FIX" }],
         row: ({ address, what, problem, fix }) => [address, what, problem ?? "answers", fix ?? ""],
       });

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, ClusterEvent } from "@ottla/client";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type ClusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
 
 const POLL_INTERVAL_MS = 1_000;
@@ -21,7 +21,7 @@ export function clusterEventsCommand(context: CommandContext): Command {
     .option("--kind <list>", "only of these kinds, such as elected,fenced,isr")
     .action(async (options: Options) => {
       const cluster = clusterOptions(options, context);
-      const limit = wholeNumber("--limit", options.limit, 1, 100_000);
+      const limit = parseWholeNumber("--limit", options.limit, 1, 100_000);
       const kinds = options.kind === undefined ? null : new Set(options.kind.split(",").map((kind) => kind.trim()));
       const wanted = (events: readonly ClusterEvent[]): ClusterEvent[] => events.filter(({ kind }) => kinds === null || kinds.has(kind));
       await withClient(cluster, async (ottla) => {

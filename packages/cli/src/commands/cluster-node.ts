@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { requestAction } from "../local-cluster/control.ts";
 import { defaultClusterDirectory } from "../local-cluster/control-file.ts";
 import type { NodeAction } from "../local-cluster/local-cluster.ts";
@@ -28,8 +28,8 @@ export function clusterNodeCommand(action: NodeAction): (context: CommandContext
         const request = {
           dataDir,
           action,
-          nodeId: wholeNumber("The node", id, 0),
-          timeoutMs: wholeNumber("--timeout", timeout, 1, 86_400_000),
+          nodeId: parseWholeNumber("The node", id, 0),
+          timeoutMs: parseWholeNumber("--timeout", timeout, 1, 86_400_000),
         };
         await context.terminal.write(`${await perform(request, context)}\n`);
       });

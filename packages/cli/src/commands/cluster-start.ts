@@ -3,17 +3,17 @@ import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";
 import type { CommandContext } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { ControlServer } from "../local-cluster/control.ts";
 import { defaultClusterDirectory } from "../local-cluster/control-file.ts";
-import { checkPortsAreFree, countNodesIn, plan } from "../local-cluster/plan.ts";
+import { checkPortsAreFree, countNodesIn, planNodes } from "../local-cluster/plan.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { LocalNode } from "../local-cluster/local-node.ts";
 import { Screen } from "../local-cluster/screen.ts";
 import { type ClusterStatus, StatusPoller } from "../local-cluster/live-status.ts";
 import { nodeConfig } from "../node-config.ts";
 import { commandVariables, securityOf } from "../security-flags.ts";
-import { settingFlags } from "../setting-flags.ts";
+import { parseSettingFlags } from "../setting-flags.ts";
 
 const defaultNodes = 3;
 const maxNodes = 50;
@@ -43,23 +43,23 @@ export function clusterStartCommand(context: CommandContext): Command {
     .option("--json", "one JSON line for every event on standard output, for programs", false)
     .allowUnknownOption()
     .action(async (settings: string[], options: Options) => {
-      for (const name of Object.keys(settingFlags(settings))) throwIfReserved(name);
+      for (const name of Object.keys(parseSettingFlags(settings))) throwIfReserved(name);
       const existingNodes = await countNodesIn(options.dataDir);
-      const nodes = options.nodes === undefined ? Math.max(existingNodes, 1) : wholeNumber("--nodes", options.nodes, 1, maxNodes);
+      const nodes = options.nodes === undefined ? Math.max(existingNodes, 1) : parseWholeNumber("--nodes", options.nodes, 1, maxNodes);
       if (nodes < existingNodes)
         throw new UsageError(
           `--nodes is ${nodes}; ${options.dataDir} holds ${existingNodes} nodes. To run fewer, remove the last node from the cluster, then delete its directory`,
         );
       // One plan for each node: its id, ports, directory and settings.
-      const plans = plan({
+      const plans = planNodes({
         dataDir: options.dataDir,
         nodes: options.nodes === undefined && existingNodes === 0 ? defaultNodes : nodes,
-        basePort: wholeNumber("--base-port", options.basePort, 1, 65_535),
+        basePort: parseWholeNumber("--base-port", options.basePort, 1, 65_535),
         settings,
       });
       // Settings are checked here, so that a wrong value is reported once and not by every node.
       for (const each of plans) {
-        const { config: configFile, ...flags } = settingFlags(each.settings);
+        const { config: configFile, ...flags } = parseSettingFlags(each.settings);
         await nodeConfig(flags, configFile, context.env);
       }
       await run(options, plans, context);
@@ -83,7 +83,7 @@ function throwIfReserved(name: string): void {
   if (why !== undefined) throw new UsageError(`--${name.replaceAll(".", "-")} cannot be the same for every node; ${why}`);
 }
 
-async function run(options: Options, plans: ReturnType<typeof plan>, context: CommandContext): Promise<void> {
+async function run(options: Options, plans: ReturnType<typeof planNodes>, context: CommandContext): Promise<void> {
   const { terminal, signal } = context;
   context.runsUntilStopped(); // makes an interrupt exit with code 0 instead of 130
   const screen = new Screen(terminal);

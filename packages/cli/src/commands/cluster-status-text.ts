@@ -2,7 +2,7 @@ import { describeReassignment, troubleOf } from "../output/partition-trouble.ts"
 import { formatAge, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
 import { nodeState } from "./broker.ts";
-import type { ClusterView, Summary } from "./cluster-summary.ts";
+import type { ClusterView, ClusterSummary } from "./cluster-summary.ts";
 import { memberTable } from "./controller.ts";
 
 /** At most this many partitions or transactions are listed; `ottla partition list` shows all. */
@@ -29,7 +29,7 @@ Partitions that need attention:
   under-replicated a replica is not in sync`;
 
 /** Formats the output of `ottla cluster status`: the health line, notices, nodes, controllers, and the partitions that need attention. */
-export function statusText(status: Summary, view: ClusterView): string {
+export function statusText(status: ClusterSummary, view: ClusterView): string {
   const { cluster, quorum } = view;
   const inProgress = [
     ...(status.reassigning > 0 ? [`${status.reassigning} partitions are being moved`] : []),
@@ -44,22 +44,22 @@ export function statusText(status: Summary, view: ClusterView): string {
         ? "Healthy\n"
         : "Nothing is wrong, as far as this user may see\n",
     // One line for each right that the user lacks to see the whole status.
-    ...view.hidden.map((missing) => `${missing}\n`),
+    ...view.missingRights.map((missing) => `${missing}\n`),
     ...(inProgress.length > 0 ? [`Under way: ${inProgress.join(", ")}\n`] : []),
     ...longTransactionNotice(status),
     ...certificateNotices(status),
     `Cluster ${cluster.clusterId}, ${status.topics} topics, ${status.partitions} partitions, metadata index ${cluster.metadataIndex}\n\n`,
     nodeTable({ ...view, silent: status.silent }),
     "\n",
-    // `quorum` is null if no controller answered, or if the user lacks the right to describe nodes (`seesNodes` is false).
+    // `quorum` is null if no controller answered, or if the user lacks the right to describe nodes (`mayDescribeNodes` is false).
     quorum === null
-      ? `Controllers: ${view.seesNodes ? "none answers; the brokers continue with the last known metadata" : "not shown to this user"}\n`
+      ? `Controllers: ${view.mayDescribeNodes ? "none answers; the brokers continue with the last known metadata" : "not shown to this user"}\n`
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,
     troubledPartitionTable(view),
   ].join("");
 }
 
-function longTransactionNotice({ longTransactions }: Summary): string[] {
+function longTransactionNotice({ longTransactions }: ClusterSummary): string[] {
   if (longTransactions.length === 0) return [];
   const named = longTransactions.slice(0, LISTED_MAX).map(({ transactionalId, state, startedMs, changedMs }) => {
     // Only an open transaction has `startedMs`. For one that is committing or aborting, show how long it has been in that state.
@@ -70,7 +70,7 @@ function longTransactionNotice({ longTransactions }: Summary): string[] {
   return [`Consumers with read_committed wait for ${named.join(", ")}${more}: see ottla transaction describe\n`];
 }
 
-function certificateNotices({ endingCertificates }: Summary): string[] {
+function certificateNotices({ endingCertificates }: ClusterSummary): string[] {
   return endingCertificates.map(({ nodeId, endsMs }) => {
     const ends = `${endsMs < Date.now() ? "expired" : "expires"} on ${new Date(endsMs).toISOString().slice(0, 10)}`;
     return `The certificate of node ${nodeId} ${ends}: renew its file (ssl.keystore.location); no restart is needed\n`;

@@ -20,21 +20,21 @@ export function clusterStatusCommand(context: CommandContext): Command {
     .action(async (options: { bootstrap?: string; timeout: string; json: boolean; exitCode: boolean }) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
-        const view = await viewCluster(ottla.admin(), context.signal);
+        const view = await fetchClusterView(ottla.admin(), context.signal);
         const status = summarizeCluster(view);
         if (cluster.json)
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
         else await context.terminal.write(statusText(status, view));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
-        // `healthy` is null if no problem is visible, but the user lacks rights to see everything. `hidden` names those rights.
+        // `healthy` is null if no problem is visible, but the user lacks rights to see everything. `missingRights` names those rights.
         if (options.exitCode && status.healthy === null)
-          throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
+          throw new Error(`Cannot determine whether the cluster is healthy: ${view.missingRights.join("; ")}`);
       });
     });
 }
 
 /** Describes nodes, topics, controllers and disks, with all requests at the same time. */
-export async function viewCluster(admin: Admin, signal: AbortSignal): Promise<ClusterView> {
+export async function fetchClusterView(admin: Admin, signal: AbortSignal): Promise<ClusterView> {
   const [cluster, topics] = await Promise.all([admin.describeCluster({ signal }), admin.describeTopics(undefined, { signal })]);
   const callOptions = { signal, timeoutMs: PART_TIMEOUT_MS };
   const orNull = <T>(answer: Promise<T>): Promise<T | null> =>
@@ -63,9 +63,9 @@ export async function viewCluster(admin: Admin, signal: AbortSignal): Promise<Cl
     // The brokers that are registered as live, but did not answer or refused the user.
     silent: live.filter((_, at) => directories[at] === null).map(({ nodeId }) => nodeId),
     transactions: transactions ?? [],
-    hidden: [...new Set(missingRights.filter((missing) => missing !== null))],
+    missingRights: [...new Set(missingRights.filter((missing) => missing !== null))],
     // The user may describe nodes with the first two rights: describe and describeConfigs on the cluster.
-    seesNodes: missingRights[0] === null && missingRights[1] === null,
+    mayDescribeNodes: missingRights[0] === null && missingRights[1] === null,
   };
 }
 

@@ -21,7 +21,16 @@ test("the status names transactions that hold readers up: open for over a minute
     transaction("stuck", "aborting", 3_725_000),
     transaction("over", "committed", 3_725_000),
   ];
-  const view: ClusterView = { cluster, topics: [], quorum, directories: [], silent: [], transactions, hidden: [], seesNodes: true };
+  const view: ClusterView = {
+    cluster,
+    topics: [],
+    quorum,
+    directories: [],
+    silent: [],
+    transactions,
+    missingRights: [],
+    mayDescribeNodes: true,
+  };
   const status = summarizeCluster(view);
   expect(status).toMatchObject({ healthy: true, longTransactions: [{ transactionalId: "old" }, { transactionalId: "stuck" }] });
   expect(statusText(status, view)).toContain(
@@ -46,8 +55,8 @@ test("the status names certificates that end within 30 days", () => {
     directories: [disk(1, 29), disk(2, 31), disk(3, -1)],
     silent: [],
     transactions: [],
-    hidden: [],
-    seesNodes: true,
+    missingRights: [],
+    mayDescribeNodes: true,
   };
   const text = statusText(summarizeCluster(view), view);
   expect(text).toMatch(/The certificate of node 1 expires on \d{4}-\d\d-\d\d: renew its file/);

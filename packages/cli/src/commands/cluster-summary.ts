@@ -18,12 +18,12 @@ export interface ClusterView {
   /** The unfinished transactions; also empty if the request for them failed. */
   readonly transactions: readonly TransactionListing[];
   /** The rights that the user lacks to see the whole status, each as a sentence that says how to get it. */
-  readonly hidden: readonly string[];
+  readonly missingRights: readonly string[];
   /** Whether the user has the right to describe nodes. Without that right even healthy nodes refuse the requests, so none counts as silent. */
-  readonly seesNodes: boolean;
+  readonly mayDescribeNodes: boolean;
 }
 
-export interface Summary {
+export interface ClusterSummary {
   /** Null if no problem is visible, but the user lacks the rights to see everything. */
   readonly healthy: boolean | null;
   readonly topics: number;
@@ -61,8 +61,17 @@ const LONG_OPEN_MS = 60_000;
 const LONG_ENDING_MS = 10_000;
 
 /** Computes the health of a cluster, for `ottla cluster status` and `ottla cluster rolling-restart`. */
-export function summarizeCluster({ cluster, topics, quorum, directories, transactions, hidden, seesNodes, ...view }: ClusterView): Summary {
-  const silent = seesNodes ? view.silent : [];
+export function summarizeCluster({
+  cluster,
+  topics,
+  quorum,
+  directories,
+  transactions,
+  missingRights,
+  mayDescribeNodes,
+  ...view
+}: ClusterView): ClusterSummary {
+  const silent = mayDescribeNodes ? view.silent : [];
   const partitions = topics.flatMap((topic) => topic.partitions);
   const troubleCounts = countTroubles(partitions);
   const damaged = directories.flatMap((directory) => directory.partitions).filter((one) => one.damaged.length > 0).length;
@@ -74,7 +83,7 @@ export function summarizeCluster({ cluster, topics, quorum, directories, transac
     .filter(({ voter, nodeId, silentMs }) => voter && nodeId !== quorum?.leaderId && (silentMs < 0 || silentMs > SILENT_VOTER_MS))
     .map(({ nodeId }) => nodeId);
   const troubles = [
-    ...(quorum === null && seesNodes ? ["no controller leads, or none answers"] : []),
+    ...(quorum === null && mayDescribeNodes ? ["no controller leads, or none answers"] : []),
     ...troubleTexts(troubleCounts),
     ...partitionCountTexts(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
     ...(lowOnSpace.length > 0 ? [`${nodesAre("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
@@ -84,7 +93,7 @@ export function summarizeCluster({ cluster, topics, quorum, directories, transac
   ];
   const notOnPreferred = partitions.filter(needsPreferredElection).length;
   return {
-    healthy: troubles.length > 0 ? false : hidden.length > 0 ? null : true,
+    healthy: troubles.length > 0 ? false : missingRights.length > 0 ? null : true,
     topics: topics.length,
     partitions: partitions.length,
     offline: troubleCounts.offline,

@@ -3,9 +3,9 @@ import { describeNodeConfig, loadNodeConfig } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { collect, settingChanges } from "../option-values.ts";
+import { collectRepeated, settingChanges } from "../option-values.ts";
 import { nodeConfig } from "../node-config.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 
 interface Target extends ClusterFlags {
   topic?: string;
@@ -32,7 +32,7 @@ function listCommand({ terminal }: CommandContext): Command {
         documentation,
       }));
       // With JSON output, `show` ignores the table layout in its last argument.
-      if (json) return show(terminal, true, settings, { empty: "", columns: [], row: () => [] });
+      if (json) return printItems(terminal, true, settings, { emptyMessage: "", columns: [], row: () => [] });
       for (const { name, default: value, documentation } of settings)
         await terminal.write(`${name}=${value ?? ""}\n    ${documentation}\n`);
     });
@@ -47,8 +47,8 @@ function checkCommand({ terminal, env }: CommandContext): Command {
       for (const warning of warnings) terminal.error(`Warning: ${warning}\n`);
       const set = [...entries].filter(([, { source }]) => source !== "default");
       const asJson = false;
-      await show(terminal, asJson, set, {
-        empty: `${file} is valid and sets nothing`,
+      await printItems(terminal, asJson, set, {
+        emptyMessage: `${file} is valid and sets nothing`,
         columns: [{ title: "SETTING" }, { title: "VALUE" }, { title: "FROM" }],
         row: ([name, { value, source }]) => [name, value, source],
       });
@@ -76,8 +76,8 @@ function alterCommand(context: CommandContext): Command {
     .description("change settings of a topic or a node while it runs")
     .option("-t, --topic <name>")
     .option("--node <id>", "a node id, or the word default for all nodes")
-    .option("-s, --set <name=value>", "may be repeated", collect, [])
-    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collect, [])
+    .option("-s, --set <name=value>", "may be repeated", collectRepeated, [])
+    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collectRepeated, [])
     .option("--validate-only", "check, change nothing", false)
     .action(async (options: Target & { set: string[]; delete: string[]; validateOnly: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -110,8 +110,8 @@ export function showConfigs(
   json: boolean,
   configs: readonly (ConfigEntry | GroupConfigEntry)[],
 ): Promise<void> {
-  return show(terminal, json, configs, {
-    empty: "Everything is at its default (--all shows it)",
+  return printItems(terminal, json, configs, {
+    emptyMessage: "Everything is at its default (--all shows it)",
     columns: [{ title: "SETTING" }, { title: "VALUE" }, { title: "FROM" }, { title: "" }],
     // `withoutEffect`: the setting is only stored, for compatibility with Kafka.
     row: ({ name, value, source, withoutEffect }) => [name, value, source, withoutEffect ? "without effect here" : ""],

@@ -2,20 +2,20 @@ import type { Consumer, ConsumerRecord, Ottla, ReceivedRecord, SeekTarget, Topic
 import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { collect, wholeNumber } from "../option-values.ts";
-import { Progress } from "../output/progress.ts";
+import { collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { ProgressLine } from "../output/progress.ts";
 import { formatCount, formatDuration } from "../output/size.ts";
 import {
   csvFormat,
   checkedDelimiter,
-  type Ends,
-  endsOf,
+  type EndOffsetTracker,
+  findEndOffsets,
   type Isolation,
   parsePosition,
   type Position,
   type RecordFormat,
   recordFormat,
-  startsOf,
+  findStartOffsets,
   unescape,
 } from "@ottla/records";
 import { joinGroup } from "../records/group-member.ts";
@@ -69,7 +69,7 @@ export function consumeCommand(context: CommandContext): Command {
   return withClusterOptions(new Command("consume"))
     .description("read records, by default from the beginning to the current end")
     .argument("<topics...>")
-    .option("-p, --partition <number>", "only this one, may be repeated (with one topic)", collect, [])
+    .option("-p, --partition <number>", "only this one, may be repeated (with one topic)", collectRepeated, [])
     .option("--from <position>", "beginning (default), end, an offset, -10 for the last ten of each partition, a date, @milliseconds")
     .option("--to <position>", "end (default), an offset, a date, @milliseconds: the first record not to read", "end")
     .option("-f, --follow", "keep reading when the end is reached, and wait for topics that do not exist yet", false)
@@ -104,10 +104,10 @@ export function consumeCommand(context: CommandContext): Command {
         throw new UsageError(`--partition requires exactly one topic, got ${topics.length}`);
       const request: Request = {
         topics,
-        partitions: options.partition.map((text) => wholeNumber("--partition", text, 0)),
+        partitions: options.partition.map((text) => parseWholeNumber("--partition", text, 0)),
         from: options.from === undefined ? undefined : parsePosition("--from", options.from),
         to: options.follow ? null : parsePosition("--to", options.to),
-        count: options.count === undefined ? undefined : wholeNumber("--count", options.count, 1),
+        count: options.count === undefined ? undefined : parseWholeNumber("--count", options.count, 1),
         group: options.group,
         isolation: options.isolation === "read_uncommitted" ? "read_uncommitted" : "read_committed",
         rack: options.rack ?? "",
@@ -136,7 +136,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   // reads to "end", because that consumer stops by itself once the whole group has reached the end.
   const ends = readLimit === null || (isMember && request.to?.kind === "end") ? null : readLimit.ends;
   const recordsAhead = ends === null ? null : await finishEmptyPartitions(consumer, partitions, ends, isMember);
-  using progress = new Progress(terminal, `Reading ${request.topics.join(", ")}`, expectedTotal(request.count, recordsAhead));
+  using progress = new ProgressLine(terminal, `Reading ${request.topics.join(", ")}`, expectedTotal(request.count, recordsAhead));
   let printed = 0;
   const isDone = (): boolean => ends?.finished === true || printed === request.count;
   if (!isDone()) {
@@ -146,7 +146,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       assigned: partitions,
       ends,
       terminal,
-      sharedBy: isMember ? request.group : undefined,
+      group: isMember ? request.group : undefined,
       position: (partition) => consumer.position(partition),
     })) {
       // `endOffsetOf` is the exclusive end offset of the partition, or 0 once it is finished: later batches of a finished partition print nothing.
@@ -194,16 +194,16 @@ async function findPartitions(
   ottla: Ottla,
   request: Request,
   context: CommandContext,
-): Promise<{ partitions: readonly PartitionToRead[]; readLimit: Awaited<ReturnType<typeof endsOf>> | null }> {
+): Promise<{ partitions: readonly PartitionToRead[]; readLimit: Awaited<ReturnType<typeof findEndOffsets>> | null }> {
   const { to, isolation } = request;
   const { terminal, signal } = context;
   const newTopics = to === null ? await waitForTopics(ottla, request.topics, context) : [];
   const partitions = await partitionsOf(ottla, request, signal);
   // The ends are fixed before reading begins, so that records that arrive meanwhile do not move them.
-  const readLimit = to === null ? null : await endsOf(ottla, partitions, to, { signal, isolation });
+  const readLimit = to === null ? null : await findEndOffsets(ottla, partitions, to, { signal, isolation });
   const { from } = request;
   if (from === undefined) return { partitions, readLimit };
-  const starts = await startsOf(ottla, partitions, from, { signal, isolation }, (text) => terminal.error(`${text}\n`));
+  const starts = await findStartOffsets(ottla, partitions, from, { signal, isolation }, (text) => terminal.error(`${text}\n`));
   const withStarts = partitions.map((partition, at) => {
     // All records of a topic that the command had to wait for are new, so --from end skips none of them.
     const offset = from.kind === "end" && newTopics.includes(partition.topic) ? undefined : starts[at];
@@ -266,7 +266,7 @@ async function partitionsOf(ottla: Ottla, { topics, partitions }: Request, signa
 async function finishEmptyPartitions(
   consumer: { position(partition: TopicPartition): Promise<number> },
   partitions: readonly TopicPartition[],
-  ends: Ends,
+  ends: EndOffsetTracker,
   isMember: boolean,
 ): Promise<number | null> {
   if (isMember) {

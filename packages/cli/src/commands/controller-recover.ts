@@ -6,8 +6,8 @@ import type { CommandContext } from "../invocation.ts";
 import { createLogger } from "../log-lines.ts";
 import { showJson } from "../output/show.ts";
 import { lockDataDirectory } from "../recover/data-directory.ts";
-import { readValue } from "../text-files.ts";
-import { settingFlags } from "../setting-flags.ts";
+import { readValueFile } from "../text-files.ts";
+import { parseSettingFlags } from "../setting-flags.ts";
 import { nodeEnvironment } from "../security-flags.ts";
 
 interface Options {
@@ -34,15 +34,15 @@ export function controllerRecoverCommand(context: CommandContext): Command {
 
 async function recover(settings: readonly string[], options: Options, { terminal, env }: CommandContext): Promise<void> {
   const nodeEnv = nodeEnvironment(env);
-  const given = { ...settingFlags(settings), ...(options.dataDir === undefined ? {} : { "data.dir": options.dataDir }) };
-  const initial = loadNodeConfig({ readFile: readValue, env: nodeEnv, flags: given });
+  const given = { ...parseSettingFlags(settings), ...(options.dataDir === undefined ? {} : { "data.dir": options.dataDir }) };
+  const initial = loadNodeConfig({ readFile: readValueFile, env: nodeEnv, flags: given });
   const dataDir = resolve(initial.config.dataDir);
   const host = nodeHost();
   const lock = await lockDataDirectory(host.disk, dataDir);
   try {
     const nodeId = await nodeIdOf(host.disk, dataDir);
     // Load the settings again, now with the node id that the data directory contains.
-    const { config } = loadNodeConfig({ readFile: readValue, env: nodeEnv, flags: { ...given, "node.id": String(nodeId) } });
+    const { config } = loadNodeConfig({ readFile: readValueFile, env: nodeEnv, flags: { ...given, "node.id": String(nodeId) } });
     const address = addressOf(config);
     const { recoverController } = await import("@ottla/controller");
     const found = await recoverController({

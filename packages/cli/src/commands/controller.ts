@@ -1,7 +1,7 @@
 import type { Admin, QuorumDescription, QuorumMember } from "@ottla/client";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
 import { formatDuration } from "../output/size.ts";
 import { table } from "../output/table.ts";
@@ -53,7 +53,7 @@ function voterCommand(
     .argument("<id>", "the node's node.id")
     .action(async (id: string, options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
-      const nodeId = wholeNumber("ID", id, 0);
+      const nodeId = parseWholeNumber("ID", id, 0);
       await withClient(cluster, async (ottla) => {
         const members = await send(ottla.admin(), nodeId, { signal: context.signal });
         if (cluster.json) return showJson(context.terminal, members);

@@ -1,8 +1,8 @@
 import type { Admin, Feature } from "@ottla/client";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
-import { show } from "../output/show.ts";
+import { parseWholeNumber } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
 
 export function featureCommand(context: CommandContext): Command {
   return new Command("feature")
@@ -38,7 +38,7 @@ function upgradeCommand(context: CommandContext): Command {
         const known = features.find((feature) => feature.name === name);
         if (known === undefined)
           throw new Error(`There is no feature "${name}": the cluster has ${features.map((feature) => feature.name).join(", ")}`);
-        const level = options.level === undefined ? known.supportedMax : wholeNumber("--level", options.level, 0);
+        const level = options.level === undefined ? known.supportedMax : parseWholeNumber("--level", options.level, 0);
         if (level === known.level) {
           const obstacle = options.level === undefined ? await upgradeObstacle(admin, name, level + 1, signal) : null;
           if (!cluster.json) context.terminal.error(`${name} is at level ${level} already${obstacle === null ? "" : `. ${obstacle}`}\n`);
@@ -62,8 +62,8 @@ async function upgradeObstacle(admin: Admin, name: string, level: number, signal
 }
 
 function showFeatures({ terminal }: CommandContext, json: boolean, features: readonly Feature[]): Promise<void> {
-  return show(terminal, json, features, {
-    empty: "The cluster names no features",
+  return printItems(terminal, json, features, {
+    emptyMessage: "The cluster names no features",
     columns: [{ title: "FEATURE" }, { title: "LEVEL", align: "right" }, { title: "SUPPORTED" }],
     row: ({ name, level, supportedMin, supportedMax }) => [name, level, `${supportedMin} to ${supportedMax}`],
   });

@@ -1,6 +1,6 @@
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { collect, settingChanges } from "../option-values.ts";
+import { collectRepeated, settingChanges } from "../option-values.ts";
 import { showConfigs } from "./config.ts";
 
 interface Options extends ClusterFlags {
@@ -13,8 +13,8 @@ export function configCommand(context: CommandContext): Command {
   return new Command("config")
     .description("show or change a group's own settings, such as consumer.session.timeout.ms")
     .argument("<group>")
-    .option("-s, --set <name=value>", "set a setting, may be repeated", collect, [])
-    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collect, [])
+    .option("-s, --set <name=value>", "set a setting, may be repeated", collectRepeated, [])
+    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collectRepeated, [])
     .option("--all", "also show settings that have their default value", false)
     .action(async (group: string, options: Options) => {
       const cluster = clusterOptions(options, context);

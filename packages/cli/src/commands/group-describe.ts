@@ -2,7 +2,7 @@ import type { GroupDescription, GroupMember, PartitionLag, ShareProgress, TopicP
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { show, showJson } from "../output/show.ts";
+import { printItems, showJson } from "../output/show.ts";
 import { formatAge, formatCount } from "../output/size.ts";
 import { table } from "../output/table.ts";
 
@@ -127,8 +127,8 @@ export function membersCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const [described] = await ottla.admin().describeGroups([group], { signal: context.signal });
-        await show(context.terminal, cluster.json, described?.members ?? [], {
-          empty: `Group ${group} has no members`,
+        await printItems(context.terminal, cluster.json, described?.members ?? [], {
+          emptyMessage: `Group ${group} has no members`,
           columns: [
             { title: "MEMBER" },
             { title: "CLIENT" },

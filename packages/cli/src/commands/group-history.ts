@@ -1,7 +1,7 @@
 import type { GroupEvent } from "@ottla/client";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
 import { formatAge } from "../output/size.ts";
 import { memberLabel } from "./group-describe.ts";
@@ -30,7 +30,7 @@ export function historyCommand(context: CommandContext): Command {
     .option("-n, --limit <count>", "the number of events, the newest ones; the cluster keeps a hundred", "100")
     .action(async (group: string, options: Options) => {
       const cluster = clusterOptions(options, context);
-      const limit = wholeNumber("--limit", options.limit, 1);
+      const limit = parseWholeNumber("--limit", options.limit, 1);
       await withClient(cluster, async (ottla) => {
         const events = (await ottla.admin().groupHistory(group, { signal: context.signal })).slice(-limit);
         if (cluster.json) return showJson(context.terminal, events);

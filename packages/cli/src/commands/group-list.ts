@@ -2,7 +2,7 @@ import type { PartitionLag } from "@ottla/client";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 
 /** The most groups in one lag request. Without `--behind` only one such request is sent, so further groups are listed without their lag. */
 const GROUPS_AT_ONCE = 1_000;
@@ -40,8 +40,8 @@ export function listCommand(context: CommandContext): Command {
           if (left !== null) lags.set(group, (lags.get(group) ?? 0) + left);
         const rows = groups.map((group) => ({ ...group, lag: lags.get(group.group) ?? null }));
         const behind = rows.filter(({ lag }) => lag !== null && lag > 0).sort((one, other) => (other.lag ?? 0) - (one.lag ?? 0));
-        await show(context.terminal, cluster.json, options.behind ? behind : rows, {
-          empty: options.behind ? "No group has anything left to read" : "There are no groups",
+        await printItems(context.terminal, cluster.json, options.behind ? behind : rows, {
+          emptyMessage: options.behind ? "No group has anything left to read" : "There are no groups",
           columns: [
             { title: "GROUP" },
             { title: "STATE" },

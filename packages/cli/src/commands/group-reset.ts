@@ -6,8 +6,8 @@ import { offsetsCsv, readOffsetsFile } from "../groups/offsets-file.ts";
 import { parseDuration, parseTime } from "../groups/times.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { collect, wholeNumber } from "../option-values.ts";
-import { show, showJson } from "../output/show.ts";
+import { collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { printItems, showJson } from "../output/show.ts";
 import { memberLabel } from "./group-describe.ts";
 
 interface Options extends ClusterFlags {
@@ -42,7 +42,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
       "reset the offsets of a group without members; shows the new offsets, and applies them with --execute or after confirmation",
     )
     .argument("<group>")
-    .option("--topic <topic>", "a topic, or some partitions of it (orders:0,1); may be repeated", collect, [])
+    .option("--topic <topic>", "a topic, or some partitions of it (orders:0,1); may be repeated", collectRepeated, [])
     .option("--all-topics", "every partition that the group has committed", false)
     .option("--to-earliest", "the first record that is kept")
     .option("--to-latest", "the end: read only new records")
@@ -107,7 +107,7 @@ function checkOptions(options: Options): void {
 function targetOf(options: Options, { terminal }: CommandContext): ResetTarget {
   if (options.toEarliest) return "beginning";
   if (options.toLatest) return "end";
-  if (options.toOffset !== undefined) return { offset: wholeNumber("--to-offset", options.toOffset, 0) };
+  if (options.toOffset !== undefined) return { offset: parseWholeNumber("--to-offset", options.toOffset, 0) };
   if (options.shiftBy !== undefined) return { shift: shiftOf(options.shiftBy) };
   if (options.toDatetime !== undefined) {
     const { timestamp, interpretation } = parseTime("--to-datetime", options.toDatetime);
@@ -166,8 +166,8 @@ function rowOf({ offset, committed: now, ...rest }: PlannedOffset): Row {
 
 async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandContext): Promise<void> {
   const asJson = false;
-  await show(terminal, asJson, plan.map(rowOf), {
-    empty: "There is nothing to reset",
+  await printItems(terminal, asJson, plan.map(rowOf), {
+    emptyMessage: "There is nothing to reset",
     columns: [
       { title: "TOPIC" },
       { title: "PARTITION", align: "right" },

@@ -3,8 +3,8 @@ import { Command } from "commander";
 import { deleteCommittedOffsets, showCommittedOffsets } from "../groups/committed-offsets.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { collect } from "../option-values.ts";
-import { show } from "../output/show.ts";
+import { collectRepeated } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
 import { configCommand } from "./group-config.ts";
 import { describeCommand, membersCommand } from "./group-describe.ts";
 import { historyCommand } from "./group-history.ts";
@@ -43,7 +43,7 @@ function deleteCommand(context: CommandContext): Command {
   return new Command("delete")
     .description("delete groups without members, or their committed offsets for some topics")
     .argument("<groups...>")
-    .option("--topic <topic>", "only this topic, or some partitions of it (orders:0,1); may be repeated", collect, [])
+    .option("--topic <topic>", "only this topic, or some partitions of it (orders:0,1); may be repeated", collectRepeated, [])
     .action(async (groups: string[], options: ClusterFlags & { topic: string[] }) => {
       const cluster = clusterOptions(options, context);
       const topics = parseTopics("--topic", options.topic);
@@ -52,8 +52,8 @@ function deleteCommand(context: CommandContext): Command {
         if (topics.length === 0) await deleteGroups(admin, groups, context);
         else for (const group of groups) await deleteCommittedOffsets(admin, group, topics, context.signal);
         const rows = groups.map((group) => ({ group, topics: options.topic, deleted: true }));
-        await show(context.terminal, cluster.json, rows, {
-          empty: "",
+        await printItems(context.terminal, cluster.json, rows, {
+          emptyMessage: "",
           columns: [{ title: "GROUP" }, { title: "TOPICS" }, { title: "" }],
           row: (one) => [one.group, one.topics.length === 0 ? "all" : one.topics.join(" "), "deleted"],
         });

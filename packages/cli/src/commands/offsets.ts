@@ -4,8 +4,8 @@ import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { UsageError } from "../exit-codes.ts";
 import { deleteCommittedOffsets, showCommittedOffsets } from "../groups/committed-offsets.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { collect, wholeNumber } from "../option-values.ts";
-import { show } from "../output/show.ts";
+import { collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
 import { parsePosition } from "@ottla/records";
 
 export function offsetsCommand(context: CommandContext): Command {
@@ -34,8 +34,8 @@ function topicCommand(context: CommandContext): Command {
             { signal: context.signal },
           );
         if (at) {
-          await show(context.terminal, cluster.json, await list(at.timestamp), {
-            empty: "",
+          await printItems(context.terminal, cluster.json, await list(at.timestamp), {
+            emptyMessage: "",
             columns: [{ title: "PARTITION", align: "right" }, { title: "OFFSET", align: "right" }, { title: "TIMESTAMP" }],
             row: ({ partition, offset, timestamp }) => [
               partition,
@@ -52,8 +52,8 @@ function topicCommand(context: CommandContext): Command {
           start: offset,
           end: ends[index]?.offset ?? offset,
         }));
-        await show(context.terminal, cluster.json, rows, {
-          empty: "",
+        await printItems(context.terminal, cluster.json, rows, {
+          emptyMessage: "",
           columns: [
             { title: "PARTITION", align: "right" },
             { title: "START", align: "right" },
@@ -73,8 +73,8 @@ function groupsCommand(context: CommandContext): Command {
       const admin = ottla.admin();
       const groups = await admin.listGroups({ signal: context.signal });
       if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
-      await show(context.terminal, cluster.json, groups, {
-        empty: "No group has committed offsets",
+      await printItems(context.terminal, cluster.json, groups, {
+        emptyMessage: "No group has committed offsets",
         columns: [{ title: "GROUP" }, { title: "PARTITIONS", align: "right" }, { title: "LAST COMMIT" }],
         row: ({ group, partitions, lastCommitMs }) => [group, partitions, lastCommitMs < 0 ? null : new Date(lastCommitMs).toISOString()],
       });
@@ -96,12 +96,12 @@ function resetCommand(context: CommandContext): Command {
   return new Command("reset")
     .description("set the committed offsets of a group; stop its readers first, or they overwrite them")
     .argument("<group>")
-    .requiredOption("--topic <name>", "may be repeated", collect, [])
+    .requiredOption("--topic <name>", "may be repeated", collectRepeated, [])
     .option("--partition <number>", "only this partition")
     .requiredOption("--to <position>", "beginning, end, an offset, a date, @milliseconds")
     .action(async (group: string, options: ClusterFlags & { topic: string[]; partition?: string; to: string }) => {
       const cluster = clusterOptions(options, context);
-      const partition = options.partition === undefined ? undefined : wholeNumber("--partition", options.partition, 0);
+      const partition = options.partition === undefined ? undefined : parseWholeNumber("--partition", options.partition, 0);
       const target = seekTarget(options.to);
       await withClient(cluster, async (ottla) => {
         const which = options.topic.map((topic) => (partition === undefined ? topic : { topic, partition }));
@@ -122,8 +122,8 @@ function deleteCommand(context: CommandContext): Command {
         const admin = ottla.admin();
         if (options.topic === undefined) await admin.deleteGroups([group], { signal: context.signal });
         else await deleteCommittedOffsets(admin, group, [options.topic], context.signal);
-        await show(context.terminal, cluster.json, [{ group, topic: options.topic ?? null, deleted: true }], {
-          empty: "",
+        await printItems(context.terminal, cluster.json, [{ group, topic: options.topic ?? null, deleted: true }], {
+          emptyMessage: "",
           columns: [{ title: "GROUP" }, { title: "TOPIC" }, { title: "" }],
           row: (one) => [one.group, one.topic ?? "all", "deleted"],
         });

@@ -3,7 +3,7 @@ import { noteHiddenTopics, throwIfListIsHidden } from "../acls/missing-right.ts"
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { needsPreferredElection, describeReassignment, troubleOf } from "../output/partition-trouble.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 
 interface Options extends ClusterFlags {
   unhealthy: boolean;
@@ -35,8 +35,8 @@ export function partitionListCommand(context: CommandContext): Command {
           .filter((one) => !options.unhealthy || one.trouble !== null)
           .filter((one) => !options.moving || one.adding.length + one.removing.length > 0)
           .filter((one) => !options.away || one.away);
-        await show(context.terminal, cluster.json, rows, {
-          empty: "No such partitions",
+        await printItems(context.terminal, cluster.json, rows, {
+          emptyMessage: "No such partitions",
           columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, ...replicaColumns, { title: "" }],
           row: (one) => [
             one.topic,

@@ -3,9 +3,9 @@ import type { Admin, TopicPartition } from "@ottla/client";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { bytesPerSecond } from "../records/rate.ts";
 import { partitionListCommand } from "./partition-list.ts";
@@ -34,10 +34,10 @@ function reassignCommand(context: CommandContext): Command {
         options: ClusterFlags & { to?: string; rate?: string; wait: boolean; cancel: boolean },
       ) => {
         const cluster = clusterOptions(options, context);
-        const partition = wholeNumber("PARTITION", partitionText, 0);
+        const partition = parseWholeNumber("PARTITION", partitionText, 0);
         if (options.cancel === (options.to !== undefined))
           throw new UsageError("Give either the new replicas with --to 1,2,3 (broker ids, the preferred leader first) or --cancel");
-        const replicas = options.to?.split(",").map((id) => wholeNumber("--to", id.trim(), 0));
+        const replicas = options.to?.split(",").map((id) => parseWholeNumber("--to", id.trim(), 0));
         const { signal, terminal } = context;
         await withClient(cluster, async (ottla) => {
           const admin = ottla.admin();
@@ -49,8 +49,8 @@ function reassignCommand(context: CommandContext): Command {
           if (options.wait) await waitUntilMoved(admin, { topic, partition }, context);
           const [described] = await admin.describeTopics([topic], { signal });
           const currentState = (described?.partitions ?? []).filter((each) => each.partition === partition);
-          await show(terminal, cluster.json, currentState, {
-            empty: "",
+          await printItems(terminal, cluster.json, currentState, {
+            emptyMessage: "",
             columns: [
               { title: "TOPIC" },
               { title: "PARTITION", align: "right" },
@@ -86,8 +86,8 @@ function electCommand(context: CommandContext): Command {
           // An empty list means all partitions.
           const wanted = topic === undefined ? [] : await partitionsOf(admin, topic, partitionText, signal);
           const elected = await admin.electLeaders(wanted, { unclean: options.unclean, signal });
-          await show(terminal, cluster.json, elected, {
-            empty: options.unclean ? "Every partition has a leader" : "Every partition has its preferred leader",
+          await printItems(terminal, cluster.json, elected, {
+            emptyMessage: options.unclean ? "Every partition has a leader" : "Every partition has its preferred leader",
             columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "" }],
             row: (one) => [one.topic, one.partition, one.failure ?? (one.changed ? "elected" : "has this leader already")],
           });
@@ -103,7 +103,7 @@ async function partitionsOf(
   partitionText: string | undefined,
   signal: AbortSignal,
 ): Promise<TopicPartition[]> {
-  if (partitionText !== undefined) return [{ topic, partition: wholeNumber("PARTITION", partitionText, 0) }];
+  if (partitionText !== undefined) return [{ topic, partition: parseWholeNumber("PARTITION", partitionText, 0) }];
   const [described] = await admin.describeTopics([topic], { signal });
   return (described?.partitions ?? []).map(({ partition }) => ({ topic, partition }));
 }

@@ -9,8 +9,8 @@ import {
   withClient,
   withClusterOptions,
 } from "../invocation.ts";
-import { keyValues, collect, wholeNumber } from "../option-values.ts";
-import { Progress } from "../output/progress.ts";
+import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
 import { describeUnresponsiveBrokers, StallNotice } from "../output/stall-notice.ts";
 import { formatCount, formatDuration } from "../output/size.ts";
@@ -65,7 +65,7 @@ export function produceCommand(context: CommandContext): Command {
   return withClusterOptions(new Command("produce"))
     .description("write records from standard input or files: lines, JSON or CSV, also compressed with gzip")
     .argument("<topic>")
-    .option("-f, --file <path>", "instead of standard input, may be repeated; - is standard input", collect, [])
+    .option("-f, --file <path>", "instead of standard input, may be repeated; - is standard input", collectRepeated, [])
     .addOption(
       new Option(
         "--format <format>",
@@ -83,7 +83,7 @@ export function produceCommand(context: CommandContext): Command {
     .option("--no-numbers", "write all CSV cells as strings (the default), and print no hint about --numbers")
     .option("--encoding <name>", "encoding of the input, such as windows-1252 (default: UTF-8, or what its byte-order mark says)")
     .option("--lines <numbers>", "only records that begin on these lines, such as 1002- or 5,9-12,20-; counted through all files")
-    .option("-H, --header <name=value>", "on every record, may be repeated", collect, [])
+    .option("-H, --header <name=value>", "on every record, may be repeated", collectRepeated, [])
     .option("-p, --partition <number>", "send all records to this partition")
     .option("--rate <records>", "the maximum number of records per second")
     .addOption(
@@ -98,8 +98,11 @@ export function produceCommand(context: CommandContext): Command {
     .action(async (topic: string, options: Options) => {
       const cluster = clusterOptions(options, context);
       const format = inputFormat(options);
-      const rateLimit = new RateLimit(options.rate === undefined ? undefined : wholeNumber("--rate", options.rate, 1), RATE_CATCH_UP_MS);
-      const lingerMs = wholeNumber("--linger", options.linger, 0, 60_000);
+      const rateLimit = new RateLimit(
+        options.rate === undefined ? undefined : parseWholeNumber("--rate", options.rate, 1),
+        RATE_CATCH_UP_MS,
+      );
+      const lingerMs = parseWholeNumber("--linger", options.linger, 0, 60_000);
       if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) throwIfStdinIsDirectory();
       await withClient(cluster, async (ottla) => {
         await using producer = ottla.producer({
@@ -144,8 +147,8 @@ function inputFormat(options: Options): InputFormat {
       hasQuotes: options.quotes,
       numbers: options.numbers,
     },
-    headers: [...keyValues("--header", options.header)],
-    partition: options.partition === undefined ? undefined : wholeNumber("--partition", options.partition, 0),
+    headers: [...parseKeyValues("--header", options.header)],
+    partition: options.partition === undefined ? undefined : parseWholeNumber("--partition", options.partition, 0),
     encoding: options.encoding === undefined ? undefined : checkedEncoding("--encoding", options.encoding),
     lines: options.lines === undefined ? new LineRanges() : LineRanges.parse("--lines", options.lines),
   };
@@ -169,7 +172,7 @@ const INTERRUPTED_FLUSH_MS = 2_000;
 /** Sends the input until its end, the first failure or SIGINT. Then waits for the outcome of every record that was sent, and reports it. */
 async function produceAll({ ottla, producer, topic, format, rateLimit, files, printOffsets, cluster, context }: ProduceJob): Promise<void> {
   const { terminal, signal } = context;
-  using progress = new Progress(terminal, `Producing to ${topic}`);
+  using progress = new ProgressLine(terminal, `Producing to ${topic}`);
   // When no record has been acknowledged for some seconds, this tells the user why. `begin` and `end` count the records that wait for an acknowledgement.
   using stall = new StallNotice(terminal, topic, () => describeUnresponsiveBrokers(ottla.admin(), signal));
   // Warns once if records are older than the topic's retention.
@@ -202,7 +205,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
       const prepared = autoPartitions?.prepare(record);
       if (prepared) await prepared;
       await retention.check(record);
-      const pause = rateLimit.next(signal);
+      const pause = rateLimit.waitForTurn(signal);
       if (pause !== null) await pause;
       await inFlight.waitForRoom();
       if (signal.aborted || failed.signal.aborted) break;
@@ -235,9 +238,9 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
 }
 
 /** Appends advice on how to send the rest of the input. Only errors about a record get it: an InputError, or a ProduceError, which has an `outcome`. */
-function withAdvice(error: unknown, { advice }: UnsentLines): unknown {
+function withAdvice(error: unknown, { resumeAdvice }: UnsentLines): unknown {
   const isAboutRecord = error instanceof InputError || (error instanceof Error && "outcome" in error);
-  return isAboutRecord ? new InputError(`${error.message}\n${advice}`) : error;
+  return isAboutRecord ? new InputError(`${error.message}\n${resumeAdvice}`) : error;
 }
 
 function sizeOf({ key, value }: OutgoingRecord): number {

@@ -10,7 +10,7 @@ import {
   withClient,
   withClusterOptions,
 } from "../invocation.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 
 const kinds: readonly QuotaKind[] = [...clientQuotaKinds, ...addressQuotaKinds];
 /** For each prefix of a target on the command line, such as `client:`, the field of `QuotaTarget` that it sets. */
@@ -87,8 +87,8 @@ async function alter(
 }
 
 async function showQuotas({ context, json }: ClusterOptions, quotas: readonly Quota[], empty = "There are no quotas"): Promise<void> {
-  await show(context.terminal, json, quotas, {
-    empty,
+  await printItems(context.terminal, json, quotas, {
+    emptyMessage: empty,
     columns: [{ title: "TARGET" }, { title: "LIMITS" }],
     row: (quota) => [
       formatTarget(quota),

@@ -4,11 +4,11 @@ import { type DamagedOffsets, type Log, LogDamagedError } from "@ottla/log";
 import { loadNodeConfig } from "@ottla/protocol";
 import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
-import { Progress } from "../output/progress.ts";
-import { show } from "../output/show.ts";
+import { ProgressLine } from "../output/progress.ts";
+import { printItems } from "../output/show.ts";
 import { lockDataDirectory, withLogs } from "../recover/data-directory.ts";
 import { nodeEnvironment } from "../security-flags.ts";
-import { readValue } from "../text-files.ts";
+import { readValueFile } from "../text-files.ts";
 
 interface DamagedLog extends DamagedOffsets {
   readonly log: string;
@@ -33,7 +33,7 @@ async function recover(options: Options, context: CommandContext): Promise<void>
   const { terminal, env } = context;
   const nodeEnv = nodeEnvironment(env);
   const { config } = loadNodeConfig({
-    readFile: readValue,
+    readFile: readValueFile,
     env: nodeEnv,
     flags: options.dataDir === undefined ? {} : { "data.dir": options.dataDir },
   });
@@ -48,8 +48,8 @@ async function recover(options: Options, context: CommandContext): Promise<void>
       // If anything is damaged, `withLogs` does not mark the directory as cleanly shut down, so the next start recovers the logs.
       return found.length > 0;
     });
-    await show(terminal, options.json, found, {
-      empty: `Nothing is damaged in ${dataDir}`,
+    await printItems(terminal, options.json, found, {
+      emptyMessage: `Nothing is damaged in ${dataDir}`,
       columns: [{ title: "LOG" }, { title: "FROM", align: "right" }, { title: "UNTIL", align: "right" }, { title: "FILE" }, { title: "" }],
       row: ({ log, from, until, file }) => [log, from, until, file, options.acceptLoss ? "given up" : "damaged"],
     });
@@ -62,7 +62,7 @@ async function recover(options: Options, context: CommandContext): Promise<void>
 
 async function damageIn(logs: readonly Log[], dataDir: string, { terminal, signal }: CommandContext): Promise<DamagedLog[]> {
   const found: DamagedLog[] = [];
-  using progress = new Progress(
+  using progress = new ProgressLine(
     terminal,
     `Reading ${dataDir}`,
     logs.reduce((sum, { endOffset, startOffset }) => sum + endOffset - startOffset, 0),

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, ClusterNode } from "@ottla/client";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { summarizeCluster } from "./cluster-summary.ts";
-import { viewCluster } from "./cluster-status.ts";
+import { fetchClusterView } from "./cluster-status.ts";
 
 const POLL_INTERVAL_MS = 500;
 
@@ -31,7 +31,7 @@ export function rollingRestartCommand(context: CommandContext): Command {
     )
     .action(async (command: string, nodes: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
-      const withinMs = wholeNumber("--within", options.within, 1, 86_400) * 1000;
+      const withinMs = parseWholeNumber("--within", options.within, 1, 86_400) * 1000;
       const { terminal, signal } = context;
       const report = (event: string, node: string | null, text: string): Promise<void> =>
         terminal.write(cluster.json ? `${JSON.stringify({ event, node })}\n` : `${text}\n`);
@@ -72,10 +72,10 @@ async function waitUntilHealthy(
 
 async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: readonly ClusterNode[]; trouble: string | null }> {
   try {
-    const view = await viewCluster(admin, signal);
+    const view = await fetchClusterView(admin, signal);
     const { healthy, troubles } = summarizeCluster(view);
-    // `healthy` is null when the user may not see the whole status. `view.hidden` names the missing rights.
-    if (healthy === null) throw new Error(`Cannot determine whether the cluster is healthy: ${view.hidden.join("; ")}`);
+    // `healthy` is null when the user may not see the whole status. `view.missingRights` names the missing rights.
+    if (healthy === null) throw new Error(`Cannot determine whether the cluster is healthy: ${view.missingRights.join("; ")}`);
     return { nodes: view.cluster.nodes, trouble: healthy ? null : `the cluster is not healthy: ${troubles.join(", ")}` };
   } catch (error) {
     signal.throwIfAborted();

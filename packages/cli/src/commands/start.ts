@@ -19,7 +19,7 @@ import type { CommandContext } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";
 import { setVariableCommand } from "../output/shell-variable.ts";
 import { checkPortsOf } from "../running-node.ts";
-import { settingFlags } from "../setting-flags.ts";
+import { parseSettingFlags } from "../setting-flags.ts";
 
 /** The process of a failed node exits after this time, even if the node has not stopped. */
 const EXIT_AFTER_FAILURE_MS = 1000;
@@ -45,7 +45,7 @@ export function startCommand(context: CommandContext): Command {
       // An interrupt is the normal end of this command, so it exits with code 0.
       context.runsUntilStopped();
       const processStartMs = performance.now() - process.uptime() * 1000;
-      const flags = settingFlags(settings);
+      const flags = parseSettingFlags(settings);
       // In a container that replaces a Kafka image, `kafka.env` is the environment with the KAFKA_… variables translated. Elsewhere it is unchanged.
       const kafka = await translateKafkaEnvironment(context);
       // Loads the settings. With `--secure`, `secureNode` calls this function and passes its TLS and login settings as defaults, in `secured`.

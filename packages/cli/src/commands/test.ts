@@ -6,7 +6,7 @@ import { cmdLine } from "../cmd-line.ts";
 import { ExitWithCode, UsageError } from "../exit-codes.ts";
 import { InterruptedError } from "../interrupt.ts";
 import type { CommandContext } from "../invocation.ts";
-import { collect, keyValues, wholeNumber } from "../option-values.ts";
+import { collectRepeated, parseKeyValues, parseWholeNumber } from "../option-values.ts";
 
 const BROKERS_MAX = 9;
 const RANDOM_SEED_LIMIT = 1_000_000;
@@ -27,10 +27,10 @@ export function testCommand(context: CommandContext): Command {
     .option(
       "--topic <name[:partitions]>",
       "a topic to begin with, may be repeated; others are created when they are first used",
-      collect,
+      collectRepeated,
       [],
     )
-    .option("--set <name=value>", "a setting of the brokers, may be repeated", collect, [])
+    .option("--set <name=value>", "a setting of the brokers, may be repeated", collectRepeated, [])
     .option("--faults", "while the command runs, kill brokers, delay or drop responses, and evict group members", false)
     .option("--seed <number>", "repeats the faults of an earlier run")
     .addHelpText(
@@ -38,12 +38,12 @@ export function testCommand(context: CommandContext): Command {
       "\nThe command finds the cluster in KAFKA_BOOTSTRAP_SERVERS, KAFKA_BROKERS, SPRING_KAFKA_BOOTSTRAP_SERVERS and SPRING_KAFKA_BOOTSTRAPSERVERS,\nfor Kafka's clients, and in OTTLA_BOOTSTRAP. The exit code is that of the command.",
     )
     .action(async ([program, ...args]: string[], options: Options) => {
-      const brokers = wholeNumber("--brokers", options.brokers ?? (options.faults ? "3" : "1"), 1, BROKERS_MAX);
-      const seed = options.seed === undefined ? Math.floor(Math.random() * RANDOM_SEED_LIMIT) : wholeNumber("--seed", options.seed, 0);
+      const brokers = parseWholeNumber("--brokers", options.brokers ?? (options.faults ? "3" : "1"), 1, BROKERS_MAX);
+      const seed = options.seed === undefined ? Math.floor(Math.random() * RANDOM_SEED_LIMIT) : parseWholeNumber("--seed", options.seed, 0);
       if (options.seed !== undefined && !options.faults) throw new UsageError("--seed chooses the faults of --faults; give that too");
       const topics = options.topic.map(topicOf);
       const { BrokerCluster, runFaults } = await import("@ottla/testbed");
-      await using cluster = await BrokerCluster.start(brokers, Object.fromEntries(keyValues("--set", options.set)));
+      await using cluster = await BrokerCluster.start(brokers, Object.fromEntries(parseKeyValues("--set", options.set)));
       if (topics.length > 0) await cluster.ottla.admin().createTopics(topics);
       // `ExitWithCode` is not a failure: it makes `ottla` exit with the code of the user's command.
       if (!options.faults) throw new ExitWithCode(await runProgram(program ?? "", args, cluster, context));
@@ -66,7 +66,7 @@ export function testCommand(context: CommandContext): Command {
 function topicOf(text: string): { name: string; partitions?: number } {
   const [, name, partitions] = /^([^:]+)(?::(.*))?$/.exec(text) ?? [];
   if (name === undefined) throw new UsageError(`--topic is "${text}"; it takes a name, or a name and partitions as in orders:3`);
-  return partitions === undefined ? { name } : { name, partitions: wholeNumber("--topic", partitions, 1) };
+  return partitions === undefined ? { name } : { name, partitions: parseWholeNumber("--topic", partitions, 1) };
 }
 
 /** Runs the user's command in this terminal.

@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { collect, keyValues, settingChanges, wholeNumber } from "../option-values.ts";
+import { collectRepeated, parseKeyValues, settingChanges, parseWholeNumber } from "../option-values.ts";
 import { bytesPerSecond } from "../records/rate.ts";
 import { describeTopics } from "./topic-describe.ts";
 
@@ -12,10 +12,10 @@ export function alterCommand(context: CommandContext): Command {
     .option("-p, --partitions <total>", "the new total number")
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")
     .option("--rate <bytes>", "with --replication-factor: bytes a second that a leader sends to each new replica, such as 20MiB")
-    .option("-s, --set <name=value>", "set, may be repeated", collect, [])
-    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collect, [])
-    .option("--append <name=value>", "add to a list setting", collect, [])
-    .option("--subtract <name=value>", "remove from a list setting", collect, [])
+    .option("-s, --set <name=value>", "set, may be repeated", collectRepeated, [])
+    .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collectRepeated, [])
+    .option("--append <name=value>", "add to a list setting", collectRepeated, [])
+    .option("--subtract <name=value>", "remove from a list setting", collectRepeated, [])
     .option("--validate-only", "check, change nothing", false)
     .action(
       async (
@@ -36,8 +36,8 @@ export function alterCommand(context: CommandContext): Command {
         const changes = {
           resource: { topic: name },
           set: settingChanges(options.set, options.delete),
-          append: Object.fromEntries(keyValues("--append", options.append)),
-          subtract: Object.fromEntries(keyValues("--subtract", options.subtract)),
+          append: Object.fromEntries(parseKeyValues("--append", options.append)),
+          subtract: Object.fromEntries(parseKeyValues("--subtract", options.subtract)),
         };
         const changesSettings = [changes.set, changes.append, changes.subtract].some((part) => Object.keys(part).length > 0);
         if (options.partitions === undefined && options.replicationFactor === undefined && !changesSettings)
@@ -45,13 +45,13 @@ export function alterCommand(context: CommandContext): Command {
             `Nothing to alter in ${name}; give --partitions, --replication-factor, --set, --delete, --append or --subtract`,
           );
         const factor =
-          options.replicationFactor === undefined ? null : wholeNumber("--replication-factor", options.replicationFactor, 1, 1000);
+          options.replicationFactor === undefined ? null : parseWholeNumber("--replication-factor", options.replicationFactor, 1, 1000);
         if (factor === null && options.rate !== undefined) throw new UsageError("--rate goes together with --replication-factor");
         const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
         await withClient(cluster, async (ottla) => {
           const admin = ottla.admin();
           if (options.partitions !== undefined)
-            await admin.createPartitions(name, wholeNumber("--partitions", options.partitions, 1), request);
+            await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), request);
           if (changesSettings) await admin.alterConfigs([changes], request);
           if (factor !== null) await admin.alterReplicationFactor(name, factor, { ...request, ...rate });
           await describeTopics(ottla, [name], cluster.json, context);

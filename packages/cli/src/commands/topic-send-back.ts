@@ -3,7 +3,7 @@ import { Command } from "commander";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { formatCount } from "../output/size.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 import { deadLetterOf, originalOf } from "../records/dead-letter.ts";
 
 /** The consumer group whose committed offsets record which dead letters of a topic have been sent back. */
@@ -22,8 +22,8 @@ export function sendBackCommand(context: CommandContext): Command {
       const { signal, terminal } = context;
       const { sent, skipped, lost } = await withClient(cluster, (ottla) => sendBack(ottla, topic, signal));
       const rows = Array.from(sent, ([name, records]) => ({ topic: name, records }));
-      await show(terminal, cluster.json, rows, {
-        empty: `No dead letters in ${topic} are left to send back`,
+      await printItems(terminal, cluster.json, rows, {
+        emptyMessage: `No dead letters in ${topic} are left to send back`,
         columns: [{ title: "TOPIC" }, { title: "SENT BACK", align: "right" }],
         row: (one) => [one.topic, one.records],
       });

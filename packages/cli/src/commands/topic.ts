@@ -2,8 +2,8 @@ import type { Admin, CreatedTopic } from "@ottla/client";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { keyValues, collect, wholeNumber } from "../option-values.ts";
-import { show } from "../output/show.ts";
+import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { alterCommand } from "./topic-alter.ts";
 import { describeColumns, describeTopics } from "./topic-describe.ts";
@@ -25,7 +25,7 @@ function createCommand(context: CommandContext): Command {
     .argument("<names...>")
     .option("-p, --partitions <count>", "default: num.partitions of the cluster")
     .option("-r, --replication-factor <count>", "default: as many brokers as there are, at most three")
-    .option("-c, --config <name=value>", "a topic setting, may be repeated", collect, [])
+    .option("-c, --config <name=value>", "a topic setting, may be repeated", collectRepeated, [])
     .option("--if-not-exists", "accept topics that exist already", false)
     .option("--validate-only", "check, create nothing", false)
     .action(
@@ -40,13 +40,13 @@ function createCommand(context: CommandContext): Command {
         },
       ) => {
         const cluster = clusterOptions(options, context);
-        const configs = Object.fromEntries(keyValues("--config", options.config));
+        const configs = Object.fromEntries(parseKeyValues("--config", options.config));
         const shape = {
           configs,
-          ...(options.partitions === undefined ? {} : { partitions: wholeNumber("--partitions", options.partitions, 1) }),
+          ...(options.partitions === undefined ? {} : { partitions: parseWholeNumber("--partitions", options.partitions, 1) }),
           ...(options.replicationFactor === undefined
             ? {}
-            : { replicationFactor: wholeNumber("--replication-factor", options.replicationFactor, 1) }),
+            : { replicationFactor: parseWholeNumber("--replication-factor", options.replicationFactor, 1) }),
         };
         await withClient(cluster, async (ottla) => {
           const admin = ottla.admin();
@@ -58,8 +58,8 @@ function createCommand(context: CommandContext): Command {
             ),
           );
           const created = topics.flatMap(({ existed, ...topic }) => (existed ? [] : topic));
-          await show(context.terminal, cluster.json, created, {
-            empty: "Nothing to create: every topic exists",
+          await printItems(context.terminal, cluster.json, created, {
+            emptyMessage: "Nothing to create: every topic exists",
             columns: [{ title: "TOPIC" }, { title: "PARTITIONS", align: "right" }, { title: "REPLICAS", align: "right" }, { title: "" }],
             row: (topic) => [topic.name, topic.partitions, topic.replicationFactor, validateOnly ? "valid, not created" : "created"],
           });
@@ -100,8 +100,8 @@ function listCommand(context: CommandContext): Command {
       const names = await admin.listTopics({ signal: context.signal });
       if (names.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
       const topics = names.length === 0 ? [] : await admin.describeTopics(names.sort(), { signal: context.signal });
-      await show(context.terminal, cluster.json, topics, {
-        empty: "No topics yet; create one with: ottla topic create NAME",
+      await printItems(context.terminal, cluster.json, topics, {
+        emptyMessage: "No topics yet; create one with: ottla topic create NAME",
         columns: [{ title: "TOPIC" }, { title: "PARTITIONS", align: "right" }, { title: "REPLICAS", align: "right" }],
         row: ({ name, partitions }) => [name, partitions.length, partitions[0]?.replicas.length ?? null],
       });
@@ -128,12 +128,12 @@ function deleteCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         await ottla.admin().deleteTopics(names, { signal: context.signal });
-        await show(
+        await printItems(
           context.terminal,
           cluster.json,
           names.map((name) => ({ name, deleted: true })),
           {
-            empty: "",
+            emptyMessage: "",
             columns: [{ title: "TOPIC" }, { title: "" }],
             row: (topic) => [topic.name, "deleted"],
           },
@@ -150,8 +150,8 @@ function trimCommand(context: CommandContext): Command {
     .requiredOption("--before <offset>", "the first offset to keep, or end")
     .action(async (name: string, options: ClusterFlags & { partition?: string; before: string }) => {
       const cluster = clusterOptions(options, context);
-      const only = options.partition === undefined ? null : wholeNumber("--partition", options.partition, 0);
-      const before = options.before === "end" ? ("end" as const) : wholeNumber("--before", options.before, 0);
+      const only = options.partition === undefined ? null : parseWholeNumber("--partition", options.partition, 0);
+      const before = options.before === "end" ? ("end" as const) : parseWholeNumber("--before", options.before, 0);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         const { signal } = context;
@@ -160,8 +160,8 @@ function trimCommand(context: CommandContext): Command {
           partitions.map((partition) => ({ topic: name, partition, before })),
           { signal },
         );
-        await show(context.terminal, cluster.json, deleted, {
-          empty: "",
+        await printItems(context.terminal, cluster.json, deleted, {
+          emptyMessage: "",
           columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "STARTS AT", align: "right" }],
           row: (one) => [one.topic, one.partition, one.logStartOffset],
         });

@@ -2,7 +2,7 @@ import type { TransactionDescription, TransactionListing } from "@ottla/client";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { show, showJson } from "../output/show.ts";
+import { printItems, showJson } from "../output/show.ts";
 import { formatAge } from "../output/size.ts";
 import { partitionList } from "./group-describe.ts";
 
@@ -35,8 +35,8 @@ function listCommand(context: CommandContext): Command {
           .filter(({ startedMs }) => startedMs !== null)
           .toSorted((one, other) => (one.startedMs ?? 0) - (other.startedMs ?? 0));
         const rows = options.open ? open : all.toSorted((one, other) => (one.transactionalId < other.transactionalId ? -1 : 1));
-        await show(context.terminal, cluster.json, rows, {
-          empty: options.open ? "No transaction is open" : "There are no transactional ids",
+        await printItems(context.terminal, cluster.json, rows, {
+          emptyMessage: options.open ? "No transaction is open" : "There are no transactional ids",
           columns: [
             { title: "TRANSACTIONAL ID" },
             { title: "STATE" },
@@ -92,8 +92,8 @@ function abortCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         await ottla.admin().abortTransaction(transactionalId, { signal: context.signal });
-        await show(context.terminal, cluster.json, [{ transactionalId, aborted: true }], {
-          empty: "",
+        await printItems(context.terminal, cluster.json, [{ transactionalId, aborted: true }], {
+          emptyMessage: "",
           columns: [{ title: "TRANSACTIONAL ID" }, { title: "" }],
           row: (one) => [one.transactionalId, "aborted"],
         });

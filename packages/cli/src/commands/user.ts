@@ -9,8 +9,8 @@ import {
   withClient,
   withClusterOptions,
 } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
-import { show } from "../output/show.ts";
+import { parseWholeNumber } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
 import { fileReaderOf } from "../security-flags.ts";
 
 interface SetFlags extends ClusterFlags {
@@ -46,7 +46,7 @@ function setCommand(context: CommandContext): Command {
     .addHelpText("after", `\n${notes}`)
     .action(async (name: string, flags: SetFlags) => {
       const cluster = clusterOptions(flags, context);
-      const iterations = wholeNumber("--iterations", flags.iterations, 4096, 16_384);
+      const iterations = parseWholeNumber("--iterations", flags.iterations, 4096, 16_384);
       const password = await newPassword(name, flags, context);
       const { signal } = context;
       await withClient(cluster, async (ottla) => {
@@ -91,8 +91,8 @@ async function promptForPassword(name: string, { askSecret }: CommandContext["te
 }
 
 async function showUsers({ context, json }: ClusterOptions, users: readonly User[]): Promise<void> {
-  await show(context.terminal, json, users, {
-    empty: "There are no users; add one with: ottla user set NAME",
+  await printItems(context.terminal, json, users, {
+    emptyMessage: "There are no users; add one with: ottla user set NAME",
     columns: [{ title: "USER" }, { title: "MECHANISMS" }],
     row: ({ name, mechanisms }) => [
       // Escapes control characters in the name, without adding quotes.

@@ -2,7 +2,7 @@
 import { join } from "node:path/posix";
 import { UsageError } from "../exit-codes.ts";
 import type { KafkaVariables } from "./kafka-variables.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { ContainerHost } from "./surroundings.ts";
 
 /** Where the images of Kafka, Redpanda and ZooKeeper keep their data, and where people therefore mount their volumes. */
 const knownDataDirectories = [
@@ -27,7 +27,7 @@ const knownDataDirectories = [
  * @throws UsageError if this container may not write to the volume */
 export function chooseDataDirectory(
   kafka: KafkaVariables,
-  { mounts, exists, ownerIfUnwritable }: Pick<Surroundings, "mounts" | "exists" | "ownerIfUnwritable">,
+  { mounts, exists, ownerIfUnwritable }: Pick<ContainerHost, "mounts" | "exists" | "ownerIfUnwritable">,
 ): string | null {
   const given = [kafka.take("log.dirs"), kafka.take("log.dir")].flatMap((text) => text?.split(",") ?? []).map((path) => path.trim());
   if (kafka.isSetByUser("OTTLA_DATA_DIR")) return null;

@@ -25,7 +25,7 @@ const ownSettings: ReadonlySet<string> = new Set(nodeSettingRows().map(({ name }
 
 /** Removes the `KAFKA_…` variables that have no effect in Ottla.
  * @returns one sentence that lists them with the reasons; null if there are none */
-export function removeIneffective(kafka: KafkaVariables): string | null {
+export function removeIneffectiveVariables(kafka: KafkaVariables): string | null {
   const groups = new Map<string, string[]>();
   for (const name of kafka.names) {
     if (ownSettings.has(name)) continue;

@@ -99,7 +99,7 @@ export class KafkaVariables {
   }
 
   /** Sets an `OTTLA_…` variable, even if the user has set it. */
-  overwriteOttla(variable: `OTTLA_${string}`, value: string): void {
+  overwriteOttlaVariable(variable: `OTTLA_${string}`, value: string): void {
     this.#env[variable] = value;
   }
 

@@ -1,7 +1,7 @@
 // These are paths inside a container, so they are POSIX paths even when this code runs on Windows.
 import { join } from "node:path/posix";
 import type { KafkaVariables } from "./kafka-variables.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { ContainerHost } from "./surroundings.ts";
 
 const SECRETS = "/etc/kafka/secrets";
 
@@ -9,7 +9,7 @@ const SECRETS = "/etc/kafka/secrets";
 const bitnamiFolders = ["/opt/bitnami/kafka/config/certs", "/bitnami/kafka/config/certs"];
 
 /** Sets the keystore and truststore as Kafka's images do: variables name the store and its password file, both in /etc/kafka/secrets. */
-export function findKeystores(kafka: KafkaVariables, { readFile, exists }: Pick<Surroundings, "readFile" | "exists">): void {
+export function findKeystores(kafka: KafkaVariables, { readFile, exists }: Pick<ContainerHost, "readFile" | "exists">): void {
   // `kafka.take` reads a variable and removes it, so that the node does not see it as a setting.
   if (kafka.isForBitnami) findForBitnami(kafka, exists);
   for (const store of ["ssl.keystore", "ssl.truststore"] as const) {

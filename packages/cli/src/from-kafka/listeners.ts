@@ -127,7 +127,7 @@ function moveCollidingPorts(kafka: KafkaVariables, taken: readonly number[]): st
     const [, host, port] = /^(.*):(\d+)$/.exec(kafka.env[variable] ?? "") ?? [];
     if (host === undefined || !taken.includes(Number(port))) return [];
     const free = Number(port) + PORT_SHIFT;
-    kafka.overwriteOttla(variable, `${host}:${free}`);
+    kafka.overwriteOttlaVariable(variable, `${host}:${free}`);
     return `${what} at ${free}`;
   });
   // A controller-only node needs no note: it serves no clients, and nothing scrapes its metrics yet.

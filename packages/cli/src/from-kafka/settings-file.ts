@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { parseProperties } from "@ottla/protocol";
-import { readValue } from "../text-files.ts";
+import { readValueFile } from "../text-files.ts";
 import type { Environment } from "./kafka-variables.ts";
 
 /** The paths at which Kafka's images look for server.properties. */
@@ -14,12 +14,12 @@ const settingsFilePaths = [
 /** Adds the settings of a server.properties that is mounted into the container, if any, as `KAFKA_…` variables. Existing variables override the file. */
 export function withMountedSettingsFile(env: Environment): Environment {
   const file = settingsFilePaths.find((path) => existsSync(path));
-  return file === undefined ? env : { ...variablesIn(file), ...env };
+  return file === undefined ? env : { ...readPropertiesAsVariables(file), ...env };
 }
 
 /** Reads a Kafka .properties file and returns each setting as its `KAFKA_…` variable. */
-export function variablesIn(path: string): Record<string, string> {
-  return Object.fromEntries(parseProperties(readValue(path)).map(({ name, value }) => [variableName(name), value]));
+export function readPropertiesAsVariables(path: string): Record<string, string> {
+  return Object.fromEntries(parseProperties(readValueFile(path)).map(({ name, value }) => [variableName(name), value]));
 }
 
 /** The `KAFKA_…` variable of a setting. As in Kafka's images, a dot in the name becomes one underscore, an underscore two, and a dash three. */

@@ -2,12 +2,12 @@ import { accessSync, constants, existsSync, readFileSync, statSync } from "node:
 import { hostname } from "node:os";
 import { messageOf } from "@ottla/host";
 import { UsageError } from "../exit-codes.ts";
-import { readValue } from "../text-files.ts";
+import { readValueFile } from "../text-files.ts";
 import { askZookeeper } from "./ask-zookeeper.ts";
 import type { ZookeeperAnswer } from "./zookeeper.ts";
 
 /** The container's host name, file system and network, as far as the translation of Kafka's variables needs them. */
-export interface Surroundings {
+export interface ContainerHost {
   readonly hostName: string;
   /** The paths on which a disk is mounted. */
   readonly mounts: readonly string[];
@@ -22,7 +22,7 @@ export interface Surroundings {
 }
 
 /** The surroundings of this process. */
-export function containerSurroundings(signal: AbortSignal): Surroundings {
+export function containerHost(signal: AbortSignal): ContainerHost {
   return {
     hostName: hostname(),
     mounts: mountedDisks(),
@@ -38,7 +38,7 @@ export function containerSurroundings(signal: AbortSignal): Surroundings {
     },
     readFile(path) {
       try {
-        return readValue(path);
+        return readValueFile(path);
       } catch (error) {
         throw new UsageError(`Cannot read ${path}, which is named in a KAFKA_ variable: ${messageOf(error)}`);
       }

@@ -3,10 +3,10 @@ import { clientAuthOf, configOfListener, initialUsers, type NodeConfig } from "@
 import { expect, test } from "vitest";
 import { nodeConfig } from "../node-config.ts";
 import { imageDefaults } from "./kafka-variables.ts";
-import type { Surroundings } from "./surroundings.ts";
-import { translate, type Translated } from "./translate.ts";
+import type { ContainerHost } from "./surroundings.ts";
+import { translateVariables, type Translated } from "./translate.ts";
 
-const alone: Surroundings = {
+const alone: ContainerHost = {
   hostName: "4b7e1c2d9f00",
   mounts: ["/", "/data", "/etc/hosts"],
   askZookeeper: () => Promise.resolve("other"),
@@ -18,9 +18,9 @@ const alone: Surroundings = {
 /** The node of a container of the image with these variables. */
 async function nodeWith(
   env: Readonly<Record<string, string>>,
-  around: Partial<Surroundings> = {},
+  around: Partial<ContainerHost> = {},
 ): Promise<Translated & { config: NodeConfig; warnings: string }> {
-  const translated = await translate({ ...imageDefaults, ...env }, { ...alone, ...around });
+  const translated = await translateVariables({ ...imageDefaults, ...env }, { ...alone, ...around });
   const { config, warnings } = await nodeConfig({}, undefined, translated.env);
   return { ...translated, config, warnings: warnings.join("\n") };
 }

@@ -4,10 +4,10 @@ import type { NewTopic } from "@ottla/client";
 import { configureCluster } from "./cluster.ts";
 import { chooseDataDirectory } from "./data-directory.ts";
 import { type Environment, KafkaVariables } from "./kafka-variables.ts";
-import { removeIneffective } from "./ineffective.ts";
+import { removeIneffectiveVariables } from "./ineffective.ts";
 import { findKeystores } from "./keystores.ts";
 import { configureListeners } from "./listeners.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { ContainerHost } from "./surroundings.ts";
 import { topicsToCreate } from "./topics.ts";
 import { addUsers } from "./users.ts";
 import { needsZookeeper, replaceZookeeper, type ZookeeperAnswer } from "./zookeeper.ts";
@@ -24,7 +24,7 @@ export interface Translated {
 /** Translates the environment of a container that was written for a Kafka image. Variables for settings that Ottla shares with Kafka stay unchanged.
  * @param surroundings access to the container's host name, file system and network
  * @throws UsageError for a configuration that would fail later, or be less secure than in Kafka; the message says what to write instead */
-export async function translate(env: Environment, surroundings: Surroundings): Promise<Translated> {
+export async function translateVariables(env: Environment, surroundings: ContainerHost): Promise<Translated> {
   // The calls below change the variables in `kafka`. Some return a note that tells the user what they did.
   const kafka = new KafkaVariables(env);
   const isController = replaceZookeeper(kafka);
@@ -35,13 +35,13 @@ export async function translate(env: Environment, surroundings: Surroundings): P
   const nodePort = isController ? null : configureCluster(kafka, await zookeeperAnswer(kafka, surroundings), surroundings.hostName);
   const portsNote = configureListeners(kafka, nodePort);
   allowLargeMessages(kafka);
-  const notes = [usersNote, portsNote, dataNote, removeIneffective(kafka)].filter((note) => note !== null);
+  const notes = [usersNote, portsNote, dataNote, removeIneffectiveVariables(kafka)].filter((note) => note !== null);
   return { env: kafka.env, notes, topics };
 }
 
 /** Finds out whether an Ottla controller ("ottla") or something else ("other") is at the ZooKeeper address. Probes only at the first start: later the data
  * directory shows whether the node created a cluster or joined one, and that must not change. */
-async function zookeeperAnswer(kafka: KafkaVariables, { exists, askZookeeper }: Surroundings): Promise<ZookeeperAnswer> {
+async function zookeeperAnswer(kafka: KafkaVariables, { exists, askZookeeper }: ContainerHost): Promise<ZookeeperAnswer> {
   if (!needsZookeeper(kafka)) return "other";
   const directory = kafka.get("data.dir") ?? kafka.env.OTTLA_DATA_DIR ?? "ottla-data";
   // A node with a controller directory has founded its own cluster. One with only meta.properties has joined an Ottla controller as a broker.

@@ -1,6 +1,6 @@
 import { UsageError } from "../exit-codes.ts";
 import type { KafkaVariables } from "./kafka-variables.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { ContainerHost } from "./surroundings.ts";
 
 /** The paths at which Bitnami's image looks for a JAAS file. */
 const jaasFiles = ["/opt/bitnami/kafka/config/kafka_jaas.conf", "/bitnami/kafka/config/kafka_jaas.conf"];
@@ -9,7 +9,7 @@ const jaasFiles = ["/opt/bitnami/kafka/config/kafka_jaas.conf", "/bitnami/kafka/
  * @param kafka the container's environment, with the `KAFKA_…` variables under dotted names (`KAFKA_OPTS` is "opts"); `take` reads and removes one
  * @returns a note for the user, or null
  * @throws UsageError if a user has no password, or a password contains a comma or a line break */
-export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Surroundings, "readFile" | "exists">): string | null {
+export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<ContainerHost, "readFile" | "exists">): string | null {
   const names = words(valueOrFile(kafka, "client.users", readFile));
   const passwords = words(valueOrFile(kafka, "client.passwords", readFile));
   if (names.length !== passwords.length)

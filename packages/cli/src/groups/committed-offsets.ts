@@ -1,6 +1,6 @@
 import type { Admin, Ottla, TopicPartition } from "@ottla/client";
 import type { CommandContext } from "../invocation.ts";
-import { show } from "../output/show.ts";
+import { printItems } from "../output/show.ts";
 
 /** Prints the committed offsets of a group, and the lag in each partition. */
 export async function showCommittedOffsets(
@@ -26,8 +26,8 @@ export async function showCommittedOffsets(
     lag: Math.max(0, (ends[at]?.offset ?? one.offset) - one.offset),
   }));
   const isShareGroup = rows.length === 0 && (await admin.listGroups({ signal })).some((one) => one.group === group && one.type === "share");
-  await show(terminal, json, rows, {
-    empty: isShareGroup
+  await printItems(terminal, json, rows, {
+    emptyMessage: isShareGroup
       ? `Group ${group} is a share group, which commits no offsets; see its progress with: ottla group describe ${group}`
       : `Group ${group} has committed nothing`,
     columns: [

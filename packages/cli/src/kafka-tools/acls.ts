@@ -4,7 +4,7 @@ import type { Operation } from "../acls/rule-words.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 /** The options of kafka-acls. "values" may be given several times. An option with `instead` is refused with that advice. */
 const optionTable = {
@@ -51,7 +51,7 @@ type Resource = Pick<Acl, "resourceType" | "resource"> & Pick<AclFilter, "prefix
 export async function acls(args: readonly string[], context: CommandContext): Promise<void> {
   // Scripts often write the name of the cluster resource after --cluster, and Kafka's tool ignores it.
   const words = args.filter((word, at) => word !== CLUSTER_RESOURCE || args[at - 1] !== "--cluster");
-  const options = new Options(words, optionTable);
+  const options = new ToolOptions(words, optionTable);
   const action = options.action("add", "remove", "list");
   const resources = resourcesOf(options);
   if (action !== "list" && resources.length === 0)
@@ -63,7 +63,7 @@ export async function acls(args: readonly string[], context: CommandContext): Pr
 /** The part of an action that needs the cluster. Options are validated before it runs, because connecting may wait a minute for a broker. */
 type Work = (admin: Admin) => Promise<void>;
 
-function add(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
+function add(options: ToolOptions, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
   // The pattern types `any` and `match` leave `prefixed` undefined.
   if (resources.some(({ prefixed }) => prefixed === undefined))
     throw new UsageError("With --add, --resource-pattern-type is literal or prefixed");
@@ -80,14 +80,14 @@ function add(options: Options, resources: readonly Resource[], { terminal, signa
 
 /** Without a principal, removes all rules of the resources. In Kafka --force skips the confirmation prompt; here it is required, because there is no prompt.
  * Even with --force, the cluster refuses a removal after which nobody could change ACLs. */
-function remove(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
+function remove(options: ToolOptions, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
   const rules = rulesOf(options, resources);
   if (!options.has("force")) throw new UsageError("--remove cannot prompt for confirmation in Ottla; add --force");
   return async (admin) =>
     await terminal.write(formatRules("Removed", await admin.deleteAcls(rules.length > 0 ? rules : resources, { signal })));
 }
 
-function list(options: Options, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
+function list(options: ToolOptions, resources: readonly Resource[], { terminal, signal }: CommandContext): Work {
   const principals = options.all("principal");
   return async (admin) => {
     const found = await Promise.all((resources.length > 0 ? resources : [{}]).map((filter) => admin.describeAcls(filter, { signal })));
@@ -96,7 +96,7 @@ function list(options: Options, resources: readonly Resource[], { terminal, sign
   };
 }
 
-function resourcesOf(options: Options): Resource[] {
+function resourcesOf(options: ToolOptions): Resource[] {
   const written = options.get("resource-pattern-type") ?? "literal";
   const pattern = patterns.get(written.toLowerCase());
   if (pattern === undefined)
@@ -113,7 +113,7 @@ function resourcesOf(options: Options): Resource[] {
 }
 
 /** A rule for each combination of resource, operation, principal and host; none if no principal is named. */
-function rulesOf(options: Options, resources: readonly Resource[]): (Acl & Resource)[] {
+function rulesOf(options: ToolOptions, resources: readonly Resource[]): (Acl & Resource)[] {
   if (options.has("principal")) throw new UsageError("--principal is only valid with --list; use --allow-principal or --deny-principal");
   const subjects = (["allow", "deny"] as const).flatMap((verb) => {
     const hosts = options.has(`${verb}-host`) ? options.all(`${verb}-host`) : ["*"];
@@ -129,7 +129,7 @@ function rulesOf(options: Options, resources: readonly Resource[]): (Acl & Resou
   );
 }
 
-function operationsOfRoles(options: Options, type: ResourceType): Operation[] {
+function operationsOfRoles(options: ToolOptions, type: ResourceType): Operation[] {
   const other = ["operation", "deny-principal", "deny-host"].find((name) => options.has(name));
   if (other !== undefined) throw new UsageError(`--producer and --consumer cannot be used with --${other}`);
   if (options.has("consumer") && !(options.has("topic") && options.has("group")))
@@ -141,7 +141,7 @@ function operationsOfRoles(options: Options, type: ResourceType): Operation[] {
 }
 
 /** Parses the values of --operation, which may be spelled DescribeConfigs or DESCRIBE_CONFIGS. */
-function namedOperations(options: Options, type: ResourceType): Operation[] {
+function namedOperations(options: ToolOptions, type: ResourceType): Operation[] {
   const possible: Operation[] = [...operationsOn[type], "all"];
   return (options.has("operation") ? options.all("operation") : ["all"]).map((written) => {
     const operation = possible.find((each) => each.toLowerCase() === written.trim().replaceAll("_", "").toLowerCase());

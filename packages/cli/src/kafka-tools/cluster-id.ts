@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 /** Emulates kafka-storage. Its `format` does nothing, because an Ottla node needs no formatted directory. */
 export async function storage([action]: readonly string[], { terminal }: CommandContext): Promise<void> {
@@ -15,7 +15,7 @@ export async function storage([action]: readonly string[], { terminal }: Command
 export async function cluster([action, ...args]: readonly string[], context: CommandContext): Promise<void> {
   if (action !== "cluster-id")
     throw new UsageError(`kafka-cluster ${action ?? ""} is not supported; use cluster-id. To unregister a broker, use ottla broker remove`);
-  await withCluster(new Options(args, connectionOptions), context, async (ottla) => {
+  await withCluster(new ToolOptions(args, connectionOptions), context, async (ottla) => {
     await context.terminal.write(`Cluster ID: ${(await ottla.admin().describeCluster({ signal: context.signal })).clusterId}\n`);
   });
 }

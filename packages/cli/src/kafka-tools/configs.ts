@@ -1,9 +1,9 @@
 import type { Admin, ConfigResource } from "@ottla/client";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 /** The options of kafka-configs. A "flag" has no value, "values" may be repeated, and `instead` marks an unsupported option and says what to use. */
 const optionKinds = {
@@ -26,7 +26,7 @@ const optionKinds = {
 
 /** Emulates kafka-configs: describes and alters settings of topics and brokers, and passwords of users. */
 export async function configs(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, optionKinds);
+  const options = new ToolOptions(args, optionKinds);
   const action = options.action("describe", "alter");
   const { type, name } = entityOf(options);
   const changes: Changes = {
@@ -38,7 +38,7 @@ export async function configs(args: readonly string[], context: CommandContext):
     if (type === "users")
       return action === "alter" ? await setPassword(admin, name, changes, context) : await describeUsers(admin, name, context);
     const resource: ConfigResource =
-      type === "topics" ? { topic: name ?? "" } : { broker: name === undefined ? "default" : wholeNumber("--entity-name", name, 0) };
+      type === "topics" ? { topic: name ?? "" } : { broker: name === undefined ? "default" : parseWholeNumber("--entity-name", name, 0) };
     // For the output, such as "topic orders".
     const entity = `${type.slice(0, -1)} ${name ?? "default"}`;
     if (action === "alter") await alter(admin, resource, entity, changes, context);
@@ -92,11 +92,11 @@ async function describe(
 }
 
 /** The entity given by --entity-type and --entity-name, or by a shorthand such as --topic NAME. No name means the defaults of all brokers, or all users. */
-function entityOf(options: Options): { readonly type: "topics" | "brokers" | "users"; readonly name: string | undefined } {
+function entityOf(options: ToolOptions): { readonly type: "topics" | "brokers" | "users"; readonly name: string | undefined } {
   const [shorthand] = (["topic", "broker", "user"] as const).filter((name) => options.has(name));
   if (shorthand !== undefined) return { type: `${shorthand}s`, name: options.get(shorthand) };
   if (options.has("broker-defaults")) return { type: "brokers", name: undefined };
-  const type = options.need("entity-type");
+  const type = options.required("entity-type");
   if (type !== "topics" && type !== "brokers" && type !== "users")
     throw new UsageError(
       `--entity-type ${type} is not supported; expected topics, brokers or users. For the other types use ottla quota or ottla group config`,

@@ -4,8 +4,8 @@ import { parseProperties } from "@ottla/protocol";
 import { kafkaProblem } from "../commands/check-kafka.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { readSettingsFile, readValue } from "../text-files.ts";
-import type { Options, OptionTable } from "./options.ts";
+import { readSettingsFile, readValueFile } from "../text-files.ts";
+import type { ToolOptions, OptionTable } from "./options.ts";
 
 /** The connection options that Ottla's emulations of Kafka's command-line tools share. "value" marks an option that takes one value.
  * `instead` marks an unsupported option, and is the advice that its user gets. */
@@ -24,16 +24,20 @@ const GRPC_PORTS = [9193, 9093];
 
 /** Runs `work` with an Ottla client for the cluster whose Kafka address is in --bootstrap-server. Waits for a broker that is still starting.
  * @throws Error when no broker answers within a minute */
-export async function withCluster<T>(options: Options, context: CommandContext, work: (ottla: Ottla) => Promise<T>): Promise<T> {
-  const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
+export async function withCluster<T>(options: ToolOptions, context: CommandContext, work: (ottla: Ottla) => Promise<T>): Promise<T> {
+  const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.required("bootstrap-server")).split(",");
   const file = ["command-config", "producer.config", "consumer.config"].flatMap((name) => options.get(name) ?? [])[0];
-  const cluster = await clusterAt(servers, file === undefined ? {} : await readSecurityOptions(file), context);
+  const cluster = await waitForCluster(servers, file === undefined ? {} : await readSecurityOptions(file), context);
   return await withClient(cluster, work);
 }
 
 /** Waits until one of the servers responds, and returns the options for Ottla's client, which connects to the gRPC port of the same hosts.
  * @param servers addresses of Kafka listeners, `host:port` */
-export async function clusterAt(servers: readonly string[], security: SecurityOptions, context: CommandContext): Promise<ClusterOptions> {
+export async function waitForCluster(
+  servers: readonly string[],
+  security: SecurityOptions,
+  context: CommandContext,
+): Promise<ClusterOptions> {
   const addresses = servers.map((server) => server.trim()).filter((server) => server !== "");
   await untilOneAnswers(addresses, security, context);
   const hosts = [...new Set(addresses.map((address) => address.replace(/:\d+$/, "")))];
@@ -79,5 +83,5 @@ export async function readSecurityOptions(path: string): Promise<SecurityOptions
     throw new UsageError(
       `${path}: ssl.truststore.location=${trusted} must be a PEM file, with ssl.truststore.type=PEM; convert it with: openssl pkcs12 -in FILE -nokeys -out ca.pem`,
     );
-  return { ...credentials, tls: trusted === undefined ? true : { ca: readValue(trusted) } };
+  return { ...credentials, tls: trusted === undefined ? true : { ca: readValueFile(trusted) } };
 }

@@ -1,10 +1,10 @@
 import type { Consumer, ConsumerRecord, Ottla, ReceivedRecord, SeekTarget } from "@ottla/client";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { keyValues, wholeNumber } from "../option-values.ts";
+import { parseKeyValues, parseWholeNumber } from "../option-values.ts";
 import { waitForTopics } from "../records/wait-for-topics.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 /** The options of Kafka's tool. "values" marks a repeatable option; `instead` marks an unsupported one and says what to use in its place. */
 const optionTable = {
@@ -37,9 +37,9 @@ const properties: readonly string[] = [...parts, "key.separator", "line.separato
 
 /** Emulates kafka-console-consumer: prints records until it is stopped, or has printed as many as asked for. */
 export async function consoleConsumer(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, optionTable);
-  const show = formatOf(keyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
-  const settings = keyValues("--consumer-property", [...options.all("consumer-property"), ...options.all("command-property")]);
+  const options = new ToolOptions(args, optionTable);
+  const show = formatOf(parseKeyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
+  const settings = parseKeyValues("--consumer-property", [...options.all("consumer-property"), ...options.all("command-property")]);
   // A deserializer must be Java's StringDeserializer, or not be given.
   for (const option of ["key-deserializer", "value-deserializer"])
     if (!/StringDeserializer$|^$/.test(options.get(option) ?? ""))
@@ -49,7 +49,7 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
   // A negative number means no limit.
   const [maxMessages, idleMs] = ["max-messages", "timeout-ms"].map((name) => {
     const text = options.get(name);
-    return text === undefined || Number(text) < 0 ? undefined : wholeNumber(`--${name}`, text, 0);
+    return text === undefined || Number(text) < 0 ? undefined : parseWholeNumber(`--${name}`, text, 0);
   });
   let count = 0;
   await withCluster(options, context, async (ottla) => {
@@ -77,7 +77,7 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
 
 async function openConsumer(
   ottla: Ottla,
-  options: Options,
+  options: ToolOptions,
   {
     settings,
     maxMessages,
@@ -96,7 +96,7 @@ async function openConsumer(
     offsetReset: isFromBeginning ? "earliest" : "latest",
   } as const;
   const pattern = options.get("include") ?? options.get("whitelist");
-  const topics = pattern === undefined ? [options.need("topic")] : new RegExp(`^(?:${pattern.replaceAll(",", "|")})$`);
+  const topics = pattern === undefined ? [options.required("topic")] : new RegExp(`^(?:${pattern.replaceAll(",", "|")})$`);
   if (group !== undefined && !options.has("partition")) return ottla.consumer({ ...common, group, topics });
   // Without a group, or with --partition, the consumer assigns the partitions to itself.
   const names = topics instanceof RegExp ? (await ottla.admin().listTopics({ signal })).filter((name) => topics.test(name)) : topics;
@@ -105,10 +105,10 @@ async function openConsumer(
   if (partition === undefined) return ottla.consumer({ ...common, assign: names });
   const offset = options.get("offset") ?? (isFromBeginning ? "earliest" : "latest");
   const start: SeekTarget =
-    offset === "earliest" ? "beginning" : offset === "latest" ? "end" : { offset: wholeNumber("--offset", offset, 0) };
+    offset === "earliest" ? "beginning" : offset === "latest" ? "end" : { offset: parseWholeNumber("--offset", offset, 0) };
   return ottla.consumer({
     ...common,
-    assign: names.map((topic) => ({ topic, partition: wholeNumber("--partition", partition, 0), offset: start })),
+    assign: names.map((topic) => ({ topic, partition: parseWholeNumber("--partition", partition, 0), offset: start })),
   });
 }
 

@@ -1,9 +1,9 @@
 import { produceCommand } from "../commands/produce.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { keyValues } from "../option-values.ts";
-import { clusterAt, connectionOptions, readSecurityOptions } from "./connection.ts";
-import { Options } from "./options.ts";
+import { parseKeyValues } from "../option-values.ts";
+import { waitForCluster, connectionOptions, readSecurityOptions } from "./connection.ts";
+import { ToolOptions } from "./options.ts";
 
 /** The options of Kafka's tool. "value" takes one value, "values" may be repeated, and `instead` refuses the option and names an alternative. */
 const optionKinds = {
@@ -31,20 +31,23 @@ const supportedReaderProperties = ["parse.key", "key.separator", "ignore.error"]
 
 /** Emulates kafka-console-producer by running `ottla produce`: each line of the input becomes a record. */
 export async function consoleProducer(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, optionKinds);
-  const readerProperties = keyValues("--property", [...options.all("property"), ...options.all("reader-property")]);
-  const producerProperties = keyValues("--producer-property", [...options.all("producer-property"), ...options.all("command-property")]);
+  const options = new ToolOptions(args, optionKinds);
+  const readerProperties = parseKeyValues("--property", [...options.all("property"), ...options.all("reader-property")]);
+  const producerProperties = parseKeyValues("--producer-property", [
+    ...options.all("producer-property"),
+    ...options.all("command-property"),
+  ]);
   const unknown = [...readerProperties.keys()].find((name) => !supportedReaderProperties.includes(name));
   if (unknown !== undefined)
     throw new UsageError(
       `--property ${unknown} is not supported; the supported properties are ${supportedReaderProperties.join(", ")}. For headers, timestamps and null values use ottla produce --format json`,
     );
-  const topic = options.need("topic");
-  const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.need("bootstrap-server")).split(",");
+  const topic = options.required("topic");
+  const servers = (options.get("bootstrap-server") ?? options.get("broker-list") ?? options.required("bootstrap-server")).split(",");
   const file = options.get("command-config") ?? options.get("producer.config");
   const security = file === undefined ? {} : await readSecurityOptions(file);
   // `servers` are Kafka listeners. Waits until one responds; `bootstrap` has the gRPC addresses of the same hosts, which `ottla produce` uses.
-  const { bootstrap } = await clusterAt(servers, security, context);
+  const { bootstrap } = await waitForCluster(servers, security, context);
   const codec = options.get("compression-codec") ?? producerProperties.get("compression.type");
   const acks = options.get("request-required-acks") ?? producerProperties.get("acks");
   const produceArgs = [

@@ -2,9 +2,9 @@ import type { Admin, PartitionToReset, ResetTarget } from "@ottla/client";
 import { UsageError } from "../exit-codes.ts";
 import { parseTime } from "../groups/times.ts";
 import type { CommandContext } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 /** The options of the tool. A "flag" has no value, and "values" may be repeated. `instead` marks an unsupported option, and says what to use. */
 const optionTable = {
@@ -38,7 +38,7 @@ const optionTable = {
 
 /** Emulates kafka-consumer-groups: lists, describes and deletes groups, and resets or deletes their offsets. */
 export async function consumerGroups(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, optionTable);
+  const options = new ToolOptions(args, optionTable);
   // `options.action` returns the one of these options that was given, and throws for none or several.
   const action = options.action("list", "describe", "delete", "reset-offsets", "delete-offsets");
   const { terminal, signal } = context;
@@ -64,12 +64,12 @@ export async function consumerGroups(args: readonly string[], context: CommandCo
 }
 
 /** The partitions selected by `--topic orders`, `--topic orders:0,2` or `--all-topics`. */
-async function partitionsIn(admin: Admin, group: string, options: Options, signal: AbortSignal): Promise<PartitionToReset[]> {
+async function partitionsIn(admin: Admin, group: string, options: ToolOptions, signal: AbortSignal): Promise<PartitionToReset[]> {
   if (options.has("all-topics")) return [...new Set((await admin.fetchGroupOffsets(group, [], { signal })).map(({ topic }) => topic))];
   if (!options.has("topic")) throw new UsageError("Name a topic with --topic NAME or --topic NAME:0,1, or give --all-topics");
   return options.all("topic").flatMap((text): PartitionToReset[] => {
     const [topic = "", partitions] = text.split(":");
-    return partitions?.split(",").map((partition) => ({ topic, partition: wholeNumber("--topic", partition, 0) })) ?? [topic];
+    return partitions?.split(",").map((partition) => ({ topic, partition: parseWholeNumber("--topic", partition, 0) })) ?? [topic];
   });
 }
 
@@ -87,7 +87,7 @@ async function reset(
   admin: Admin,
   group: string,
   partitions: readonly PartitionToReset[],
-  options: Options,
+  options: ToolOptions,
   { terminal, signal }: CommandContext,
 ): Promise<void> {
   const planned = await admin.planGroupReset(group, partitions, targetOf(options), { signal });
@@ -101,18 +101,23 @@ async function reset(
   );
 }
 
-function targetOf(options: Options): ResetTarget {
+function targetOf(options: ToolOptions): ResetTarget {
   const action = options.action("to-earliest", "to-latest", "to-current", "to-offset", "to-datetime", "shift-by");
   if (action === "to-earliest") return "beginning";
   if (action === "to-latest") return "end";
   if (action === "to-current") return "committed";
-  const value = options.need(action);
-  if (action === "to-offset") return { offset: wholeNumber("--to-offset", value, 0) };
-  if (action === "shift-by") return { shift: wholeNumber("--shift-by", value, Number.MIN_SAFE_INTEGER) };
+  const value = options.required(action);
+  if (action === "to-offset") return { offset: parseWholeNumber("--to-offset", value, 0) };
+  if (action === "shift-by") return { shift: parseWholeNumber("--shift-by", value, Number.MIN_SAFE_INTEGER) };
   return { timestamp: parseTime("--to-datetime", value).timestamp };
 }
 
-async function describe(admin: Admin, groups: readonly string[], options: Options, { terminal, signal }: CommandContext): Promise<void> {
+async function describe(
+  admin: Admin,
+  groups: readonly string[],
+  options: ToolOptions,
+  { terminal, signal }: CommandContext,
+): Promise<void> {
   for (const group of groups) {
     const [described] = await admin.describeGroups([group], { signal });
     if (described === undefined) continue;

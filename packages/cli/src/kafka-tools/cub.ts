@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { UsageError } from "../exit-codes.ts";
 import { type CommandContext, withClient } from "../invocation.ts";
-import { clusterAt } from "./connection.ts";
+import { waitForCluster } from "./connection.ts";
 
 /** Emulates cub, the tool in Confluent's images that waits until enough brokers are up: `cub kafka-ready -b HOST:PORT BROKERS SECONDS`. */
 export async function cub(args: readonly string[], context: CommandContext): Promise<void> {
@@ -18,7 +18,7 @@ export async function cub(args: readonly string[], context: CommandContext): Pro
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(Number(seconds) * 1000)]);
   try {
     // Waits until one of these Kafka listeners responds, and returns the options for Ottla's own client. `{}`: no TLS or SASL settings.
-    const clientOptions = await clusterAt(servers.split(","), {}, { ...context, signal: deadline });
+    const clientOptions = await waitForCluster(servers.split(","), {}, { ...context, signal: deadline });
     await withClient(clientOptions, async (ottla) => {
       for (;;) {
         const { nodes } = await ottla.admin().describeCluster({ signal: deadline });

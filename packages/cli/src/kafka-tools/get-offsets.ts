@@ -1,8 +1,8 @@
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 const offsetOptions = {
   ...connectionOptions,
@@ -16,10 +16,10 @@ const offsetOptions = {
 
 /** Emulates kafka-get-offsets (formerly the class kafka.tools.GetOffsetShell): prints `topic:partition:offset` for each partition. */
 export async function getOffsets(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, offsetOptions);
+  const options = new ToolOptions(args, offsetOptions);
   const time = options.get("time") ?? "latest";
   const named = { "-1": "latest", latest: "latest", "-2": "earliest", earliest: "earliest", "-3": "max", "max-timestamp": "max" } as const;
-  const at = named[time as keyof typeof named] ?? wholeNumber("--time", time, 0);
+  const at = named[time as keyof typeof named] ?? parseWholeNumber("--time", time, 0);
   const only = options.get("partitions")?.split(",").map(Number);
   const { signal } = context;
   await withCluster(options, context, async (ottla) => {

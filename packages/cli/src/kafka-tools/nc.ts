@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { wholeNumber } from "../option-values.ts";
+import { parseWholeNumber } from "../option-values.ts";
 
 /** Emulates `nc -z` (netcat), which container health checks use to test whether a port is open. */
 export async function nc(args: readonly string[], context: CommandContext): Promise<void> {
@@ -12,7 +12,7 @@ export async function nc(args: readonly string[], context: CommandContext): Prom
   const [host, port] = words;
   if (!flags.includes("z") || host === undefined || port === undefined)
     throw new UsageError("Ottla's nc only checks whether a port is open: nc -z HOST PORT");
-  const isOpen = await canConnect(host, wholeNumber("The port", port, 1, 65_535), (seconds > 0 ? seconds : 10) * 1000, context.signal);
+  const isOpen = await canConnect(host, parseWholeNumber("The port", port, 1, 65_535), (seconds > 0 ? seconds : 10) * 1000, context.signal);
   if (flags.includes("v")) context.terminal.error(`Connection to ${host} ${port} port [tcp/*] ${isOpen ? "succeeded!" : "failed"}\n`);
   if (!isOpen) throw new ExitWithCode(exitCodes.failed);
 }

@@ -5,7 +5,7 @@ export type OptionKind = "flag" | "value" | "values" | { readonly instead: strin
 export type OptionTable = Readonly<Record<string, OptionKind>>;
 
 /** The options of a command line, as Kafka's tools read them. */
-export class Options {
+export class ToolOptions {
   readonly #given = new Map<string, string[]>();
 
   /** @throws UsageError for an option that the tool does not support */
@@ -37,7 +37,7 @@ export class Options {
   }
 
   /** @throws UsageError if the option is missing */
-  need(name: string): string {
+  required(name: string): string {
     const value = this.get(name);
     if (value === undefined) throw new UsageError(`Missing required argument "[${name}]"`);
     return value;

@@ -1,6 +1,6 @@
 import { UsageError } from "../exit-codes.ts";
 import { type CommandContext, withClient } from "../invocation.ts";
-import { clusterAt } from "./connection.ts";
+import { waitForCluster } from "./connection.ts";
 import { consoleConsumer } from "./console-consumer.ts";
 import { consoleProducer } from "./console-producer.ts";
 import { consumerGroups } from "./consumer-groups.ts";
@@ -137,7 +137,7 @@ function replicas(flags: ParsedArgs["flags"]): string[] {
 }
 
 async function showCluster(servers: string, isHealth: boolean, context: CommandContext): Promise<void> {
-  await withClient(await clusterAt(servers.split(","), {}, context), async (ottla) => {
+  await withClient(await waitForCluster(servers.split(","), {}, context), async (ottla) => {
     const { clusterId, controllerId, nodes } = await ottla.admin().describeCluster({ signal: context.signal });
     const brokers = nodes.filter(({ broker }) => broker);
     const down = brokers.filter(({ fenced }) => fenced).map(({ nodeId }) => nodeId);

@@ -1,14 +1,14 @@
 import { existsSync } from "node:fs";
 import { startCommand } from "../commands/start.ts";
 import { UsageError } from "../exit-codes.ts";
-import { variableName, variablesIn } from "../from-kafka/settings-file.ts";
+import { variableName, readPropertiesAsVariables } from "../from-kafka/settings-file.ts";
 import type { CommandContext } from "../invocation.ts";
-import { REPLACES_KAFKA } from "../security-flags.ts";
+import { REPLACES_KAFKA_VARIABLE } from "../security-flags.ts";
 import { redpandaEnvironment } from "./redpanda.ts";
 
-/** Runs `ottla start`. The variable REPLACES_KAFKA makes it read the KAFKA_… variables in `env` as Kafka's container images do. */
+/** Runs `ottla start`. The variable REPLACES_KAFKA_VARIABLE makes it read the KAFKA_… variables in `env` as Kafka's container images do. */
 async function start(env: CommandContext["env"], context: CommandContext): Promise<void> {
-  await startCommand({ ...context, env: { ...env, [REPLACES_KAFKA]: "true" } })
+  await startCommand({ ...context, env: { ...env, [REPLACES_KAFKA_VARIABLE]: "true" } })
     .exitOverride()
     .parseAsync([], { from: "user" });
 }
@@ -21,7 +21,7 @@ export async function serverStart(args: readonly string[], context: CommandConte
   const file = words.find((word) => !word.includes("="));
   const overrides = words.filter((word) => word !== file);
   // The settings of the file become KAFKA_… variables too.
-  const fileVariables = file !== undefined && existsSync(file) ? variablesIn(file) : {};
+  const fileVariables = file !== undefined && existsSync(file) ? readPropertiesAsVariables(file) : {};
   await start({ ...fileVariables, ...context.env, ...overrideVariables(overrides) }, context);
 }
 

@@ -2,9 +2,9 @@ import type { Admin, ConfigEntry, TopicDescription } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
-import { keyValues, wholeNumber } from "../option-values.ts";
+import { parseKeyValues, parseWholeNumber } from "../option-values.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
-import { Options } from "./options.ts";
+import { ToolOptions } from "./options.ts";
 
 /** The options of Kafka's tool. "values" marks a repeatable option; `instead` marks an unsupported one and says what to use in its place. */
 const optionTable = {
@@ -31,7 +31,7 @@ const optionTable = {
 
 /** Emulates kafka-topics, with the same output, because scripts parse it. */
 export async function topics(args: readonly string[], context: CommandContext): Promise<void> {
-  const options = new Options(args, optionTable);
+  const options = new ToolOptions(args, optionTable);
   const action = options.action("list", "create", "describe", "delete", "alter");
   const wanted = options.get("topic");
   const { terminal, signal } = context;
@@ -48,7 +48,7 @@ export async function topics(args: readonly string[], context: CommandContext): 
       if (action === "describe") return await describe(admin, names, options, context);
       if (wanted === undefined) throw new UsageError('Missing required argument "[topic]"');
       if (action === "delete") return await admin.deleteTopics(names, { signal });
-      const partitions = wholeNumber("--partitions", options.need("partitions"), 1);
+      const partitions = parseWholeNumber("--partitions", options.required("partitions"), 1);
       for (const name of names) await admin.createPartitions(name, partitions, { signal });
     } catch (error) {
       if (error instanceof UsageError || !(error instanceof Error) || signal.aborted) throw error;
@@ -75,16 +75,16 @@ function matching(text: string | undefined): (name: string) => boolean {
   }
 }
 
-async function create(admin: Admin, options: Options, { terminal, signal }: CommandContext): Promise<void> {
-  const name = options.need("topic");
+async function create(admin: Admin, options: ToolOptions, { terminal, signal }: CommandContext): Promise<void> {
+  const name = options.required("topic");
   const number = (option: string): number | undefined => {
     const text = options.get(option);
-    return text === undefined ? undefined : wholeNumber(`--${option}`, text, 1);
+    return text === undefined ? undefined : parseWholeNumber(`--${option}`, text, 1);
   };
   const [partitions, replicationFactor] = [number("partitions"), number("replication-factor")];
   const topic = {
     name,
-    configs: Object.fromEntries(keyValues("--config", options.all("config"))),
+    configs: Object.fromEntries(parseKeyValues("--config", options.all("config"))),
     ...(partitions === undefined ? {} : { partitions }),
     ...(replicationFactor === undefined ? {} : { replicationFactor }),
   };
@@ -92,7 +92,7 @@ async function create(admin: Admin, options: Options, { terminal, signal }: Comm
   if (!existed) await terminal.write(`Created topic ${name}.\n`);
 }
 
-async function describe(admin: Admin, names: readonly string[], options: Options, { terminal, signal }: CommandContext): Promise<void> {
+async function describe(admin: Admin, names: readonly string[], options: ToolOptions, { terminal, signal }: CommandContext): Promise<void> {
   if (names.length === 0) return;
   const described = await admin.describeTopics(names, { signal });
   const configs = await admin.describeConfigs(
@@ -113,7 +113,7 @@ function topicLine({ name, id, partitions }: TopicDescription, overrides: readon
   return `Topic: ${name}\tTopicId: ${id}\tPartitionCount: ${partitions.length}\tReplicationFactor: ${partitions[0]?.replicas.length ?? 0}\tConfigs: ${configs}\n`;
 }
 
-function partitionLines({ name, partitions }: TopicDescription, options: Options): string[] {
+function partitionLines({ name, partitions }: TopicDescription, options: ToolOptions): string[] {
   return partitions
     .filter(({ leader, replicas, inSyncReplicas }) => {
       if (options.has("unavailable-partitions")) return leader === -1;

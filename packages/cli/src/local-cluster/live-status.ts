@@ -1,5 +1,5 @@
 import type { ClusterDescription, Ottla, PartitionDescription, SecurityOptions } from "@ottla/client";
-import { authorizationOf, type Page, readPage } from "../http-page.ts";
+import { authorizationOf, type HttpPage, fetchHttpPage } from "../http-page.ts";
 import { tlsOptions } from "../open-socket.ts";
 import { countTroubles, troubleTexts } from "../output/partition-trouble.ts";
 import type { NodePlan } from "./plan.ts";
@@ -109,11 +109,11 @@ export class StatusPoller {
   }
 
   /** Reads the metrics. If that fails over TLS, tries plain HTTP: a node may use TLS for its client listener but not for its HTTP listener. */
-  async #metrics(http: string): Promise<Page> {
+  async #metrics(http: string): Promise<HttpPage> {
     const tls = tlsOptions(this.#security, http);
     const options = { authorization: await authorizationOf(this.#security), signal: AbortSignal.timeout(timeoutMs) };
-    const plain = (): Promise<Page> => readPage(http, "/metrics", { ...options, tls: null });
-    return tls === null ? plain() : readPage(http, "/metrics", { ...options, tls }).catch(plain);
+    const plain = (): Promise<HttpPage> => fetchHttpPage(http, "/metrics", { ...options, tls: null });
+    return tls === null ? plain() : fetchHttpPage(http, "/metrics", { ...options, tls }).catch(plain);
   }
 }
 

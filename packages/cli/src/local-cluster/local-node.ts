@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { STOP } from "../interrupt.ts";
+import { STOP_MESSAGE } from "../interrupt.ts";
 import { LogFile } from "./log-file.ts";
 import type { NodePlan } from "./plan.ts";
 
@@ -111,7 +111,7 @@ export class LocalNode {
       // The line has the format of the node's own log (pino), in which level 30 is info.
       const line = { level: 30, time: Date.now(), nodeId, msg: `Sending ${signal} to node ${nodeId}: ${why}` };
       this.#log.write(Buffer.from(`${JSON.stringify(line)}\n`));
-      if (signal === "SIGTERM" && process.platform === "win32") this.#child?.send(STOP, () => {}); // the callback ignores the error if the process has just exited
+      if (signal === "SIGTERM" && process.platform === "win32") this.#child?.send(STOP_MESSAGE, () => {}); // the callback ignores the error if the process has just exited
       else this.#child?.kill(signal);
     }
     return this.#ended;

@@ -37,7 +37,7 @@ export interface PlanOptions {
 /** Assigns ports and directories to the nodes of `ottla cluster start`, whose ids are 1, 2, 3 and so on. The first three are the voters of the
  * controller quorum.
  * @throws UsageError when there are not enough ports above `basePort` */
-export function plan({ dataDir, nodes, basePort, settings }: PlanOptions): NodePlan[] {
+export function planNodes({ dataDir, nodes, basePort, settings }: PlanOptions): NodePlan[] {
   const portOf = (nodeId: number, listener: Listener): number => basePort + portsBetweenNodes * (nodeId - 1) + portOffsets[listener];
   const addressOf = (nodeId: number, listener: Listener): string => `${host}:${portOf(nodeId, listener)}`;
   const lastPort = portOf(nodes, "node");

@@ -6,7 +6,7 @@ const showAfterMs = 1_000;
 const redrawMs = 200;
 
 /** A progress line on standard error. It is shown only on a terminal, and only for work that takes longer than a second. */
-export class Progress implements Disposable {
+export class ProgressLine implements Disposable {
   readonly #terminal: Terminal;
   readonly #label: string;
   readonly #startedMs = performance.now();

@@ -4,16 +4,16 @@ import { type Cell, type Column, table } from "./table.ts";
 /** How a list of items is shown as a table. */
 export interface View<Item> {
   /** Printed to standard error instead of a table without rows; "" prints nothing. */
-  readonly empty: string;
+  readonly emptyMessage: string;
   readonly columns: readonly Column[];
   row(item: Item): readonly Cell[];
 }
 
 /** Prints items as a table, or as one JSON array with --json. */
-export async function show<Item>(terminal: Terminal, json: boolean, items: readonly Item[], view: View<Item>): Promise<void> {
+export async function printItems<Item>(terminal: Terminal, json: boolean, items: readonly Item[], view: View<Item>): Promise<void> {
   if (json) return showJson(terminal, items);
   if (items.length > 0) return terminal.write(table(view.columns, items.map(view.row)));
-  if (view.empty !== "") terminal.error(`${view.empty}\n`);
+  if (view.emptyMessage !== "") terminal.error(`${view.emptyMessage}\n`);
 }
 
 export function showJson(terminal: Terminal, value: unknown): Promise<void> {

@@ -1,5 +1,5 @@
 /** A latency histogram for `ottla bench`, with buckets of 0.1 ms up to 10 s, so that memory does not grow with the run. */
-export class Latencies {
+export class LatencyHistogram {
   readonly #counts = new Uint32Array(100_001);
   #total = 0;
   #maxMs = 0;

@@ -13,7 +13,7 @@ export class RateLimit {
   }
 
   /** Resolves when the next record may be sent; null if it may be sent at once, because a promise for each record would cost more than sending it. */
-  next(signal: AbortSignal): Promise<void> | null {
+  waitForTurn(signal: AbortSignal): Promise<void> | null {
     if (this.#perSecond === undefined) return null;
     const nowMs = performance.now();
     const dueMs = Math.max(this.#nextDueMs, nowMs - this.#catchUpMs);

@@ -1,7 +1,7 @@
 import { type ConsumerRecord, Ottla, type TopicPartition } from "@ottla/client";
 import { TestNode } from "@ottla/testbed";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { type Ends, endsOf } from "@ottla/records";
+import { type EndOffsetTracker, findEndOffsets } from "@ottla/records";
 import { monitorBatches } from "./read-monitor.ts";
 
 const assigned: TopicPartition[] = [{ topic: "orders", partition: 0 }];
@@ -23,7 +23,7 @@ afterEach(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-function read(ends: Ends | null): AsyncIterator<{ records: readonly ConsumerRecord[] }> {
+function read(ends: EndOffsetTracker | null): AsyncIterator<{ records: readonly ConsumerRecord[] }> {
   const terminal = { interactive: false, write: async () => {}, error: (text: string) => void printed.push(text) };
   const consumer = ottla.consumer({ assign: ["orders"], offsetReset: "earliest" });
   return monitorBatches(consumer.batches(), { ottla, assigned, ends, terminal, position: (one) => consumer.position(one) })[
@@ -32,13 +32,13 @@ function read(ends: Ends | null): AsyncIterator<{ records: readonly ConsumerReco
 }
 
 test("reading ends when all records before its end have been deleted", async () => {
-  const { ends } = await endsOf(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" });
+  const { ends } = await findEndOffsets(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" });
   await ottla.admin().deleteRecords([{ topic: "orders", partition: 0, before: "end" }]);
   expect(await read(ends).next()).toMatchObject({ done: true });
 });
 
 test("a leader that is gone is an error when reading has an end; with --follow it is reported and waited for", async () => {
-  const bounded = read((await endsOf(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" })).ends);
+  const bounded = read((await findEndOffsets(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" })).ends);
   const following = read(null);
   await Promise.all([bounded.next(), following.next()]);
   await node.stop();

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, ListedOffset, Ottla, TopicPartition } from "@ottla/client";
 import type { Terminal } from "../terminal.ts";
-import { type Ends, offsetsAt } from "@ottla/records";
+import { type EndOffsetTracker, offsetsAt } from "@ottla/records";
 
 /** After this long without a batch, the monitor checks the offsets with the partition leaders. */
 const IDLE_MS = 2_000;
@@ -12,10 +12,10 @@ export interface ReadMonitorOptions {
   readonly ottla: Ottla;
   readonly assigned: readonly TopicPartition[];
   /** The end offsets, at which `ottla consume` stops reading, and which partitions are finished. Null with `--follow`, where reading has no end. */
-  readonly ends: Ends | null;
+  readonly ends: EndOffsetTracker | null;
   readonly terminal: Terminal;
   /** The group, if the consumer is a member of one. Other members may read some of the partitions, so the group's committed offsets show the progress. */
-  readonly sharedBy?: string | undefined;
+  readonly group?: string | undefined;
   /** The next offset that the consumer reads. It may be past the last delivered record, because transaction markers take up offsets too. */
   readonly position: (partition: TopicPartition) => Promise<number>;
 }
@@ -51,19 +51,19 @@ export async function* monitorBatches<T>(batches: AsyncIterable<T>, options: Rea
 class ReadMonitor {
   readonly #admin: Admin;
   readonly #assigned: readonly TopicPartition[];
-  readonly #ends: Ends | null;
+  readonly #ends: EndOffsetTracker | null;
   readonly #terminal: Terminal;
   readonly #group: string | undefined;
   readonly #position: ReadMonitorOptions["position"];
   /** Whether the user was told that some partitions cannot be read, and not yet that reading has resumed. */
   #reported = false;
 
-  constructor({ ottla, assigned, ends, terminal, sharedBy, position }: ReadMonitorOptions) {
+  constructor({ ottla, assigned, ends, terminal, group, position }: ReadMonitorOptions) {
     this.#admin = ottla.admin();
     this.#assigned = assigned;
     this.#ends = ends;
     this.#terminal = terminal;
-    this.#group = sharedBy;
+    this.#group = group;
     this.#position = position;
   }
 
@@ -92,7 +92,7 @@ class ReadMonitor {
     return true;
   }
 
-  async #recordsLeft(ends: Ends, signal: AbortSignal): Promise<boolean> {
+  async #recordsLeft(ends: EndOffsetTracker, signal: AbortSignal): Promise<boolean> {
     // `endOffsetOf` is the exclusive end offset of a partition, or 0 once it is finished.
     const unfinished = this.#assigned.filter((one) => ends.endOffsetOf(one) > 0);
     try {

@@ -28,7 +28,7 @@ export class FrameSplitter {
   }
 
   /** The bytes of a frame that is not complete yet. */
-  rest(): Uint8Array {
+  partialFrame(): Uint8Array {
     return this.#joined();
   }
 

@@ -45,7 +45,7 @@ export class MessageDecoder {
     this.#connection = connection;
   }
 
-  request(frame: Uint8Array): WireEvent {
+  decodeRequest(frame: Uint8Array): WireEvent {
     try {
       const { apiKey, apiVersion: version, correlationId, clientId, bodyAt } = kafka.decodeRequestHeader(frame);
       const api = kafka.apiByKey(apiKey);
@@ -68,7 +68,7 @@ export class MessageDecoder {
   }
 
   /** @returns the event; and the API, version and correlation id, which the proxy needs to re-encode an answer whose broker addresses it replaces */
-  answer(frame: Uint8Array): { event: WireEvent; api?: kafka.Api; version?: number; correlationId?: number } {
+  decodeResponse(frame: Uint8Array): { event: WireEvent; api?: kafka.Api; version?: number; correlationId?: number } {
     const correlationId = frame.length < 4 ? undefined : new DataView(frame.buffer, frame.byteOffset).getInt32(0);
     const pending = correlationId === undefined ? undefined : this.#pending.get(correlationId);
     if (correlationId === undefined || pending === undefined)

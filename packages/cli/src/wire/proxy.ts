@@ -96,13 +96,13 @@ export class WireProxy {
     const reportNotKafka = (sender: string): void =>
       print({ kind: "note", connection, text: `the ${sender} does not speak Kafka's protocol: its bytes are forwarded without decoding` });
     forwardUnchanged(client, server, {
-      onFrame: (frame) => print(decoder.request(frame)),
+      onFrame: (frame) => print(decoder.decodeRequest(frame)),
       onBroken: () => reportNotKafka("client"),
     });
     if (follow) this.#forwardRewritten(client, server, decoder, () => reportNotKafka("server"));
     else
       forwardUnchanged(server, client, {
-        onFrame: (frame) => print(decoder.answer(frame).event),
+        onFrame: (frame) => print(decoder.decodeResponse(frame).event),
         onBroken: () => reportNotKafka("server"),
       });
     client.resume();
@@ -118,7 +118,7 @@ export class WireProxy {
       if (splitter.broken && !wasBroken) onBroken();
       // The splitter is `broken` once it finds that the stream is not Kafka's protocol. At that moment, forward the bytes that it still holds.
       // After that, forward each chunk as it is.
-      const unparsed = splitter.broken ? (wasBroken ? chunk : splitter.rest()) : null;
+      const unparsed = splitter.broken ? (wasBroken ? chunk : splitter.partialFrame()) : null;
       // Rewriting an answer may wait for a new listener, so the answers are chained to keep their order.
       sending = sending
         .then(async () => {
@@ -135,7 +135,7 @@ export class WireProxy {
 
   /** @returns false if the client's socket buffer is full (backpressure) */
   async #sendAnswer(frame: Uint8Array, client: Socket, decoder: MessageDecoder): Promise<boolean> {
-    const { event, api, version, correlationId } = decoder.answer(frame);
+    const { event, api, version, correlationId } = decoder.decodeResponse(frame);
     this.#options.print(event);
     // An answer is forwarded unchanged if it could not be decoded (the condition below), or if it has no address (`rewriteAddresses` returns null).
     const rewritten =

@@ -1,7 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../consumer/api.ts";
-import { wholeNumber } from "../options.ts";
+import { wholeNumberOption } from "../options.ts";
 import { createAcls, deleteAcls, describeAcls, explainAccess } from "./access/acls.ts";
 import type {
   AccessExplanation,
@@ -51,8 +51,8 @@ import type {
   ResetTarget,
   ShareProgress,
 } from "./groups/api.ts";
-import { resetShareGroup, shareProgress } from "./groups/share-progress.ts";
-import { groupLag } from "./groups/group-lag.ts";
+import { resetShareGroup, fetchShareProgress } from "./groups/share-progress.ts";
+import { computeGroupLag } from "./groups/group-lag.ts";
 import { commitGroupOffsets, deleteGroupOffsets, fetchGroupOffsets } from "./groups/group-offsets.ts";
 import { deleteGroups, describeGroups, groupHistory, listGroups } from "./groups/groups.ts";
 import { planGroupReset } from "./groups/reset-group.ts";
@@ -119,14 +119,14 @@ export class Admin {
     total: number,
     options: CallOptions & { assignments?: readonly (readonly number[])[]; validateOnly?: boolean } = {},
   ): Promise<void> {
-    wholeNumber("total", total, total, { min: 1, max: 1_000_000 });
+    wholeNumberOption("total", total, total, { min: 1, max: 1_000_000 });
     await createPartitions(this.#cluster, topic, total, options.assignments ?? [], options.validateOnly ?? false, callLimits(options));
   }
 
   /** Changes the number of replicas of each partition of a topic, without interrupting clients. With `validateOnly` it only checks whether that is possible.
    * @throws AdminError INVALID_REPLICATION_FACTOR */
   async alterReplicationFactor(topic: string, factor: number, options: MoveOptions & { validateOnly?: boolean } = {}): Promise<void> {
-    wholeNumber("factor", factor, factor, { min: 1, max: 1_000 });
+    wholeNumberOption("factor", factor, factor, { min: 1, max: 1_000 });
     const wanted = { factor, rate: rateOf(options), validateOnly: options.validateOnly ?? false };
     await alterReplicationFactor(this.#cluster, topic, wanted, callLimits(options));
   }
@@ -173,7 +173,7 @@ export class Admin {
    * @param options with `ages: false` the lag in time is left out, because it costs a read for each partition
    * @throws AdminError GROUP_ID_NOT_FOUND */
   async groupLag(groups: string | readonly string[], options: CallOptions & { ages?: boolean } = {}): Promise<PartitionLag[]> {
-    return await groupLag(this.#cluster, typeof groups === "string" ? [groups] : groups, options.ages ?? true, callLimits(options));
+    return await computeGroupLag(this.#cluster, typeof groups === "string" ? [groups] : groups, options.ages ?? true, callLimits(options));
   }
 
   /** Returns why the partitions of a group moved: who joined, left, timed out or was replaced, oldest first. The cluster keeps the latest hundred events of
@@ -213,7 +213,7 @@ export class Admin {
   /** Returns the progress of share groups in each partition.
    * @throws ProtocolError GROUP_ID_NOT_FOUND if there is no such share group */
   async shareProgress(groups: string | readonly string[], options: CallOptions = {}): Promise<ShareProgress[]> {
-    return await shareProgress(this.#cluster, typeof groups === "string" ? [groups] : groups, callLimits(options));
+    return await fetchShareProgress(this.#cluster, typeof groups === "string" ? [groups] : groups, callLimits(options));
   }
 
   /** Resets a share group without members to these offsets: all records from there on are delivered, even those that were acknowledged before.
@@ -313,7 +313,7 @@ export class Admin {
    * replicas can be moved. While another broker is offline, it first waits up to 30 s, because that broker may take them when it returns. Stopping the
    * iteration does not cancel the drain. */
   async *drainingBroker(nodeId: number, options: MoveOptions & { intervalMs?: number } = {}): AsyncGenerator<DrainProgress, void> {
-    const intervalMs = wholeNumber("intervalMs", options.intervalMs, 1_000, { min: 10, max: 3_600_000, unit: "ms" });
+    const intervalMs = wholeNumberOption("intervalMs", options.intervalMs, 1_000, { min: 10, max: 3_600_000, unit: "ms" });
     yield* drainUntilDone(this.#cluster, checkNode(nodeId), rateOf(options), intervalMs, callLimits(options));
   }
 
@@ -346,8 +346,8 @@ export class Admin {
     const anyNumber = { min: 0, max: Number.MAX_SAFE_INTEGER };
     return await describeEvents(
       this.#cluster,
-      wholeNumber("after", after, 0, anyNumber),
-      wholeNumber("limit", limit, 0, { min: 0, max: 100_000 }),
+      wholeNumberOption("after", after, 0, anyNumber),
+      wholeNumberOption("limit", limit, 0, { min: 0, max: 100_000 }),
       callLimits(options),
     );
   }
@@ -355,7 +355,7 @@ export class Admin {
   /** Raises the level of a feature, which may be irreversible. {@link describeCluster} lists the features.
    * @throws ProtocolError INVALID_UPDATE_VERSION, FEATURE_UPDATE_FAILED: a registered node does not support the level */
   async updateFeature(name: string, level: number, options: CallOptions & { validateOnly?: boolean } = {}): Promise<Feature> {
-    wholeNumber("level", level, level, { min: 0, max: 1_000_000 });
+    wholeNumberOption("level", level, level, { min: 0, max: 1_000_000 });
     return await updateFeature(this.#cluster, name, level, options.validateOnly ?? false, callLimits(options));
   }
 
@@ -436,9 +436,9 @@ export class Admin {
 
 /** Returns the rate in bytes per second; 0, which means no limit, if the option is left out. */
 function rateOf({ rate }: MoveOptions): number {
-  return wholeNumber("rate", rate, 0, { min: 1, max: Number.MAX_SAFE_INTEGER, unit: "bytes" });
+  return wholeNumberOption("rate", rate, 0, { min: 1, max: Number.MAX_SAFE_INTEGER, unit: "bytes" });
 }
 
 function checkNode(nodeId: number): number {
-  return wholeNumber("nodeId", nodeId, nodeId, { min: 0, max: 2 ** 31 - 1 });
+  return wholeNumberOption("nodeId", nodeId, nodeId, { min: 0, max: 2 ** 31 - 1 });
 }

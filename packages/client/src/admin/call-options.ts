@@ -1,5 +1,5 @@
 import type { CallLimits } from "../connection/cluster.ts";
-import { wholeNumber } from "../options.ts";
+import { wholeNumberOption } from "../options.ts";
 
 export interface CallOptions {
   /** The longest time for the call, retries included. 30 000 ms by default. */
@@ -10,10 +10,10 @@ export interface CallOptions {
 /** Validates the options of an admin call, and converts them for `Cluster.call`.
  * @throws OptionError when `timeoutMs` is out of range */
 export function callLimits({ timeoutMs, signal }: CallOptions): CallLimits {
-  // The third argument of `wholeNumber` is the default value, which is never used here.
+  // The third argument of `wholeNumberOption` is the default value, which is never used here.
   return {
     timeoutMs:
-      timeoutMs === undefined ? undefined : wholeNumber("timeoutMs", timeoutMs, timeoutMs, { min: 1, max: 86_400_000, unit: "ms" }),
+      timeoutMs === undefined ? undefined : wholeNumberOption("timeoutMs", timeoutMs, timeoutMs, { min: 1, max: 86_400_000, unit: "ms" }),
     signal,
   };
 }

@@ -3,7 +3,7 @@ import { onAbort } from "@ottla/host";
 export { onAbort };
 
 /** Creates a child signal for one call, which aborts when `signal` does. The call adds its listeners to the child, so that many calls can share `signal`. */
-export function follow(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined } {
+export function createChildSignal(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined } {
   if (signal === undefined) return { signal, [Symbol.dispose]: () => {} };
   const own = new AbortController();
   const abort = (): void => own.abort(signal.reason);

@@ -1,6 +1,6 @@
 import type { Address } from "@ottla/host";
 import { OptionError } from "../errors.ts";
-import { show } from "../options.ts";
+import { describeValue } from "../options.ts";
 
 const DEFAULT_PORT = 9093;
 
@@ -11,7 +11,7 @@ export function parseBootstrap(bootstrap: string | readonly string[]): readonly 
   if (given === undefined || given === null)
     throw new OptionError(
       "bootstrap",
-      `The option bootstrap is missing (it is ${show(given)}): give the address of a broker, such as "localhost:${DEFAULT_PORT}". If it comes from an environment variable, set that variable`,
+      `The option bootstrap is missing (it is ${describeValue(given)}): give the address of a broker, such as "localhost:${DEFAULT_PORT}". If it comes from an environment variable, set that variable`,
     );
   const entries = typeof given === "string" ? given.split(",") : Array.isArray(given) ? given : [given];
   const [first, ...rest] = entries.map((entry: unknown) => parseAddress(entry));
@@ -25,7 +25,7 @@ function parseAddress(entry: unknown): Address {
   if (portOnly !== undefined)
     throw new OptionError(
       "bootstrap",
-      `Cannot use bootstrap entry ${show(entry)}: it is a port without a host; give "localhost:${portOnly}"`,
+      `Cannot use bootstrap entry ${describeValue(entry)}: it is a port without a host; give "localhost:${portOnly}"`,
     );
   // The groups: 1 an IPv6 address in brackets, or 2 a host name or IPv4 address; 3 the optional port.
   const parts = typeof entry === "string" ? /^\s*(?:\[([0-9a-fA-F:.]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?\s*$/.exec(entry) : null;
@@ -34,7 +34,7 @@ function parseAddress(entry: unknown): Address {
   if (host === undefined || port < 1 || port > 65_535) {
     throw new OptionError(
       "bootstrap",
-      `Cannot use bootstrap entry ${show(entry)}: it must be host:port with a port from 1 to 65535, such as "localhost:${DEFAULT_PORT}"`,
+      `Cannot use bootstrap entry ${describeValue(entry)}: it must be host:port with a port from 1 to 65535, such as "localhost:${DEFAULT_PORT}"`,
     );
   }
   return { host, port };

@@ -5,7 +5,7 @@ import { backoffMs } from "./backoff.ts";
 import { RequestStream } from "./request-stream.ts";
 import { abortable } from "./abortable.ts";
 import type { Security } from "./security.ts";
-import { closesAtOnce, unreachableReason, unusableAddress, tlsRequiredError } from "./connect-errors.ts";
+import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "./connect-errors.ts";
 
 /** More than any broker sends: the largest batch (64 MiB) and the fields around it. */
 const MAX_FRAME_BYTES = 68 * 1024 * 1024;
@@ -167,7 +167,7 @@ export class BrokerConnection {
   async #failureOf(cause: unknown, service: string, signal: AbortSignal): Promise<ConnectionError> {
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
     // Set if retrying at this address does not help, for example because the login was refused.
-    let unusable = cause instanceof NetworkError ? unusableAddress(this.label, this.#options.security.who, cause) : null;
+    let unusable = cause instanceof NetworkError ? explainUnusableAddress(this.label, this.#options.security.identityLabel, cause) : null;
     if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(service, signal)))
       unusable = tlsRequiredError(this.label);
     if (unusable !== null) return new ConnectionError(this.label, NOT_SENT, unusable.message, { error: unusable.error, reason, cause });

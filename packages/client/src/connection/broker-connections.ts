@@ -42,18 +42,18 @@ export class BrokerConnections {
       // `heardMs` is the time of a broker's last frame, -Infinity before the first. `suspect` means that the broker seems to be down.
       hasEverAnswered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
       isAnyReachable: () => this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
-      errors: () => (this.anyUsable ? this.errors : null),
+      connectionErrors: () => (this.anyUsable ? this.connectionErrors : null),
     });
     this.#bootstrap = options.bootstrap.map((address) => this.#create(null, address));
   }
 
   /** The connections to brokers that the metadata names. */
-  get known(): Iterable<BrokerConnection> {
+  get knownBrokers(): Iterable<BrokerConnection> {
     return this.#known.values();
   }
 
   /** Returns undefined for a node that is not in the metadata. */
-  to(nodeId: number): BrokerConnection | undefined {
+  forNode(nodeId: number): BrokerConnection | undefined {
     const address = this.#options.brokers().get(nodeId) ?? this.#fallbackBrokers.get(nodeId);
     const known = this.#known.get(nodeId);
     if (address === undefined || (known !== undefined && known.address.host === address.host && known.address.port === address.port))
@@ -86,7 +86,7 @@ export class BrokerConnections {
     const brokers = this.#options.brokers();
     // The fallback brokers are used only if the metadata names no brokers and no bootstrap address is ready.
     const nodeIds = brokers.size > 0 || this.#bootstrap.some(isReady) ? brokers.keys() : this.#fallbackBrokers.keys();
-    const known = [...nodeIds].flatMap((nodeId) => this.to(nodeId) ?? []);
+    const known = [...nodeIds].flatMap((nodeId) => this.forNode(nodeId) ?? []);
     const candidates = known.some(isReady) ? known.toSorted((one, other) => other.heardMs - one.heardMs) : this.#bootstrap;
     const ready = candidates.filter(isReady).toSorted((one, other) => one.demotion - other.demotion)[0];
     // If even the best ready connection has been demoted, prefer a broker that seemed to be down and may have recovered by now.
@@ -104,7 +104,7 @@ export class BrokerConnections {
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */
-  get errors(): string | null {
+  get connectionErrors(): string | null {
     const failures = this.#all.flatMap(({ failure }) => (failure === null ? [] : [failure.message]));
     return failures.length === 0 ? null : failures.join("; ");
   }

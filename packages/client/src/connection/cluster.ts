@@ -5,7 +5,7 @@ import { backoffMs } from "./backoff.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
 import { BrokerConnections } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
-import { abortable, follow } from "./abortable.ts";
+import { abortable, createChildSignal } from "./abortable.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import type { RequestOptions } from "./pending-requests.ts";
 import type { OttlaOptions } from "../ottla.ts";
@@ -80,7 +80,7 @@ export class Cluster {
     this.threadOptions = options.threadOptions;
     this.#failureDetector = new FailureDetector(
       options.host.clock,
-      () => this.#connections.known,
+      () => this.#connections.knownBrokers,
       () => this.metadata.requestRefresh(),
     );
     this.#connections = new BrokerConnections({
@@ -97,7 +97,7 @@ export class Cluster {
       isSuspect: (nodeId) => this.connection(nodeId)?.suspect ?? true,
       // `demote` makes a broker the last choice for requests that any broker can answer.
       switchBroker: () => this.#metadataSource !== null && this.#connections.demote(this.#metadataSource),
-      avoid: (nodeId) => {
+      avoidBroker: (nodeId) => {
         const connection = this.connection(nodeId);
         if (connection !== undefined) this.#connections.demote(connection);
       },
@@ -117,7 +117,7 @@ export class Cluster {
 
   /** Returns undefined for a node that is not in the metadata. */
   connection(nodeId: number): BrokerConnection | undefined {
-    return this.#connections.to(nodeId);
+    return this.#connections.forNode(nodeId);
   }
 
   /** Sends a request, and retries retriable errors until the timeout. A request that is retried may already have had its effect.
@@ -126,7 +126,7 @@ export class Cluster {
     const { clock, random } = this.host;
     const { timeoutMs = this.requestTimeoutMs, attemptMs = ATTEMPT_MS, node, once = false } = limits;
     // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
-    using child = follow(limits.signal);
+    using child = createChildSignal(limits.signal);
     const { signal } = child;
     const untilMs = clock.monotonicMs() + timeoutMs;
     let failure: ProtocolError | null = null;
@@ -192,7 +192,7 @@ export class Cluster {
 
   /** The reasons why brokers cannot be reached; null if there are none. */
   get connectionErrors(): string | null {
-    return this.#connections.errors;
+    return this.#connections.connectionErrors;
   }
 
   close(): void {

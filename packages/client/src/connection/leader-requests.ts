@@ -1,6 +1,6 @@
 import { delay, messageOf } from "@ottla/host";
 import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { follow } from "./abortable.ts";
+import { createChildSignal } from "./abortable.ts";
 import { backoffMs } from "./backoff.ts";
 import type { CallLimits, Cluster } from "./cluster.ts";
 import type { TopicInfo } from "./topics.ts";
@@ -35,7 +35,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   { timeoutMs = cluster.requestTimeoutMs, signal: callerSignal }: CallLimits,
 ): Promise<Map<Q, A | ProtocolError>> {
   // Many calls may share the caller's signal. So that their listeners do not pile up on it, listen to a child signal, which aborts when the caller's does.
-  using childSignal = follow(callerSignal);
+  using childSignal = createChildSignal(callerSignal);
   const { signal } = childSignal;
   const { clock, random } = cluster.host;
   const startedMs = clock.monotonicMs();

@@ -3,12 +3,12 @@ import { requestFromLeaders, type PartitionRequest } from "./leader-requests.ts"
 import type { CallLimits, Cluster } from "./cluster.ts";
 
 /** Special timestamps of ListOffsets. */
-export const LATEST = -1;
-export const EARLIEST = -2;
+export const LATEST_TIMESTAMP = -1;
+export const EARLIEST_TIMESTAMP = -2;
 export const MAX_TIMESTAMP = -3;
 
 export interface OffsetRequest extends PartitionRequest {
-  /** Milliseconds since the Unix epoch, or one of {@link LATEST}, {@link EARLIEST} and {@link MAX_TIMESTAMP}. */
+  /** Milliseconds since the Unix epoch, or one of {@link LATEST_TIMESTAMP}, {@link EARLIEST_TIMESTAMP} and {@link MAX_TIMESTAMP}. */
   readonly timestamp: number;
   /** Instead of a time: the first record at or after this offset, to learn its timestamp. */
   readonly atOffset?: number;

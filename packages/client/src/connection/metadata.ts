@@ -4,7 +4,7 @@ import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";
 import { isSecurityError } from "./connect-errors.ts";
 import { LeaderSearch } from "./leader-search.ts";
-import { abortable, follow } from "./abortable.ts";
+import { abortable, createChildSignal } from "./abortable.ts";
 import { Topics, type PartitionInfo, type TopicInfo } from "./topics.ts";
 import { WatchedTopics } from "./watched-topics.ts";
 
@@ -22,7 +22,7 @@ export interface MetadataOptions {
   /** Makes the next refresh ask a different broker than the last refresh did. */
   readonly switchBroker: () => void;
   /** Makes the next refresh avoid this broker, if there is another. */
-  readonly avoid: (nodeId: number) => void;
+  readonly avoidBroker: (nodeId: number) => void;
   /** Sends the request to any broker that answers. */
   readonly request: (call: pb.MetadataCall) => Promise<pb.MetadataAnswer>;
 }
@@ -156,9 +156,9 @@ export class Metadata {
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason */
   async resolve(name: string, callerSignal: AbortSignal): Promise<TopicInfo> {
     const { clock, closing } = this.#options;
-    // `follow` makes a signal that aborts with `callerSignal`. This call adds its listeners there, so that they do not pile up on a `callerSignal`
+    // `createChildSignal` makes a signal that aborts with `callerSignal`. This call adds its listeners there, so that they do not pile up on a `callerSignal`
     // that many calls share.
-    using childSignal = follow(callerSignal);
+    using childSignal = createChildSignal(callerSignal);
     const { signal } = childSignal;
     this.#notBeforeMs = Number.NEGATIVE_INFINITY; // the minimum interval does not apply to a caller's first refresh
     for (;;) {
@@ -192,10 +192,10 @@ export class Metadata {
   }
 
   async #fetch(): Promise<void> {
-    const { clock, request, switchBroker, avoid } = this.#options;
+    const { clock, request, switchBroker, avoidBroker } = this.#options;
     if (this.#shouldSwitchBroker) switchBroker();
     this.#shouldSwitchBroker = false;
-    for (const nodeId of this.#avoided) avoid(nodeId);
+    for (const nodeId of this.#avoided) avoidBroker(nodeId);
     this.#avoided.clear();
     // Topics that may be auto-created need a request of their own, because `allowAutoCreation` applies to a whole request.
     const [toCreate, others] = [this.#watched.namesToRequest(true), this.#watched.namesToRequest(false)];

@@ -11,7 +11,7 @@ export interface OutageWatchOptions {
   /** Whether any broker that has answered before still seems to be up. */
   readonly isAnyReachable: () => boolean;
   /** The connection errors of the brokers, as text. Null if there are none, or if they are permanent: the calls themselves then reject with them. */
-  readonly errors: () => string | null;
+  readonly connectionErrors: () => string | null;
 }
 
 /** Logs an error when no broker has answered for a few seconds, and logs again when the cluster is back. Without this a program would seem to hang: its calls
@@ -52,8 +52,8 @@ export class OutageWatch {
 
   #report(): void {
     this.#timer = null;
-    const { clock, logger, hasEverAnswered, isAnyReachable, errors } = this.#options;
-    const error = errors();
+    const { clock, logger, hasEverAnswered, isAnyReachable, connectionErrors } = this.#options;
+    const error = connectionErrors();
     if (isAnyReachable() || error === null) return;
     this.#reportedMs = clock.monotonicMs();
     const text = hasEverAnswered()

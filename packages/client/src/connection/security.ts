@@ -9,7 +9,7 @@ import {
   withPemLines,
 } from "@ottla/host";
 import { OptionError } from "../errors.ts";
-import { rejectUnknownOptions, show } from "../options.ts";
+import { rejectUnknownOptions, describeValue } from "../options.ts";
 
 export interface TlsOptions {
   /** The CA certificates to trust, in PEM, such as the content of the `ca.pem` that `ottla cert` creates. By default, Node.js's built-in CAs. */
@@ -46,7 +46,7 @@ export interface Security {
   /** Null for connections that are not encrypted. */
   readonly tls: DialTls | null;
   /** The client's identity in error messages, such as `user "billing"`; null for a client without user, token and certificate. */
-  readonly who: string | null;
+  readonly identityLabel: string | null;
   /** The attributes of a new session that authenticate the client. */
   credentials(): Promise<Attributes>;
 }
@@ -62,21 +62,25 @@ export function parseSecurity({ tls, user, password, token }: SecurityOptions): 
       throw new OptionError("token", "Cannot use token: it must be a string, or a function that returns one");
     if (typeof token === "string") checkToken(token);
     const current = typeof token === "string" ? () => token : token;
-    return { tls: parsed, who: "the token", credentials: async () => ({ authorization: `Bearer ${checkToken(await current())}` }) };
+    return {
+      tls: parsed,
+      identityLabel: "the token",
+      credentials: async () => ({ authorization: `Bearer ${checkToken(await current())}` }),
+    };
   }
   if (user === undefined && password === undefined) {
     const who = parsed?.keys().cert === undefined ? null : "the certificate of this client";
-    return { tls: parsed, who, credentials: () => Promise.resolve({}) };
+    return { tls: parsed, identityLabel: who, credentials: () => Promise.resolve({}) };
   }
   if (typeof user !== "string" || user === "" || user.includes(":"))
-    throw new OptionError("user", `Cannot use user: ${show(user)}: it must be the name of a user, without a colon`);
+    throw new OptionError("user", `Cannot use user: ${describeValue(user)}: it must be the name of a user, without a colon`);
   if (typeof password !== "string")
     throw new OptionError(
       "password",
-      `The option password is missing for user ${show(user)}. If it comes from an environment variable, set that variable`,
+      `The option password is missing for user ${describeValue(user)}. If it comes from an environment variable, set that variable`,
     );
   const authorization = `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
-  return { tls: parsed, who: `user ${show(user)}`, credentials: () => Promise.resolve({ authorization }) };
+  return { tls: parsed, identityLabel: `user ${describeValue(user)}`, credentials: () => Promise.resolve({ authorization }) };
 }
 
 function checkToken(token: unknown): string {
@@ -87,7 +91,10 @@ function checkToken(token: unknown): string {
 function parseTls(tls: unknown): DialTls {
   if (tls === true) return toDialTls({}, undefined);
   if (typeof tls !== "object" || tls === null)
-    throw new OptionError("tls", `Cannot use tls: ${show(tls)}: it must be true, or an object such as { ca: readFileSync("ca.pem") }`);
+    throw new OptionError(
+      "tls",
+      `Cannot use tls: ${describeValue(tls)}: it must be true, or an object such as { ca: readFileSync("ca.pem") }`,
+    );
   rejectUnknownOptions("tls", tls, ["ca", "crl", "cert", "key", "passphrase", "serverName"]);
   const options: TlsOptions = tls;
   const ca = pem("tls.ca", options.ca, "CERTIFICATE");

@@ -1,6 +1,6 @@
 import type { TopicPartition } from "./api.ts";
 import { AssignedTopics } from "./assigned-topics.ts";
-import { findAssigned, isUnstableOffsetError, setStartOfAddedPartitions, type AssignmentOptions } from "./assignment.ts";
+import { findAssignedPartitions, isUnstableOffsetError, setStartOfAddedPartitions, type AssignmentOptions } from "./assignment.ts";
 import { MissingTopics } from "./missing-topics.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
@@ -69,7 +69,7 @@ export class AssignedPartitions implements PartitionSource {
     let found: readonly Partition[] = [];
     try {
       // A topic that was missing at an earlier attempt is newer than this consumer, so `offsetReset` counts as "earliest" for it.
-      const { topics, partitions } = await findAssigned(this.#options, (name) => this.#missing.wasMissing(name));
+      const { topics, partitions } = await findAssignedPartitions(this.#options, (name) => this.#missing.wasMissing(name));
       this.#options.signal.throwIfAborted();
       found = partitions;
       this.partitions.add(found);

@@ -1,12 +1,12 @@
 import { deadline, delay, messageOf } from "@ottla/host";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { LATEST } from "../connection/list-offsets.ts";
+import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ConsumeError } from "../errors.ts";
 import type { SeekTarget } from "./api.ts";
 import type { Commits } from "./commits.ts";
-import { locate, offsetsAt } from "./locate.ts";
+import { resolveSeekTargets, offsetsAt } from "./locate.ts";
 import { Partition } from "./partition.ts";
 import type { ConsumerSettings, Assignment } from "./settings.ts";
 
@@ -30,7 +30,7 @@ interface PartitionStart {
 /** Finds the partitions in a consumer's option `assign`, and the start offset of each. The caller must watch their topics (`Metadata.watch`).
  * @param isNew whether a topic was created after the consumer started: `offsetReset` then counts as "earliest" for that topic
  * @throws ConsumeError when a topic or partition does not exist, or no broker answers in time */
-export async function findAssigned(
+export async function findAssignedPartitions(
   options: AssignmentOptions,
   isNew: (name: string) => boolean,
 ): Promise<{ topics: TopicInfo[]; partitions: Partition[] }> {
@@ -50,7 +50,7 @@ export async function findAssigned(
     await setStarts(optionsWithDeadline, others, settings.offsetReset === "earliest" ? "beginning" : "end");
     await setStartsOfNew(optionsWithDeadline, created);
     if (settings.untilEnd) {
-      const requests = partitions.map((partition) => ({ partition, timestamp: LATEST }));
+      const requests = partitions.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
       for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, limit.signal)) partition.endOffset = end;
     }
     return { topics, partitions };
@@ -128,7 +128,7 @@ async function setStarts(
     return { partition, target: target ?? fallback };
   });
   // `locate` resolves each target ("beginning", "end", a timestamp or an offset) to an offset.
-  for (const [partition, offset] of await locate(cluster, targets, settings.isolation, signal)) partition.seek(offset);
+  for (const [partition, offset] of await resolveSeekTargets(cluster, targets, settings.isolation, signal)) partition.seek(offset);
 }
 
 /** Reads the committed offsets, and waits while an open transaction has pending offsets for these partitions.

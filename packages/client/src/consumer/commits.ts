@@ -51,7 +51,7 @@ export class Commits {
 
   /** Commits the offsets, after all earlier commits.
    * @throws AdminError naming each offset that was refused; ProtocolError */
-  store(offsets: readonly OffsetToStore[], limits: CallLimits = {}): Promise<void> {
+  commitOffsets(offsets: readonly OffsetToStore[], limits: CallLimits = {}): Promise<void> {
     const earlier = this.#lastCommit;
     const withEpochs = offsets.map(withEpoch);
     const stored = abortable(earlier, limits.signal).then(() => this.#store(withEpochs, limits));
@@ -62,7 +62,7 @@ export class Commits {
 
   /** Adds offsets to the producer's transaction; they take effect when it commits. Nothing else may commit for these partitions meanwhile.
    * @returns a function to call once the transaction is committed
-   * @throws like {@link store} */
+   * @throws like {@link commitOffsets} */
   async storeInTransaction(producer: pb.TransactionalProducer, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     await this.#store(withEpochs, {}, producer);
@@ -89,17 +89,17 @@ export class Commits {
 
   /** Commits each partition's `processed` offset, unless it is not known yet (-1) or is committed already. Does nothing during {@link runTransaction}.
    * @throws AdminError naming each offset that was refused; ProtocolError */
-  async storeProcessed(partitions: readonly Partition[], limits: CallLimits = {}): Promise<void> {
+  async commitProcessed(partitions: readonly Partition[], limits: CallLimits = {}): Promise<void> {
     if (this.#inTransaction) return;
     const offsets = partitions
       .filter(({ processed, committed }) => processed >= 0 && processed !== committed)
       .map((partition) => ({ partition, offset: partition.processed }));
-    await this.store(offsets, limits);
+    await this.commitOffsets(offsets, limits);
   }
 
   /** Reads the committed offsets; partitions without one are left out.
    * @throws ProtocolError */
-  async load(partitions: readonly Partition[], limits: CallLimits = {}): Promise<Map<Partition, number>> {
+  async fetchCommitted(partitions: readonly Partition[], limits: CallLimits = {}): Promise<Map<Partition, number>> {
     const fetched = [...(await this.#fetch(partitions, limits))];
     return new Map(fetched.flatMap(([partition, { offset }]) => (offset < 0 ? [] : [[partition, offset]])));
   }

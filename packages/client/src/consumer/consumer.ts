@@ -3,7 +3,7 @@ import { uuidFromBytes, uuidToText, type pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { abortable, onAbort } from "../connection/abortable.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
-import { LATEST } from "../connection/list-offsets.ts";
+import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
 import type { Topic } from "../topic/topic.ts";
 import type {
   ConsumerBatch,
@@ -197,7 +197,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * @throws ConsumeError when the leader of a partition does not answer in time */
   async lag(): Promise<ConsumerLag> {
     const { all } = await this.#startedPartitions();
-    const requests = all.map((partition) => ({ partition, timestamp: LATEST }));
+    const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     const ends = await offsetsAt(this.#cluster, requests, this.#settings.isolation, this.#closing.signal);
     const partitions = [...ends].map(([{ topic, partition, processed }, end]) => ({
       topic: topic.name,
@@ -210,7 +210,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */
   async committed(): Promise<TopicPartitionOffset[]> {
     const commits = this.#requireCommits("read committed offsets");
-    const offsets = await commits.load((await this.#startedPartitions()).all);
+    const offsets = await commits.fetchCommitted((await this.#startedPartitions()).all);
     return [...offsets].map(([{ topic, partition }, offset]) => ({ topic: topic.name, partition, offset }));
   }
 
@@ -227,7 +227,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const offsetsToStore = await this.#offsetsToStore(offsets);
     // Set before the commit is sent, so that an automatic commit that begins meanwhile does not overwrite it with an older offset.
     for (const { partition, offset } of offsetsToStore) partition.processed = Math.max(partition.processed, offset);
-    await commits.store(offsetsToStore);
+    await commits.commitOffsets(offsetsToStore);
   }
 
   /** Commits as {@link commit} does, with a transaction.
@@ -259,7 +259,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     if (offsets === undefined && lostPartition !== null) throw partitionLostError(this.#settings.group ?? "", lostPartition.label);
     // `position` is the next offset to deliver. In a parallel run, records before it may be unfinished, so commit `processed`, the first unfinished
     // offset. Either is -1 while the offset at which reading starts is unknown.
-    const field = this.#reader.parallel ? "processed" : "position";
+    const field = this.#reader.isParallel ? "processed" : "position";
     return chosen ?? partitions.all.flatMap((each) => (each[field] < 0 ? [] : { partition: each, offset: each[field] }));
   }
 
@@ -308,7 +308,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await this.close();
     const limit = deadline(this.#cluster.host.clock, CALLBACK_TIMEOUT_MS, "The callback of run");
     try {
-      await abortable(this.#reader.running, limit.signal);
+      await abortable(this.#reader.runEnded, limit.signal);
       await abortable(this.#finished, limit.signal);
     } catch (error) {
       // Only the timeout is logged. An error of `run` goes to the caller of `run`.
@@ -327,7 +327,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     // Leaving the group waits for the record being processed, whose callback may be awaiting this `close`. Avoid that deadlock: await only the commit.
     await (isProcessing ? committed : this.#finished);
     // `#onClosed` makes the client forget this consumer. Call it only after the callback of `run` has finished, so that the client's `close` waits too.
-    this.#reader.running
+    this.#reader.runEnded
       .catch(() => {}) // the caller of `run` gets it
       .then(() => this.#finished)
       .then(this.#onClosed, this.#onClosed);
@@ -369,7 +369,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   async #storeProcessed(signal?: AbortSignal): Promise<void> {
-    await this.#commits?.storeProcessed(this.#source.partitions.all, { signal });
+    await this.#commits?.commitProcessed(this.#source.partitions.all, { signal });
   }
 
   async #commitProcessed(): Promise<void> {

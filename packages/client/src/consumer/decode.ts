@@ -4,7 +4,7 @@ import { RecordDecodeError } from "../errors.ts";
 import type { Codec } from "../topic/codec.ts";
 import type { ReceivedRecord } from "./api.ts";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "./partition.ts";
-import { bufferView, headerBuffers, Received } from "./record.ts";
+import { bufferView, headerBuffers, DeliveredRecord } from "./record.ts";
 import { corruptBatchError, UnreadBatch } from "./unread-batch.ts";
 
 /** Small batches are decoded together until there are this many records. */
@@ -55,7 +55,7 @@ export function decodeRecord({ codecs }: Pick<Partition, "codecs">, record: RawR
     }
   };
   const [key, value] = [read("key", codecs.key, record.key), read("value", codecs.value, record.value)];
-  return new Received({ ...record, key, value });
+  return new DeliveredRecord({ ...record, key, value });
 }
 
 /** Decodes records, and stops before the first one that the codecs cannot decode.
@@ -106,7 +106,7 @@ function toRecords(
     const key = keyFrom < 0 ? null : makeView(bytes, keyFrom, keyUntil);
     const value = valueFrom < 0 ? null : makeView(bytes, valueFrom, valueUntil);
     const headers = headerBuffers(recordCursor.headers);
-    records.push(new Received({ topic: topic.name, partition, offset, timestamp, key, value, headers, leaderEpoch }));
+    records.push(new DeliveredRecord({ topic: topic.name, partition, offset, timestamp, key, value, headers, leaderEpoch }));
   }
   return records;
 }

@@ -67,7 +67,7 @@ export class DeliveryTracker {
   }
 
   /** Marks the last record or batch as processed. */
-  finish(): void {
+  markProcessed(): void {
     if (this.#unfinished === null) return;
     const { cursor, nextOffset } = this.#unfinished;
     const { partition } = cursor;

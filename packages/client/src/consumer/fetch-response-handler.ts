@@ -20,7 +20,7 @@ export interface FetchResponseHandlerOptions {
   readonly cluster: Cluster;
   readonly settings: Pick<ConsumerSettings, "isolation">;
   /** Called when the partition has records to deliver, or has reached its end. */
-  readonly onArrived: (partition: Partition) => void;
+  readonly onPartitionReady: (partition: Partition) => void;
   readonly onOutOfRange: (partition: Partition) => void;
   /** Called when the log was truncated at `offset`, and has lost records that this consumer had read (KIP-320). */
   readonly onDiverged: (partition: Partition, offset: number) => void;
@@ -92,12 +92,12 @@ export class FetchResponseHandler {
     // The consumer started beyond the offset at which it is to stop. This fetch only checked the log for truncation, so nothing is buffered.
     if (partition.startsBeyondEnd) {
       partition.startsBeyondEnd = false;
-      return this.#options.onArrived(partition);
+      return this.#options.onPartitionReady(partition);
     }
     const { bytes, error } = bufferBatches(partition, answer, this.#options.settings.isolation);
     this.#options.onBuffered(bytes);
     if (error !== null) this.#options.onFailed(partition, error);
-    if (partition.ready || partition.isFullyFetched) this.#options.onArrived(partition);
+    if (partition.ready || partition.isFullyFetched) this.#options.onPartitionReady(partition);
   }
 
   #onPartitionError(partition: Partition, answer: pb.FetchedPartition): void {

@@ -19,7 +19,7 @@ export interface FetcherOptions {
   readonly cluster: Cluster;
   readonly settings: ConsumerSettings;
   /** Called when the partition has records to deliver, or has reached its end. */
-  readonly onArrived: (partition: Partition) => void;
+  readonly onPartitionReady: (partition: Partition) => void;
   readonly onOutOfRange: (partition: Partition) => void;
   /** Called when the log was truncated at `offset`, and has lost records that this consumer had read (KIP-320). */
   readonly onDiverged: (partition: Partition, offset: number) => void;

@@ -1,6 +1,6 @@
 import { ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../connection/list-offsets.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../connection/list-offsets.ts";
 import { ConsumeError } from "../errors.ts";
 import type { SeekTarget } from "./api.ts";
 import type { Partition } from "./partition.ts";
@@ -13,7 +13,7 @@ export interface PartitionTarget {
 /** Resolves seek targets ("beginning", "end", a timestamp or an offset) to offsets.
  * @param isolation 1 for `read_committed`, 0 for `read_uncommitted`
  * @throws ConsumeError */
-export async function locate(
+export async function resolveSeekTargets(
   cluster: Cluster,
   targets: readonly PartitionTarget[],
   isolation: 0 | 1,
@@ -23,14 +23,14 @@ export async function locate(
   const lookups: { partition: Partition; timestamp: number }[] = [];
   for (const { partition, target } of targets) {
     if (typeof target === "number") offsets.set(partition, target);
-    else if (target === "beginning") lookups.push({ partition, timestamp: EARLIEST });
-    else if (target === "end") lookups.push({ partition, timestamp: LATEST });
+    else if (target === "beginning") lookups.push({ partition, timestamp: EARLIEST_TIMESTAMP });
+    else if (target === "end") lookups.push({ partition, timestamp: LATEST_TIMESTAMP });
     else if ("offset" in target) offsets.set(partition, target.offset);
     else lookups.push({ partition, timestamp: target.timestamp });
   }
   // A lookup by time finds nothing (-1) if all records are older; the target is then the end of the partition. List the ends first: an end that is listed
   // afterwards could skip a record that was written between the two requests. EARLIEST and LATEST are negative, and need no such fallback.
-  const endLookups = lookups.filter(({ timestamp }) => timestamp >= 0).map(({ partition }) => ({ partition, timestamp: LATEST }));
+  const endLookups = lookups.filter(({ timestamp }) => timestamp >= 0).map(({ partition }) => ({ partition, timestamp: LATEST_TIMESTAMP }));
   for (const [partition, end] of await offsetsAt(cluster, endLookups, isolation, signal)) offsets.set(partition, end);
   for (const [partition, offset] of await offsetsAt(cluster, lookups, isolation, signal)) if (offset >= 0) offsets.set(partition, offset);
   return offsets;
@@ -77,9 +77,9 @@ export async function resetOffset(
   signal: AbortSignal,
 ): Promise<number> {
   const { fetchOffset } = partition;
-  const start = (await offsetsAt(cluster, [{ partition, timestamp: EARLIEST }], isolation, signal)).get(partition) ?? -1;
+  const start = (await offsetsAt(cluster, [{ partition, timestamp: EARLIEST_TIMESTAMP }], isolation, signal)).get(partition) ?? -1;
   // Ask with isolation 0 (read_uncommitted) to get the high watermark: an offset beyond the last stable offset is still in range.
-  const end = (await offsetsAt(cluster, [{ partition, timestamp: LATEST }], 0, signal)).get(partition) ?? -1;
+  const end = (await offsetsAt(cluster, [{ partition, timestamp: LATEST_TIMESTAMP }], 0, signal)).get(partition) ?? -1;
   if (fetchOffset >= start && fetchOffset <= end) return fetchOffset;
   if (offsetReset === "none") {
     throw new ConsumeError(
@@ -89,7 +89,7 @@ export async function resetOffset(
       `Cannot consume ${partition.label} from offset ${fetchOffset}: the log has offsets ${start} to ${end} (exclusive), and offsetReset is none; seek to an offset in that range, or set offsetReset to earliest or latest`,
     );
   }
-  const latest = [{ partition, timestamp: LATEST }];
+  const latest = [{ partition, timestamp: LATEST_TIMESTAMP }];
   const to = offsetReset === "earliest" ? start : ((await offsetsAt(cluster, latest, isolation, signal)).get(partition) ?? end);
   cluster.logger.warn(
     { topic: partition.topic.name, partition: partition.partition, from: fetchOffset, to, start, end },

@@ -45,7 +45,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
   /** A field rather than a method, so that `next` does not allocate a closure per call. */
   readonly #next = (): IteratorResult<T> | Promise<IteratorResult<T>> => {
     const { delivery, take, closing, finishClose } = this.#options;
-    delivery.finish(); // marks the previous record or batch as processed
+    delivery.markProcessed(); // marks the previous record or batch as processed
     if (!this.#isOpen) return this.#end();
     if (closing.aborted) return finishClose().then(() => this.#end());
     try {

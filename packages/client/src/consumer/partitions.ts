@@ -5,7 +5,7 @@ import { abortable } from "../connection/abortable.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "./api.ts";
 import { Fetcher } from "./fetcher.ts";
-import { locate, resetOffset, type PartitionTarget } from "./locate.ts";
+import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import { ReadyPartitions } from "./ready-partitions.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -43,7 +43,7 @@ export class Partitions {
     this.#fetcher = new Fetcher({
       cluster,
       settings,
-      onArrived: (partition) => {
+      onPartitionReady: (partition) => {
         this.#ready.add(partition);
         // Wakes the reader only in the next turn of the event loop, so that the next fetch is sent before the reader occupies the thread.
         cluster.host.clock.soon(() => this.#wake());
@@ -204,15 +204,15 @@ export class Partitions {
    * @throws ConsumeError */
   async seek(targets: readonly PartitionTarget[]): Promise<void> {
     for (const { partition } of targets) this.#fetcher.onBufferFreed(partition.clearPosition());
-    await this.locate(targets);
+    await this.moveToTargets(targets);
   }
 
   /** Finds the offset of each target and continues there, unless another seek comes first.
    * @throws ConsumeError */
-  async locate(targets: readonly PartitionTarget[]): Promise<void> {
+  async moveToTargets(targets: readonly PartitionTarget[]): Promise<void> {
     const generations = new Map(targets.map(({ partition }) => [partition, partition.generation]));
     const { cluster, settings, signal } = this.#options;
-    for (const [partition, offset] of await locate(cluster, targets, settings.isolation, signal)) {
+    for (const [partition, offset] of await resolveSeekTargets(cluster, targets, settings.isolation, signal)) {
       if (partition.generation !== generations.get(partition)) continue;
       this.#fetcher.onBufferFreed(partition.seek(offset));
       this.start([partition]);

@@ -8,8 +8,8 @@ import { DeliveryTracker, type RecordBudget } from "./delivery-tracker.ts";
 import { LoopIterator } from "./loop-iterator.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
-import { Attempts } from "./run/attempts.ts";
-import { DeadLetters } from "./run/dead-letters.ts";
+import { TaskRetrier } from "./run/attempts.ts";
+import { DeadLetterWriter } from "./run/dead-letters.ts";
 import { ExactlyOnceRun } from "./run/exactly-once.ts";
 import { ParallelRun } from "./run/parallel-run.ts";
 import { exactlyOnceSettings, runSettings, type RunSettings } from "./run/settings.ts";
@@ -55,7 +55,7 @@ export class Reader<R> {
   }
 
   /** Settles when the last {@link run} and its callback have ended. */
-  get running(): Promise<void> {
+  get runEnded(): Promise<void> {
     return this.#running;
   }
 
@@ -65,7 +65,7 @@ export class Reader<R> {
   }
 
   /** Whether a {@link run} processes several records at the same time, so that an earlier record may still be unfinished when a later one is delivered. */
-  get parallel(): boolean {
+  get isParallel(): boolean {
     return this.#parallel;
   }
 
@@ -133,7 +133,7 @@ export class Reader<R> {
           this.#delivery.undo();
           throw error;
         }
-        this.#delivery.finish();
+        this.#delivery.markProcessed();
       }
     } finally {
       stopListening?.();
@@ -142,9 +142,9 @@ export class Reader<R> {
 
   async #runInParallel(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { cluster, group, closing, source } = this.#options;
-    const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetters(cluster, settings.deadLetterTopic, group);
+    const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetterWriter(cluster, settings.deadLetterTopic, group);
     // Runs the callback with retries, and passes records that keep failing to the dead-letter topic, if there is one.
-    const attempts = new Attempts(cluster, settings, deadLetters);
+    const attempts = new TaskRetrier(cluster, settings, deadLetters);
     const run = new ParallelRun({
       source,
       settings,

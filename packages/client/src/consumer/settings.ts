@@ -1,5 +1,5 @@
 import { OptionError } from "../errors.ts";
-import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../options.ts";
+import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
 import { checkedName, type Topic } from "../topic/topic.ts";
 import type { Assignable, SeekTarget } from "./api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
@@ -76,10 +76,10 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   }
   rejectUnknownOptions("the consumer", options, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;
-  if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${show(rack)}: it must be a name`);
+  if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${describeValue(rack)}: it must be a name`);
   if (group !== null && (typeof group !== "string" || group === ""))
-    throw new OptionError("group", `Cannot use group: ${show(group)}: it must be a name`);
-  const autoCommit = oneOf("autoCommit", options.autoCommit, group !== null, [true, false]);
+    throw new OptionError("group", `Cannot use group: ${describeValue(group)}: it must be a name`);
+  const autoCommit = enumOption("autoCommit", options.autoCommit, group !== null, [true, false]);
   if (autoCommit && group === null)
     throw new OptionError(
       "autoCommit",
@@ -92,25 +92,26 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     assignments: isMember ? [] : assignments(options.assign),
     group,
     membership: isMember ? groupSettings(options) : null,
-    offsetReset: oneOf("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
+    offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     autoCommit,
-    autoCommitIntervalMs: wholeNumber("autoCommitIntervalMs", options.autoCommitIntervalMs, 5_000, {
+    autoCommitIntervalMs: wholeNumberOption("autoCommitIntervalMs", options.autoCommitIntervalMs, 5_000, {
       min: 10,
       max: 3_600_000,
       unit: "ms",
     }),
-    isolation: oneOf("isolation", options.isolation, "read_committed", ["read_uncommitted", "read_committed"]) === "read_committed" ? 1 : 0,
-    maxWaitMs: wholeNumber("maxWaitMs", options.maxWaitMs, 500, { min: 0, max: 60_000, unit: "ms" }),
-    minBytes: wholeNumber("minBytes", options.minBytes, 1, { min: 0, max: 8 * MIB, unit: "bytes" }),
-    maxBytes: wholeNumber("maxBytes", options.maxBytes, 4 * MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
-    maxPartitionBytes: wholeNumber("maxPartitionBytes", options.maxPartitionBytes, MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
-    prefetchBytes: wholeNumber("prefetchBytes", options.prefetchBytes, 16 * MIB, { min: 1, max: 8 * GIB, unit: "bytes" }),
+    isolation:
+      enumOption("isolation", options.isolation, "read_committed", ["read_uncommitted", "read_committed"]) === "read_committed" ? 1 : 0,
+    maxWaitMs: wholeNumberOption("maxWaitMs", options.maxWaitMs, 500, { min: 0, max: 60_000, unit: "ms" }),
+    minBytes: wholeNumberOption("minBytes", options.minBytes, 1, { min: 0, max: 8 * MIB, unit: "bytes" }),
+    maxBytes: wholeNumberOption("maxBytes", options.maxBytes, 4 * MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
+    maxPartitionBytes: wholeNumberOption("maxPartitionBytes", options.maxPartitionBytes, MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
+    prefetchBytes: wholeNumberOption("prefetchBytes", options.prefetchBytes, 16 * MIB, { min: 1, max: 8 * GIB, unit: "bytes" }),
     rack,
-    untilEnd: oneOf<"end" | "never">("until", options.until, "never", ["end"]) === "end",
+    untilEnd: enumOption<"end" | "never">("until", options.until, "never", ["end"]) === "end",
     count:
       options.count === undefined
         ? Number.POSITIVE_INFINITY
-        : wholeNumber("count", options.count, 0, { min: 0, max: Number.MAX_SAFE_INTEGER }),
+        : wholeNumberOption("count", options.count, 0, { min: 0, max: Number.MAX_SAFE_INTEGER }),
   };
 }
 
@@ -139,7 +140,7 @@ function toAssignment(entry: Assignable): Assignment {
   rejectUnknownOptions("the assignment", entry, ["topic", "partition", "offset"]);
   const { topic, partition = null, offset = null } = entry;
   if (partition !== null && !(Number.isInteger(partition) && partition >= 0))
-    throw new OptionError("partition", `Cannot assign partition ${show(partition)}: it must be a whole number, at least 0`);
+    throw new OptionError("partition", `Cannot assign partition ${describeValue(partition)}: it must be a whole number, at least 0`);
   if (offset !== null) checkTarget(offset);
   return typeof topic === "string"
     ? { name: topic, codecs: null, partition, start: offset }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { json, string } from "../topic/codec.ts";
-import { Received } from "./record.ts";
+import { DeliveredRecord } from "./record.ts";
 import type { UnreadRecord } from "./unread-record.ts";
 
 test.each(["none", "gzip"] as const)(
@@ -26,7 +26,7 @@ test.each(["none", "gzip"] as const)(
         for (const batch of records) for (let record = batch.next(); record !== null; record = batch.next()) read.push(record);
       };
       await cluster.run(cluster.client().consumer(assignment).unread().run({ eachBatch }));
-      expect(read.map((record) => new Received(record))).toEqual(expected);
+      expect(read.map((record) => new DeliveredRecord(record))).toEqual(expected);
       expect(read.map((record) => [record.decodeKey(string()), record.decodeValue(json<{ text: string }>())?.text])).toEqual(
         keys.slice(from).map((key, at) => [key, from + at === 2 ? undefined : key]),
       );

@@ -1,10 +1,10 @@
 import { advanceSequence, BATCH_HEADER_BYTES, type BatchOptions, BatchWriter, decodeBatchSync, type ProtocolError } from "@ottla/protocol";
 import type { ProduceError } from "../errors.ts";
 import type { BatchMemory } from "./batch-memory.ts";
-import type { Outgoing } from "./outgoing.ts";
+import type { SerializedRecord } from "./outgoing.ts";
 
 /** Receives the outcomes of the records of one `send` or `sendAll` call, each with the record's index in the call. */
-export interface Delivery {
+export interface DeliveryListener {
   /** Takes the fields of a {@link RecordMetadata} as arguments, because not every call needs the object. */
   delivered(index: number, topic: string, partition: number, offset: number, timestamp: number): void;
   failed(error: ProduceError, index: number): void;
@@ -19,23 +19,23 @@ export class Batch {
   /** The timestamp of each record. */
   readonly timestamps: number[] = [];
   /** For each record, the receiver of its outcome. */
-  readonly deliveries: Delivery[] = [];
+  readonly deliveries: DeliveryListener[] = [];
   /** The index of each record in its call. */
-  readonly indexes: number[] = [];
+  readonly indexesInCall: number[] = [];
   /** The size of the records before compression. */
   bytes = 0;
   /** The monotonic time from which the delivery timeout counts. */
   startedMs: number;
   /** Whether `lingerMs` has passed, so that the batch may be sent before it is full. */
-  due = false;
+  hasLingered = false;
   /** The sequence of the first record; -1 until the batch is sent, and always without idempotence. */
   sequence = -1;
   /** Orders the batches of a queue, also those without a sequence. */
-  order = 0;
+  queueOrder = 0;
   /** The bytes to send; null until the batch is encoded with its present sequence. */
   encoded: Uint8Array | null = null;
   /** Whether the batch is being compressed in the background. */
-  encoding = false;
+  isCompressing = false;
   inFlight = false;
   /** Whether the batch has been sent with its present sequence. */
   wasSent = false;
@@ -50,7 +50,7 @@ export class Batch {
   acknowledged = false;
   settled = false;
   /** Those who wait until this batch and others are settled, such as a call of `flush`. */
-  readonly watchers: Watcher[] = [];
+  readonly watchers: BatchWatcher[] = [];
 
   /** @param recordBytes the expected size of its records */
   constructor(startedMs: number, memory: BatchMemory, recordBytes: number) {
@@ -64,15 +64,15 @@ export class Batch {
   }
 
   /** Whether the record can be added without exceeding `maxBytes`, and its timestamp is close enough to those of the other records. */
-  canAdd(outgoing: Outgoing, maxBytes: number): boolean {
+  canAdd(outgoing: SerializedRecord, maxBytes: number): boolean {
     return this.bytes + outgoing.bytes <= maxBytes && this.#writer.acceptsTimestamp(outgoing.timestamp);
   }
 
-  add(outgoing: Outgoing, delivery: Delivery, index: number, startedMs: number): void {
+  add(outgoing: SerializedRecord, delivery: DeliveryListener, index: number, startedMs: number): void {
     this.#writer.append(outgoing);
     this.timestamps.push(outgoing.timestamp);
     this.deliveries.push(delivery);
-    this.indexes.push(index);
+    this.indexesInCall.push(index);
     this.bytes = this.#writer.sizeBytes - BATCH_HEADER_BYTES;
     this.startedMs = Math.min(this.startedMs, startedMs);
   }
@@ -117,11 +117,11 @@ export class Batch {
     // One by one, because `push(...items)` accepts only about a hundred thousand arguments.
     for (const timestamp of this.timestamps.slice(from, until)) part.timestamps.push(timestamp);
     for (const delivery of this.deliveries.slice(from, until)) part.deliveries.push(delivery);
-    for (const index of this.indexes.slice(from, until)) part.indexes.push(index);
+    for (const index of this.indexesInCall.slice(from, until)) part.indexesInCall.push(index);
     part.bytes = Math.floor((this.bytes * (until - from)) / this.recordCount);
-    part.due = true;
+    part.hasLingered = true;
     part.sequence = this.sequence === -1 ? -1 : advanceSequence(this.sequence, from);
-    part.order = this.order;
+    part.queueOrder = this.queueOrder;
     part.maybeAppended = this.maybeAppended;
     part.lastError = this.lastError;
     return part;
@@ -129,7 +129,7 @@ export class Batch {
 }
 
 /** Calls `done` once all batches that it was added to are settled. */
-export interface Watcher {
+export interface BatchWatcher {
   /** How many of those batches are not settled yet. */
   remaining: number;
   readonly done: () => void;

@@ -7,7 +7,7 @@ import type { ProducerSettings } from "./settings.ts";
 /** Encodes the batch with its producer id and sequence number, and stores the bytes in `batch.encoded`.
  * @returns null without compression; otherwise a promise that resolves when the compression, which runs in the background, has finished
  * @throws ProtocolError (also as a rejection) when the package for the compression is not installed */
-export function encode(
+export function encodeForSending(
   batch: Batch,
   producerId: ProducerId | null,
   compression: ProducerSettings["compression"],
@@ -27,12 +27,12 @@ export function encode(
     return null;
   }
   const { attempt } = batch;
-  batch.encoding = true;
+  batch.isCompressing = true;
   return compressBatch(batch.encode(options), compression, codecs)
     .then((encoded) => {
       if (batch.attempt === attempt) batch.encoded = encoded; // otherwise the batch has got another sequence meanwhile
     })
     .finally(() => {
-      batch.encoding = false;
+      batch.isCompressing = false;
     });
 }

@@ -9,7 +9,7 @@ interface Lingering {
 }
 
 /** Open batches that wait `lingerMs` for more records. One timer is enough, because all wait equally long and the oldest is due first. */
-export class Linger {
+export class LingerTimer {
   readonly #clock: Clock;
   readonly #lingerMs: number;
   readonly #onDue: (queue: PartitionQueue) => void;
@@ -27,7 +27,7 @@ export class Linger {
 
   add(queue: PartitionQueue, batch: Batch): void {
     if (this.#lingerMs === 0 || this.#flushes > 0) {
-      batch.due = true;
+      batch.hasLingered = true;
       this.#onDue(queue);
       return;
     }
@@ -53,7 +53,7 @@ export class Linger {
     this.#timer = null;
     const nowMs = this.#clock.monotonicMs();
     // The first batch that must wait longer. A batch that is no longer open for records needs no timer, even if it is not due yet.
-    const later = this.#waiting.findIndex(({ dueMs, queue, batch }) => dueMs > nowMs && queue.open === batch);
+    const later = this.#waiting.findIndex(({ dueMs, queue, batch }) => dueMs > nowMs && queue.openBatch === batch);
     this.#release(this.#waiting.splice(0, later < 0 ? this.#waiting.length : later));
     const next = this.#waiting[0];
     if (next !== undefined) this.#timer = this.#clock.after(Math.max(0, next.dueMs - nowMs), () => this.#run());
@@ -61,8 +61,8 @@ export class Linger {
 
   #release(waiting: readonly Lingering[]): void {
     for (const { queue, batch } of waiting) {
-      batch.due = true;
-      if (queue.open === batch) this.#onDue(queue);
+      batch.hasLingered = true;
+      if (queue.openBatch === batch) this.#onDue(queue);
     }
   }
 }

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { toOutgoing } from "./outgoing.ts";
+import { serializeRecord } from "./outgoing.ts";
 
 const NOW_MS = Date.UTC(2026, 0, 1);
 const DAY_MS = 86_400_000;
 
 test("a delay or a time in seconds is refused as deliverAt, because the record would be delivered at once", () => {
   for (const deliverAt of [60_000, 30 * DAY_MS, NOW_MS / 1_000 + 3_600])
-    expect(() => toOutgoing("jobs", { value: "a", deliverAt }, NOW_MS)).toThrow(
+    expect(() => serializeRecord("jobs", { value: "a", deliverAt }, NOW_MS)).toThrow(
       `Cannot send to "jobs" for delivery at ${deliverAt}: it must be whole milliseconds since 1970, such as Date.now() + 3_600_000, not a delay or seconds`,
     );
 });
@@ -17,5 +17,5 @@ test("a time that has passed is taken as deliverAt, and so is an early one under
     [NOW_MS - 365 * DAY_MS, NOW_MS],
     [60_000, 0],
   ] as const)
-    expect(toOutgoing("jobs", { value: "a", deliverAt }, nowMs).headers).toHaveLength(1);
+    expect(serializeRecord("jobs", { value: "a", deliverAt }, nowMs).headers).toHaveLength(1);
 });

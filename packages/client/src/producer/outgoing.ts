@@ -21,7 +21,7 @@ const NO_HEADERS: [] = [];
 const LATEST_DELIVERY_MS = 999_999_999_999_999;
 
 /** A record whose key, value and headers are encoded, ready for a batch. */
-export interface Outgoing extends RecordToEncode {
+export interface SerializedRecord extends RecordToEncode {
   /** The partition that the caller chose, or null. */
   readonly partition: number | null;
   /** An upper bound of its size in a batch, before compression. */
@@ -30,7 +30,11 @@ export interface Outgoing extends RecordToEncode {
 
 /** Validates and encodes a record that the application sends.
  * @throws ProduceError when it cannot be encoded or is too large; OptionError for a partition or timestamp out of range */
-export function toOutgoing(topic: string | Topic<unknown, unknown>, input: OutgoingRecord<unknown, unknown>, nowMs: number): Outgoing {
+export function serializeRecord(
+  topic: string | Topic<unknown, unknown>,
+  input: OutgoingRecord<unknown, unknown>,
+  nowMs: number,
+): SerializedRecord {
   const name = typeof topic === "string" ? topic : topic.name;
   const { timestamp = nowMs, partition = null } = input;
   if (!Number.isSafeInteger(timestamp) || timestamp < -1)
@@ -71,7 +75,7 @@ function withDeliveryTime(topic: string, headers: HeadersInput, deliverAt: numbe
 }
 
 /** @throws ProduceError MESSAGE_TOO_LARGE */
-function checkSize(topic: string, outgoing: Outgoing): Outgoing {
+function checkSize(topic: string, outgoing: SerializedRecord): SerializedRecord {
   if (outgoing.bytes <= MAX_RECORD_BYTES) return outgoing;
   throw new ProduceError(
     "MESSAGE_TOO_LARGE",

@@ -26,7 +26,7 @@ export class PartitionQueue {
   readonly #partitioner: TopicPartitioner;
   topic: TopicInfo;
   /** The batch that still accepts records. */
-  open: Batch | null = null;
+  openBatch: Batch | null = null;
   /** The size of the previous batch: the next one will probably need as much memory. */
   lastBatchBytes = 0;
   producerId: ProducerId | null = null;
@@ -61,7 +61,7 @@ export class PartitionQueue {
   }
 
   get idle(): boolean {
-    return this.open === null && this.#sealed.length + this.#sent.length + this.#toResequence.length === 0;
+    return this.openBatch === null && this.#sealed.length + this.#sent.length + this.#toResequence.length === 0;
   }
 
   /** All batches without an outcome, oldest first. */
@@ -69,7 +69,7 @@ export class PartitionQueue {
     yield* this.#toResequence;
     for (const batch of this.#sent) if (!batch.acknowledged) yield batch;
     yield* this.#sealed;
-    if (this.open !== null) yield this.open;
+    if (this.openBatch !== null) yield this.openBatch;
   }
 
   /** Whether nothing can be sent before {@link useProducerId}. */
@@ -94,10 +94,10 @@ export class PartitionQueue {
 
   /** Closes the open batch. Records without a key then go to another partition (sticky partitioning). */
   seal(): void {
-    if (this.open === null) return;
-    this.#sealed.push(this.open);
-    this.lastBatchBytes = this.open.bytes;
-    this.open = null;
+    if (this.openBatch === null) return;
+    this.#sealed.push(this.openBatch);
+    this.lastBatchBytes = this.openBatch.bytes;
+    this.openBatch = null;
     this.#partitioner.onBatchSealed(this.partition);
   }
 
@@ -114,7 +114,7 @@ export class PartitionQueue {
     // Before any new batch comes one that was handed out earlier: it has to be retried, or was being compressed then.
     const pending = this.#sent.find((batch) => !batch.inFlight && !batch.acknowledged);
     // A batch that is still being compressed does not hold up the next one, so that several can be compressed at the same time.
-    if (pending === undefined || pending.encoding) return this.#takeNew(maxInFlight);
+    if (pending === undefined || pending.isCompressing) return this.#takeNew(maxInFlight);
     // A batch that was refused as out of order waits until the earlier batch (`waitsFor`) has left `#sent`.
     return pending.waitsFor === null || !this.#sent.includes(pending.waitsFor) ? pending : null;
   }
@@ -158,7 +158,7 @@ export class PartitionQueue {
 
   /** Removes a batch that has failed permanently.
    * @param notAppended whether it is certainly not in the log */
-  drop(batch: Batch, notAppended: boolean): void {
+  removeFailed(batch: Batch, notAppended: boolean): void {
     const last = this.#sent.at(-1) === batch;
     this.#remove(batch);
     if (batch.sequence === -1) return; // the batch has no sequence, so it leaves no gap
@@ -175,7 +175,7 @@ export class PartitionQueue {
   }
 
   /** The topic was deleted and created again: batches that were sent to the old one are sent to the new one with new sequences. */
-  topicRecreated(topic: TopicInfo): void {
+  onTopicRecreated(topic: TopicInfo): void {
     this.topic = topic;
     for (const batch of [...this.#sent]) if (!batch.acknowledged) this.#resequence(batch);
     // A transaction cannot get another producer id. If the old topic acknowledged none of its records, it starts again at sequence 0 with the same id.
@@ -186,7 +186,7 @@ export class PartitionQueue {
   }
 
   /** Another node leads now: batches in flight to the old leader are sent again to the new one. */
-  leaderMoved(error: ProtocolError): void {
+  onLeaderMoved(error: ProtocolError): void {
     for (const batch of this.#sent) {
       if (!batch.inFlight) continue;
       batch.attempt++; // an answer from the old leader no longer counts
@@ -196,15 +196,15 @@ export class PartitionQueue {
 
   #takeNew(maxInFlight: number): Batch | null {
     if (this.#sequenceGap || this.#sent.length >= maxInFlight || (this.idempotent && this.producerId === null)) return null;
-    // Seal the open batch once its linger time has passed (`due`), but let it grow while other batches are under way: large batches are more efficient.
-    if (this.#sealed.length === 0 && this.open?.due === true && this.#sent.length === 0) this.seal();
+    // Seal the open batch once its linger time has passed (`hasLingered`), but let it grow while other batches are under way: large batches are more efficient.
+    if (this.#sealed.length === 0 && this.openBatch?.hasLingered === true && this.#sent.length === 0) this.seal();
     const batch = this.#sealed.shift();
     if (batch === undefined) return null;
     if (this.idempotent) {
       batch.sequence = this.#nextSequence;
       this.#nextSequence = advanceSequence(this.#nextSequence, batch.recordCount);
     }
-    batch.order = this.#nextOrder++;
+    batch.queueOrder = this.#nextOrder++;
     this.#sent.push(batch);
     return batch;
   }
@@ -213,7 +213,7 @@ export class PartitionQueue {
   #resequence(batch: Batch): void {
     this.#remove(batch);
     batch.resetSequence();
-    const next = this.#toResequence.findIndex((other) => other.order > batch.order);
+    const next = this.#toResequence.findIndex((other) => other.queueOrder > batch.queueOrder);
     this.#toResequence.splice(next < 0 ? this.#toResequence.length : next, 0, batch);
   }
 
@@ -231,7 +231,7 @@ export class PartitionQueue {
       const index = list.indexOf(batch);
       if (index >= 0) list.splice(index, 1);
     }
-    if (this.open === batch) this.open = null;
+    if (this.openBatch === batch) this.openBatch = null;
     this.#removeAcknowledged();
   }
 }

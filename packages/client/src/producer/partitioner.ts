@@ -3,7 +3,7 @@ import { encodeField, murmur2 } from "@ottla/protocol";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
 import type { Partitioner } from "./api.ts";
-import { type Outgoing, MAX_TEXT_KEY_LENGTH } from "./outgoing.ts";
+import { type SerializedRecord, MAX_TEXT_KEY_LENGTH } from "./outgoing.ts";
 
 /** A scratch buffer for hashing short string keys, which is faster than allocating a Buffer for each key. */
 const shortKey = new Uint8Array(MAX_TEXT_KEY_LENGTH);
@@ -21,7 +21,7 @@ export class TopicPartitioner {
   }
 
   /** @throws ProduceError for a partition that the topic does not have, or when the caller's function fails */
-  choose(topic: TopicInfo, outgoing: Outgoing): number {
+  choose(topic: TopicInfo, outgoing: SerializedRecord): number {
     const { key, partition } = outgoing;
     const count = topic.partitions.length;
     const chosen = partition ?? this.#callPartitioner(topic, outgoing);
@@ -42,7 +42,7 @@ export class TopicPartitioner {
     if (partition === this.#sticky) this.#sticky++;
   }
 
-  #callPartitioner(topic: TopicInfo, { key, value }: Outgoing): number | null {
+  #callPartitioner(topic: TopicInfo, { key, value }: SerializedRecord): number | null {
     if (this.#partitioner === null) return null;
     try {
       return this.#partitioner({

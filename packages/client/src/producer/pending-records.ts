@@ -1,5 +1,5 @@
 import type { ErrorName } from "@ottla/protocol";
-import type { Batch, Watcher } from "./batch.ts";
+import type { Batch, BatchWatcher } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import { deliveryError } from "./produce-response.ts";
 
@@ -28,11 +28,11 @@ export class PendingRecords {
     queue.markAcknowledged(batch);
     const { name: topic } = queue.topic;
     const { partition } = queue;
-    // The batch has three arrays with one element for each record: `deliveries` (the receiver of its outcome), `timestamps`, and `indexes` (its position
+    // The batch has three arrays with one element for each record: `deliveries` (the receiver of its outcome), `timestamps`, and `indexesInCall` (its position
     // among the records that were passed to the producer in one call).
     for (let index = 0; index < batch.deliveries.length; index++) {
       const ownTimestamp = batch.timestamps[index];
-      const indexInCall = batch.indexes[index];
+      const indexInCall = batch.indexesInCall[index];
       if (ownTimestamp === undefined || indexInCall === undefined) break;
       const offset = baseOffset < 0 ? -1 : baseOffset + index;
       const timestamp = appendTimeMs < 0 ? ownTimestamp : appendTimeMs;
@@ -48,11 +48,11 @@ export class PendingRecords {
     if (batch.settled) return;
     const isOutcomeUnknown = maybeAppended || batch.maybeAppended;
     const isCertainlyNotAppended = !isOutcomeUnknown;
-    queue.drop(batch, isCertainlyNotAppended);
+    queue.removeFailed(batch, isCertainlyNotAppended);
     // In a transaction the failure causes an abort, so consumers with read_committed never get the records.
     const mayBeRead = isOutcomeUnknown && queue.producerId?.isTransactional !== true;
     const failure = deliveryError(queue, batch, error, why, mayBeRead, cause);
-    for (const [at, delivery] of batch.deliveries.entries()) delivery.failed(failure, batch.indexes[at] ?? 0);
+    for (const [at, delivery] of batch.deliveries.entries()) delivery.failed(failure, batch.indexesInCall[at] ?? 0);
     this.#settle(batch);
   }
 
@@ -69,7 +69,7 @@ export class PendingRecords {
 export function allSettled(queues: Iterable<PartitionQueue>): Promise<void> {
   return new Promise((resolve) => {
     // The count starts at 1 and is decremented after the loop, so that the promise resolves at once if there is no batch.
-    const watcher: Watcher = { remaining: 1, done: resolve };
+    const watcher: BatchWatcher = { remaining: 1, done: resolve };
     for (const queue of queues) {
       for (const batch of queue.batches()) {
         batch.watchers.push(watcher);

@@ -2,7 +2,7 @@ import { messageOf } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { Batch } from "./batch.ts";
-import { encode } from "./encode.ts";
+import { encodeForSending } from "./encode.ts";
 import { RecordAccumulator } from "./record-accumulator.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
@@ -43,8 +43,8 @@ export class Pipeline {
     this.#backoff = new RetryBackoff(clock, random, (queue) => this.wake(queue));
     this.#producerIds = new ProducerIds({
       cluster: options.cluster,
-      ready: (queue) => this.wake(queue),
-      failed: (queue, error) => this.#producerIdFailed(queue, error),
+      onIdReady: (queue) => this.wake(queue),
+      onIdFailed: (queue, error) => this.#producerIdFailed(queue, error),
     });
     this.#responses = new ResponseHandler({
       ...options,
@@ -56,7 +56,7 @@ export class Pipeline {
       clock,
       settings: options.settings,
       pendingRecords,
-      ready: (queue) => this.wake(queue),
+      onBatchReady: (queue) => this.wake(queue),
     });
   }
 
@@ -76,7 +76,9 @@ export class Pipeline {
     // If the last batch went to another broker than the present leader, resend the batches in flight without waiting for the old leader's answer.
     // The old leader may have appended them, so this is safe only with idempotence, which lets the new leader recognize duplicates.
     if (queue.idempotent && leader >= 0 && queue.sentTo !== null && queue.sentTo !== leader) {
-      queue.leaderMoved(new ProtocolError("NOT_LEADER_OR_FOLLOWER", `broker ${leader} leads the partition now instead of ${queue.sentTo}`));
+      queue.onLeaderMoved(
+        new ProtocolError("NOT_LEADER_OR_FOLLOWER", `broker ${leader} leads the partition now instead of ${queue.sentTo}`),
+      );
       queue.sentTo = null;
     }
     const leadership = this.#cluster.metadata.leadership(queue.topic.id, queue.partition);
@@ -172,7 +174,10 @@ export class Pipeline {
       this.#responses.fail(queue, batch, errorName, messageOf(error), maybeAppended, error);
     };
     try {
-      encode(batch, queue.producerId, this.#settings.compression, this.#cluster.host.codecs)?.then(() => this.wake(queue), failed);
+      encodeForSending(batch, queue.producerId, this.#settings.compression, this.#cluster.host.codecs)?.then(
+        () => this.wake(queue),
+        failed,
+      );
     } catch (error) {
       failed(error);
     }

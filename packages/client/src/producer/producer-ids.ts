@@ -7,9 +7,9 @@ const ATTEMPT_MS = 2_000;
 export interface ProducerIdsOptions {
   readonly cluster: Cluster;
   /** Called when an id for the queue has arrived. */
-  readonly ready: (queue: PartitionQueue) => void;
+  readonly onIdReady: (queue: PartitionQueue) => void;
   /** Called when the request for an id has failed. */
-  readonly failed: (queue: PartitionQueue, error: unknown) => void;
+  readonly onIdFailed: (queue: PartitionQueue, error: unknown) => void;
 }
 
 /** Requests ids for an idempotent producer. All partitions share the newest id; a partition that can no longer use its id gets a new one. */
@@ -23,7 +23,7 @@ export class ProducerIds {
   }
 
   /** Gives the queue an id that it has not used before.
-   * @returns false if an id has to be requested first; `options.ready` or `options.failed` is called later */
+   * @returns false if an id has to be requested first; `options.onIdReady` or `options.onIdFailed` is called later */
   assign(queue: PartitionQueue): boolean {
     if (this.#newest !== null && this.#newest !== queue.producerId) {
       queue.useProducerId(this.#newest);
@@ -37,11 +37,11 @@ export class ProducerIds {
     this.#request.then(
       () => {
         queue.awaitsProducerId = false;
-        this.#options.ready(queue);
+        this.#options.onIdReady(queue);
       },
       (error: unknown) => {
         queue.awaitsProducerId = false;
-        this.#options.failed(queue, error);
+        this.#options.onIdFailed(queue, error);
       },
     );
     return false;

@@ -1,20 +1,20 @@
 import { deadline, type Timer, messageOf } from "@ottla/host";
 import type { Cluster } from "../connection/cluster.ts";
 import { ClosedError, OptionError } from "../errors.ts";
-import { abortable, follow, onAbort } from "../connection/abortable.ts";
-import { wholeNumber } from "../options.ts";
+import { abortable, createChildSignal, onAbort } from "../connection/abortable.ts";
+import { wholeNumberOption } from "../options.ts";
 import { topicName, type Topic } from "../topic/topic.ts";
 import type { OutgoingRecord, ProducerOptions, RecordMetadata, SendOptions, Transaction, TransactionOptions } from "./api.ts";
-import { toOutgoing } from "./outgoing.ts";
+import { serializeRecord } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import {
-  transactionAborted,
+  transactionAbortedError,
   outsideTransaction,
   producerClosed,
   unknownTopicReason,
   sendTimeout,
   tooManySends,
-  unusableTopic,
+  unusableTopicError,
 } from "./unsent-errors.ts";
 import { SendAllCall, SingleSendCall, type SendCall } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
@@ -56,7 +56,7 @@ export class Producer implements AsyncDisposable {
     this.#onClosed = () => onClosed(this);
     const { transactionalId: name, transactionTimeoutMs, deliveryTimeoutMs: timeoutMs } = this.#settings;
     const id = name === null ? null : new TransactionalId({ cluster, name, transactionTimeoutMs, timeoutMs });
-    this.#transactions = id === null ? null : new Transactions({ cluster, id, timeoutMs, records: this.#recordSender() });
+    this.#transactions = id === null ? null : new Transactions({ cluster, id, timeoutMs, recordSender: this.#recordSender() });
     this.#pipeline = new Pipeline({
       cluster,
       settings: this.#settings,
@@ -86,7 +86,7 @@ export class Producer implements AsyncDisposable {
       const { clock } = this.#cluster.host;
       this.#enqueue(
         topicName(topic),
-        new SingleSendCall(toOutgoing(topic, record, clock.wallMs()), clock.monotonicMs(), resolve, reject),
+        new SingleSendCall(serializeRecord(topic, record, clock.wallMs()), clock.monotonicMs(), resolve, reject),
         options.signal,
       );
     });
@@ -114,7 +114,7 @@ export class Producer implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const { clock } = this.#cluster.host;
       const nowMs = clock.wallMs();
-      const outgoing = records.map((record) => toOutgoing(topic, record, nowMs));
+      const outgoing = records.map((record) => serializeRecord(topic, record, nowMs));
       if (outgoing.length === 0) return resolve([]);
       this.#enqueue(
         topicName(topic),
@@ -148,7 +148,7 @@ export class Producer implements AsyncDisposable {
   async flush(options: { signal?: AbortSignal } = {}): Promise<void> {
     this.#pipeline.accumulator.setFlushing(true);
     try {
-      await abortable(this.#topicQueues.drained(), options.signal);
+      await abortable(this.#topicQueues.waitUntilDrained(), options.signal);
     } finally {
       this.#pipeline.accumulator.setFlushing(false);
     }
@@ -156,7 +156,7 @@ export class Producer implements AsyncDisposable {
 
   /** Waits for an open transaction and flushes, for at most `timeoutMs` (30 000 by default), then rejects the remaining records. */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
-    const timeoutMs = wholeNumber("timeoutMs", options.timeoutMs, CLOSE_TIMEOUT_MS, { min: 0, max: 86_400_000, unit: "ms" });
+    const timeoutMs = wholeNumberOption("timeoutMs", options.timeoutMs, CLOSE_TIMEOUT_MS, { min: 0, max: 86_400_000, unit: "ms" });
     this.#closing ??= this.#close(timeoutMs);
     return this.#closing;
   }
@@ -167,7 +167,7 @@ export class Producer implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     // A child signal, which aborts when the whole client is closed.
-    using closing = follow(this.#cluster.closing);
+    using closing = createChildSignal(this.#cluster.closing);
     const limit = deadline(this.#cluster.host.clock, timeoutMs, "Flushing the producer", closing.signal);
     try {
       await this.#transactions?.close(limit.signal);
@@ -218,8 +218,9 @@ export class Producer implements AsyncDisposable {
       sendAll: (topic, records, options) => this.#sendAll(topic, records, options),
       flush: () => this.flush(),
       discard: (reason) => {
-        const error = transactionAborted(reason);
-        for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => unusableTopic(topicQueue.name, error));
+        const error = transactionAbortedError(reason);
+        for (const topicQueue of this.#topicQueues)
+          topicQueue.rejectWaitingCalls(ALL_CALLS, () => unusableTopicError(topicQueue.name, error));
         for (const queue of this.#topicQueues.partitionQueues()) this.#pipeline.fail(queue, error);
       },
       resetSequences: () => {
@@ -248,7 +249,7 @@ export class Producer implements AsyncDisposable {
       }
       // `expireBatches` also returns whether a batch has been in flight for OVERDUE_MS.
       const overdue = this.#pipeline.expireBatches(this.#topicQueues.partitionQueues(), timedOutBeforeMs, nowMs - OVERDUE_MS);
-      const waitsForMetadata = [...this.#topicQueues].some((topicQueue) => topicQueue.info === null && topicQueue.calls.length > 0);
+      const waitsForMetadata = [...this.#topicQueues].some((topicQueue) => topicQueue.info === null && topicQueue.waitingSends.length > 0);
       if (overdue || waitsForMetadata) metadata.requestRefresh();
       this.#timeoutCheck = this.#waitingCalls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#scheduleTimeoutCheck() : null;
     });

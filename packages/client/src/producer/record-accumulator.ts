@@ -4,8 +4,8 @@ import { Batch } from "./batch.ts";
 import { BatchMemory } from "./batch-memory.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import type { PendingRecords } from "./pending-records.ts";
-import { Linger } from "./linger.ts";
-import type { Outgoing } from "./outgoing.ts";
+import { LingerTimer } from "./linger.ts";
+import type { SerializedRecord } from "./outgoing.ts";
 import type { SendCall } from "./send-call.ts";
 import type { ProducerSettings } from "./settings.ts";
 
@@ -19,21 +19,21 @@ export interface RecordAccumulatorOptions {
   readonly settings: ProducerSettings;
   readonly pendingRecords: PendingRecords;
   /** Called when a batch of the queue is full or has lingered for `lingerMs`. */
-  readonly ready: (queue: PartitionQueue) => void;
+  readonly onBatchReady: (queue: PartitionQueue) => void;
 }
 
 /** Adds records to the open batches of their partitions, within `maxBufferedBytes`. */
 export class RecordAccumulator {
   readonly #pendingRecords: PendingRecords;
-  readonly #linger: Linger;
+  readonly #linger: LingerTimer;
   readonly #ready: (queue: PartitionQueue) => void;
   readonly #batchBytes: number;
   readonly #maxBufferedBytes: number;
 
-  constructor({ clock, settings, pendingRecords, ready }: RecordAccumulatorOptions) {
+  constructor({ clock, settings, pendingRecords, onBatchReady }: RecordAccumulatorOptions) {
     this.#pendingRecords = pendingRecords;
-    this.#ready = ready;
-    this.#linger = new Linger(clock, settings.lingerMs, ready);
+    this.#ready = onBatchReady;
+    this.#linger = new LingerTimer(clock, settings.lingerMs, onBatchReady);
     this.#batchBytes = settings.batchBytes;
     this.#maxBufferedBytes = settings.maxBufferedBytes;
   }
@@ -48,17 +48,17 @@ export class RecordAccumulator {
   }
 
   /** Adds the next record of a `send` or `sendAll` call. A full batch is sealed: it accepts no more records and is ready to be sent.
-   * @param outgoing the record; `call.next` is its index among the records of the call */
-  append(queue: PartitionQueue, outgoing: Outgoing, call: SendCall): void {
+   * @param outgoing the record; `call.nextIndex` is its index among the records of the call */
+  append(queue: PartitionQueue, outgoing: SerializedRecord, call: SendCall): void {
     const maxBytes = Math.min(this.#batchBytes, queue.topic.maxBatchBytes) - BATCH_HEADER_BYTES;
-    if (queue.open?.canAdd(outgoing, maxBytes) === false) this.#seal(queue);
+    if (queue.openBatch?.canAdd(outgoing, maxBytes) === false) this.#seal(queue);
     const batch =
-      queue.open ?? new Batch(call.startedMs, memory, Math.max(outgoing.bytes, Math.min(queue.lastBatchBytes, MAX_EXPECTED_BYTES)));
+      queue.openBatch ?? new Batch(call.startedMs, memory, Math.max(outgoing.bytes, Math.min(queue.lastBatchBytes, MAX_EXPECTED_BYTES)));
     const before = batch.bytes;
-    batch.add(outgoing, call, call.next, call.startedMs);
+    batch.add(outgoing, call, call.nextIndex, call.startedMs);
     this.#pendingRecords.add(batch.bytes - before);
-    if (queue.open === null) {
-      queue.open = batch;
+    if (queue.openBatch === null) {
+      queue.openBatch = batch;
       this.#linger.add(queue, batch);
     }
     if (batch.bytes >= maxBytes) this.#seal(queue);

@@ -1,18 +1,18 @@
 import { ProduceError, SendAllError } from "../errors.ts";
 import type { RecordMetadata } from "./api.ts";
-import type { Delivery } from "./batch.ts";
-import type { Outgoing } from "./outgoing.ts";
+import type { DeliveryListener } from "./batch.ts";
+import type { SerializedRecord } from "./outgoing.ts";
 import { abortedSend } from "./unsent-errors.ts";
 
-/** A call of `send` or `sendAll` whose records are being added to the producer's buffer. As a `Delivery`, it receives the result of each record,
+/** A call of `send` or `sendAll` whose records are being added to the producer's buffer. As a `DeliveryListener`, it receives the result of each record,
  * through `delivered` or `failed`. */
-export interface SendCall extends Delivery {
+export interface SendCall extends DeliveryListener {
   readonly count: number;
   /** The index of the first record that is not in the buffer yet. */
-  next: number;
+  nextIndex: number;
   /** The monotonic time of the call. */
   readonly startedMs: number;
-  record(index: number): Outgoing;
+  record(index: number): SerializedRecord;
   /** Frees the records. Called once all of them are in the buffer, where batches hold their bytes. */
   release(): void;
   /** Rejects the records that are not in the buffer yet. */
@@ -28,14 +28,14 @@ export interface SendCall extends Delivery {
 /** A call of `Producer.send`, with one record. */
 export class SingleSendCall implements SendCall {
   readonly count = 1;
-  next = 0;
+  nextIndex = 0;
   readonly startedMs: number;
   readonly failed: (reason: unknown) => void;
   onWaitEnded: (() => void) | null = null;
-  #record: Outgoing | null;
+  #record: SerializedRecord | null;
   readonly #resolve: (metadata: RecordMetadata) => void;
 
-  constructor(record: Outgoing, startedMs: number, resolve: (metadata: RecordMetadata) => void, reject: (reason: unknown) => void) {
+  constructor(record: SerializedRecord, startedMs: number, resolve: (metadata: RecordMetadata) => void, reject: (reason: unknown) => void) {
     this.#record = record;
     this.startedMs = startedMs;
     this.#resolve = resolve;
@@ -46,7 +46,7 @@ export class SingleSendCall implements SendCall {
     this.#resolve({ topic, partition, offset, timestamp });
   }
 
-  record(): Outgoing {
+  record(): SerializedRecord {
     if (this.#record === null) throw new Error("Invariant broken: the record was released");
     return this.#record;
   }
@@ -70,12 +70,12 @@ const IGNORED_METADATA: RecordMetadata = { topic: "", partition: -1, offset: -1,
 /** A call of `Producer.sendAll`, which settles once every record is acknowledged or has failed. */
 export class SendAllCall implements SendCall {
   readonly count: number;
-  next = 0;
+  nextIndex = 0;
   readonly startedMs: number;
   onWaitEnded: (() => void) | null = null;
   readonly #topic: string;
   readonly #ignoresMetadata: boolean;
-  #records: readonly Outgoing[];
+  #records: readonly SerializedRecord[];
   readonly #results: (RecordMetadata | ProduceError)[] = [];
   readonly #resolve: (metadata: RecordMetadata[]) => void;
   readonly #reject: (reason: unknown) => void;
@@ -84,7 +84,7 @@ export class SendAllCall implements SendCall {
   /** @param ignoresMetadata whether the result of each delivered record is {@link IGNORED_METADATA} */
   constructor(
     topic: string,
-    records: readonly Outgoing[],
+    records: readonly SerializedRecord[],
     ignoresMetadata: boolean,
     startedMs: number,
     resolve: (metadata: RecordMetadata[]) => void,
@@ -99,7 +99,7 @@ export class SendAllCall implements SendCall {
     this.#reject = reject;
   }
 
-  record(index: number): Outgoing {
+  record(index: number): SerializedRecord {
     const record = this.#records[index];
     if (record === undefined) throw new Error(`Invariant broken: record ${index} of ${this.count}`);
     return record;
@@ -118,11 +118,11 @@ export class SendAllCall implements SendCall {
   }
 
   refuse(error: ProduceError): void {
-    for (let index = this.next; index < this.count; index++) this.#settle(error, index);
+    for (let index = this.nextIndex; index < this.count; index++) this.#settle(error, index);
   }
 
   abort(reason: unknown): void {
-    if (this.next === 0) this.#reject(reason);
+    if (this.nextIndex === 0) this.#reject(reason);
     else this.refuse(abortedSend(this.#topic, reason));
   }
 

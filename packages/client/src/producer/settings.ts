@@ -1,5 +1,5 @@
 import { OptionError } from "../errors.ts";
-import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../options.ts";
+import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
 import type { Partitioner, ProducerOptions } from "./api.ts";
 
 const KIB = 1024;
@@ -40,8 +40,8 @@ export function producerSettings(options: ProducerOptions): ProducerSettings {
     "transactionalId",
     "transactionTimeoutMs",
   ]);
-  const acks = oneOf<"all" | 1 | 0>("acks", options.acks, "all", ["all", 1, 0]);
-  const idempotent = oneOf("idempotent", options.idempotent, acks === "all", [true, false]);
+  const acks = enumOption<"all" | 1 | 0>("acks", options.acks, "all", ["all", 1, 0]);
+  const idempotent = enumOption("idempotent", options.idempotent, acks === "all", [true, false]);
   if (idempotent && acks !== "all")
     throw new OptionError(
       "idempotent",
@@ -49,12 +49,12 @@ export function producerSettings(options: ProducerOptions): ProducerSettings {
     );
   const { partitioner = null } = options;
   if (partitioner !== null && typeof partitioner !== "function")
-    throw new OptionError("partitioner", `Cannot use partitioner: ${show(partitioner)}: it must be a function`);
+    throw new OptionError("partitioner", `Cannot use partitioner: ${describeValue(partitioner)}: it must be a function`);
   const { transactionalId = null } = options;
   if (transactionalId !== null && (typeof transactionalId !== "string" || transactionalId === "" || transactionalId.length > MAX_ID_LENGTH))
     throw new OptionError(
       "transactionalId",
-      `Cannot use transactionalId: ${show(transactionalId)}: it must be a name with at most ${MAX_ID_LENGTH} characters`,
+      `Cannot use transactionalId: ${describeValue(transactionalId)}: it must be a name with at most ${MAX_ID_LENGTH} characters`,
     );
   if (transactionalId !== null && !idempotent)
     throw new OptionError(
@@ -68,19 +68,19 @@ export function producerSettings(options: ProducerOptions): ProducerSettings {
     );
   return {
     acks: acks === "all" ? -1 : acks,
-    lingerMs: wholeNumber("lingerMs", options.lingerMs, 5, { min: 0, max: 60_000, unit: "ms" }),
-    batchBytes: wholeNumber("batchBytes", options.batchBytes, 1_000_000, { min: 1, max: MAX_RECORD_BYTES, unit: "bytes" }),
-    compression: oneOf("compression", options.compression, "none", ["none", "gzip", "snappy", "lz4", "zstd"]),
-    maxBufferedBytes: wholeNumber("maxBufferedBytes", options.maxBufferedBytes, 32 * MIB, {
+    lingerMs: wholeNumberOption("lingerMs", options.lingerMs, 5, { min: 0, max: 60_000, unit: "ms" }),
+    batchBytes: wholeNumberOption("batchBytes", options.batchBytes, 1_000_000, { min: 1, max: MAX_RECORD_BYTES, unit: "bytes" }),
+    compression: enumOption("compression", options.compression, "none", ["none", "gzip", "snappy", "lz4", "zstd"]),
+    maxBufferedBytes: wholeNumberOption("maxBufferedBytes", options.maxBufferedBytes, 32 * MIB, {
       min: KIB,
       max: 1024 * MIB * 8,
       unit: "bytes",
     }),
-    deliveryTimeoutMs: wholeNumber("deliveryTimeoutMs", options.deliveryTimeoutMs, 120_000, { min: 10, max: 86_400_000, unit: "ms" }),
+    deliveryTimeoutMs: wholeNumberOption("deliveryTimeoutMs", options.deliveryTimeoutMs, 120_000, { min: 10, max: 86_400_000, unit: "ms" }),
     idempotent,
     partitioner,
     transactionalId,
-    transactionTimeoutMs: wholeNumber("transactionTimeoutMs", options.transactionTimeoutMs, 60_000, {
+    transactionTimeoutMs: wholeNumberOption("transactionTimeoutMs", options.transactionTimeoutMs, 60_000, {
       min: 100,
       max: 86_400_000,
       unit: "ms",

@@ -2,7 +2,7 @@ import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
 import { Fifo } from "./fifo.ts";
 import { PartitionQueue } from "./partition-queue.ts";
-import type { Outgoing } from "./outgoing.ts";
+import type { SerializedRecord } from "./outgoing.ts";
 import type { TopicPartitioner } from "./partitioner.ts";
 import type { SendCall } from "./send-call.ts";
 import { missingKey } from "./unsent-errors.ts";
@@ -13,7 +13,7 @@ export interface TopicQueueOptions {
   /** Whether the buffer has room for this many more bytes. */
   readonly hasRoom: (bytes: number) => boolean;
   /** Adds the next record of a call to the buffer. */
-  readonly append: (queue: PartitionQueue, outgoing: Outgoing, call: SendCall) => void;
+  readonly append: (queue: PartitionQueue, outgoing: SerializedRecord, call: SendCall) => void;
   /** Refreshes the metadata of the topic. Never rejects. */
   readonly refresh: () => Promise<void>;
 }
@@ -54,7 +54,7 @@ export class TopicQueue {
   }
 
   /** The calls that are waiting, oldest first. */
-  get calls(): Fifo<SendCall> {
+  get waitingSends(): Fifo<SendCall> {
     return this.#calls;
   }
 
@@ -63,7 +63,7 @@ export class TopicQueue {
     const recreated = this.#info !== null && this.#info.id !== info.id;
     this.#info = info;
     for (const queue of this.#queues) {
-      if (recreated) queue.topicRecreated(info);
+      if (recreated) queue.onTopicRecreated(info);
       else queue.topic = info;
     }
     this.admitWaitingCalls();
@@ -102,12 +102,12 @@ export class TopicQueue {
   #admitCall(call: SendCall): boolean {
     const info = this.#info;
     if (info === null) return false;
-    for (; call.next < call.count; call.next++) {
-      const outgoing = call.record(call.next);
+    for (; call.nextIndex < call.count; call.nextIndex++) {
+      const outgoing = call.record(call.nextIndex);
       if (!this.#options.hasRoom(outgoing.bytes)) return false;
       if (info.isCompacted && outgoing.key === null) {
         if (this.#refreshBeforeRefusing()) return false;
-        call.failed(missingKey(this.name), call.next);
+        call.failed(missingKey(this.name), call.nextIndex);
         continue;
       }
       try {
@@ -115,7 +115,7 @@ export class TopicQueue {
       } catch (error) {
         if (!(error instanceof ProduceError)) throw error;
         if (error.error === "UNKNOWN_TOPIC_OR_PARTITION" && this.#refreshBeforeRefusing()) return false;
-        call.failed(error, call.next);
+        call.failed(error, call.nextIndex);
       }
     }
     call.release();

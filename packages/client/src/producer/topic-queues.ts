@@ -4,7 +4,7 @@ import { allSettled } from "./pending-records.ts";
 import { checkedName } from "../topic/topic.ts";
 import { TopicPartitioner } from "./partitioner.ts";
 import type { Pipeline } from "./pipeline.ts";
-import { missingPartition, unusableTopic } from "./unsent-errors.ts";
+import { missingPartitionError, unusableTopicError } from "./unsent-errors.ts";
 import type { ProducerSettings } from "./settings.ts";
 import { TopicQueue } from "./topic-queue.ts";
 
@@ -63,12 +63,12 @@ export class TopicQueues {
 
   /** Adds the records of waiting `send` calls to the producer's buffer. Called when the buffer has room again. */
   admitWaitingCalls(): void {
-    for (const topicQueue of this.#topicQueues.values()) if (topicQueue.calls.length > 0) topicQueue.admitWaitingCalls();
+    for (const topicQueue of this.#topicQueues.values()) if (topicQueue.waitingSends.length > 0) topicQueue.admitWaitingCalls();
   }
 
   /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are acknowledged or have failed. */
-  async drained(): Promise<void> {
-    const calls = [...this.#topicQueues.values()].flatMap((topicQueue) => [...topicQueue.calls]);
+  async waitUntilDrained(): Promise<void> {
+    const calls = [...this.#topicQueues.values()].flatMap((topicQueue) => [...topicQueue.waitingSends]);
     // `call.onWaitEnded` is a callback that runs once all records of the call are buffered or refused. It is wrapped here, to wait for that.
     const admissions = calls.map((call) => {
       const { onWaitEnded } = call;
@@ -94,13 +94,13 @@ export class TopicQueues {
       const info = metadata.topic(topicQueue.name);
       if (error !== null) {
         // The first argument is a time: calls made until then are rejected, so Infinity rejects all.
-        topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopic(topicQueue.name, error));
+        topicQueue.rejectWaitingCalls(Number.POSITIVE_INFINITY, () => unusableTopicError(topicQueue.name, error));
         for (const queue of topicQueue.queues) this.#pipeline.fail(queue, error);
       } else if (info !== undefined) {
         topicQueue.update(info);
         for (const queue of topicQueue.queues) {
           if (queue.partition < info.partitions.length) this.#pipeline.leaderMayHaveMoved(queue);
-          else this.#pipeline.fail(queue, missingPartition(info));
+          else this.#pipeline.fail(queue, missingPartitionError(info));
         }
       }
     }

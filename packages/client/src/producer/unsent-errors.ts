@@ -11,7 +11,7 @@ function notSent(error: ProduceError["error"], topic: string, why: string, cause
 }
 
 /** The error of sends that still wait to be batched when their topic cannot be written to, or their transaction is aborted. */
-export function unusableTopic(topic: string, reason: { error: ProduceError["error"]; message: string }): ProduceError {
+export function unusableTopicError(topic: string, reason: { error: ProduceError["error"]; message: string }): ProduceError {
   return notSent(reason.error, topic, `: ${reason.message}`, reason);
 }
 
@@ -33,12 +33,12 @@ export function outsideTransaction(topic: string, transactionalId: string): Opti
 }
 
 /** The error of records that are dropped because something else in their transaction has failed. */
-export function transactionAborted(cause: unknown): ProtocolError {
+export function transactionAbortedError(cause: unknown): ProtocolError {
   return new ProtocolError("TRANSACTION_ABORTABLE", `the transaction is aborted: ${messageOf(cause)}`, { notAppended: true, cause });
 }
 
 /** The error for records whose partition is gone. Topics never lose partitions, so this one was deleted and created again. */
-export function missingPartition({ partitions }: TopicInfo): ProtocolError {
+export function missingPartitionError({ partitions }: TopicInfo): ProtocolError {
   const why = `the topic was deleted and created again, and has partitions 0 to ${partitions.length - 1} now`;
   return new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", why, { notAppended: true });
 }

@@ -5,7 +5,7 @@ import type { TopicInfo } from "../connection/topics.ts";
 import type { HeldRecord, NamedPartition } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
 import type { Acknowledger } from "./outcomes.ts";
-import { readRecords } from "./read-records.ts";
+import { decodeAcquiredRecords } from "./read-records.ts";
 
 /** How long a broker waits for a record before it answers. */
 const WAIT_MS = 10_000;
@@ -19,9 +19,9 @@ export interface FetchingOptions {
   readonly settings: ShareSettings;
   readonly memberId: string;
   /** Sends acknowledgements (the outcomes of processing records) to the brokers, and tells them when this member leaves. */
-  readonly outcomes: Acknowledger;
+  readonly acknowledger: Acknowledger;
   /** How many more records the consumer can accept now. */
-  readonly room: () => number;
+  readonly freeCapacity: () => number;
   /** Receives fetched records. The broker has locked them for this member for `lockMs`. */
   readonly onRecords: (records: readonly HeldRecord[], lockMs: number) => void;
 }
@@ -46,12 +46,12 @@ export class ShareFetcher {
   /** Sets the partitions that the cluster has assigned to this member. */
   assign(topics: readonly pb.TopicPartitions[]): void {
     this.#assigned = topics;
-    this.refresh();
+    this.fetchIfNeeded();
   }
 
   /** Sends a fetch to every leader that needs one. Call this when there is room, or when the metadata have changed. */
-  refresh(): void {
-    if (this.#ended || this.#options.room() <= 0) return;
+  fetchIfNeeded(): void {
+    if (this.#ended || this.#options.freeCapacity() <= 0) return;
     const { metadata } = this.#options.cluster;
     const topics = new Map<Uuid, TopicInfo>();
     const byLeader = new Map<number, NamedPartition[]>();
@@ -77,7 +77,7 @@ export class ShareFetcher {
         this.#fetches.delete(fetch);
         // Keep the entry if it belongs to a newer fetch from the same broker.
         if (this.#inFlight.get(node) === topics) this.#inFlight.delete(node);
-        this.refresh();
+        this.fetchIfNeeded();
       });
       this.#fetches.add(fetch);
       this.#inFlight.set(node, topics);
@@ -87,17 +87,17 @@ export class ShareFetcher {
   /** Stops fetching and tells the brokers that this member leaves. Resolves when the fetches in flight have returned. */
   async end(): Promise<void> {
     this.#ended = true;
-    await Promise.all([this.#options.outcomes.leave(this.nodes), ...this.#fetches]);
+    await Promise.all([this.#options.acknowledger.leave(this.nodes), ...this.#fetches]);
   }
 
   async #fetch(node: number, partitions: readonly NamedPartition[]): Promise<void> {
-    const { cluster, settings, memberId, room } = this.#options;
+    const { cluster, settings, memberId, freeCapacity } = this.#options;
     const requested = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
     const value = {
       group: settings.group,
       memberId,
       maxWaitMs: WAIT_MS,
-      maxRecords: Math.max(1, room()),
+      maxRecords: Math.max(1, freeCapacity()),
       maxBytes: MAX_BYTES,
       partitions: requested,
     };
@@ -144,7 +144,7 @@ export class ShareFetcher {
         continue;
       }
       const source = requested.find((each) => each.topicId === topicId && each.partition === fetched.partition);
-      if (source) records.push(...(await readRecords(this.#options, { at: source, node }, fetched, deliveryLimit)));
+      if (source) records.push(...(await decodeAcquiredRecords(this.#options, { at: source, node }, fetched, deliveryLimit)));
     }
     if (records.length > 0) onRecords(records, lockMs);
     return isRefused;

@@ -8,7 +8,7 @@ import type { Outcome, Acknowledger } from "./outcomes.ts";
 const ROUNDS_PER_LOCK = 3;
 
 /** Renews the locks of a share consumer's records while they are processed, and aborts a record's signal when its lock is lost. */
-export class Locks {
+export class LockRenewer {
   readonly #cluster: Cluster;
   readonly #acknowledger: Acknowledger;
   readonly #held = new Set<HeldRecord>();

@@ -1,6 +1,6 @@
 import type { ReceivedRecord, RetryOptions } from "../consumer/api.ts";
 import { OptionError } from "../errors.ts";
-import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../options.ts";
+import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
 import { checkedName, topicName, type Topic } from "../topic/topic.ts";
 
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */
@@ -74,19 +74,25 @@ export function shareSettings(options: ShareConsumerOptions<string | Topic<unkno
     );
   rejectUnknownOptions("the consumer", options, ["shareGroup", "topics", "offsetReset", "signal"]);
   if (typeof group !== "string" || group === "")
-    throw new OptionError("shareGroup", `Cannot use shareGroup: ${show(group)}: it must be a name`);
+    throw new OptionError("shareGroup", `Cannot use shareGroup: ${describeValue(group)}: it must be a name`);
   const expression = [topics].flat().find((each: unknown) => each instanceof RegExp);
   if (expression !== undefined)
-    throw new OptionError("topics", `Cannot use topics: ${show(expression)}: a share group accepts topic names, not a regular expression`);
+    throw new OptionError(
+      "topics",
+      `Cannot use topics: ${describeValue(expression)}: a share group accepts topic names, not a regular expression`,
+    );
   if (typeof topics === "string")
-    throw new OptionError("topics", `Cannot use topics: ${show(topics)}: it must be a list, such as topics: [${show(topics)}]`);
+    throw new OptionError(
+      "topics",
+      `Cannot use topics: ${describeValue(topics)}: it must be a list, such as topics: [${describeValue(topics)}]`,
+    );
   if (!Array.isArray(topics) || topics.length === 0)
     throw new OptionError("topics", 'Cannot consume without topics: name them, such as topics: ["orders"]');
   return {
     group,
     names: [...new Set(topics.map((each) => checkedName(topicName(each))))],
     codecs: new Map(topics.flatMap((each) => (typeof each === "string" ? [] : [[each.name, each]]))),
-    offsetReset: oneOf("offsetReset", options.offsetReset, "earliest", ["earliest", "latest"]),
+    offsetReset: enumOption("offsetReset", options.offsetReset, "earliest", ["earliest", "latest"]),
   };
 }
 
@@ -97,15 +103,15 @@ export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettin
   if (typeof eachRecord !== "function")
     throw new OptionError("eachRecord", "Cannot run without a function: pass eachRecord, which is called for each record");
   if (retry !== undefined && (typeof retry !== "object" || retry === null))
-    throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
+    throw new OptionError("retry", `Cannot use retry: ${describeValue(retry)}: it must be an object, such as retry: { attempts: 3 }`);
   if (retry !== undefined) rejectUnknownOptions("retry", retry, ["attempts", "backoffMs"]);
   return {
     // The cast is safe: the topics' codecs have decoded the record, and `R` is derived from their types.
     callback: (record, delivery) => eachRecord(record as R & ReceivedRecord, delivery),
-    concurrency: wholeNumber("concurrency", options.concurrency, 1, { min: 1, max: 2_000 }),
-    keepsOrder: oneOf<"key" | "none">("order", options.order, "none", ["key"]) === "key",
-    attempts: wholeNumber("attempts", retry?.attempts, 5, { min: 1, max: 1_000_000 }),
-    backoffMs: wholeNumber("backoffMs", retry?.backoffMs, 1_000, { min: 0, max: 3_600_000, unit: "ms" }),
+    concurrency: wholeNumberOption("concurrency", options.concurrency, 1, { min: 1, max: 2_000 }),
+    keepsOrder: enumOption<"key" | "none">("order", options.order, "none", ["key"]) === "key",
+    attempts: wholeNumberOption("attempts", retry?.attempts, 5, { min: 1, max: 1_000_000 }),
+    backoffMs: wholeNumberOption("backoffMs", retry?.backoffMs, 1_000, { min: 0, max: 3_600_000, unit: "ms" }),
     deadLetterTopic: deadLetterTopic === undefined ? null : checkedName(deadLetterTopic),
   };
 }

@@ -3,10 +3,10 @@ import { pb, type ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { decodeRecord } from "../consumer/decode.ts";
 import type { RawRecord } from "../consumer/partition.ts";
-import { DeadLetters } from "../consumer/run/dead-letters.ts";
+import { DeadLetterWriter } from "../consumer/run/dead-letters.ts";
 import { RecordDecodeError } from "../errors.ts";
 import type { HeldRecord } from "./held-record.ts";
-import type { Locks } from "./locks.ts";
+import type { LockRenewer } from "./locks.ts";
 import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
 
 const { ACCEPT, REJECT, RELEASE } = pb.ShareOutcome_Kind;
@@ -16,9 +16,9 @@ export interface RecordProcessorOptions {
   readonly cluster: Cluster;
   readonly subscription: ShareSettings;
   /** The application's callback, and how its failures are retried. */
-  readonly work: ShareRunSettings;
+  readonly runSettings: ShareRunSettings;
   /** Renews the locks of the acquired records, and sends their acknowledgements. */
-  readonly locks: Locks;
+  readonly locks: LockRenewer;
   /** Called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement. */
   readonly onDone: (record: RawRecord) => void;
 }
@@ -28,21 +28,22 @@ export class RecordProcessor {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
   readonly #work: ShareRunSettings;
-  readonly #locks: Locks;
+  readonly #locks: LockRenewer;
   readonly #onDone: (record: RawRecord) => void;
-  readonly #deadLetters: DeadLetters | null;
+  readonly #deadLetters: DeadLetterWriter | null;
   /** Finished records whose acknowledgement failed, so that they will be redelivered. Collected for one log line. */
   readonly #failedAcks: HeldRecord[] = [];
   /** Whether any record has been processed yet, successfully or not. */
   #hasProcessedAny = false;
 
-  constructor({ cluster, subscription, work, locks, onDone }: RecordProcessorOptions) {
+  constructor({ cluster, subscription, runSettings, locks, onDone }: RecordProcessorOptions) {
     this.#cluster = cluster;
     this.#subscription = subscription;
-    this.#work = work;
+    this.#work = runSettings;
     this.#locks = locks;
     this.#onDone = onDone;
-    this.#deadLetters = work.deadLetterTopic === null ? null : new DeadLetters(cluster, work.deadLetterTopic, subscription.group);
+    this.#deadLetters =
+      runSettings.deadLetterTopic === null ? null : new DeadLetterWriter(cluster, runSettings.deadLetterTopic, subscription.group);
   }
 
   async close(): Promise<void> {

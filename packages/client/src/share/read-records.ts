@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/host";
 import { batches, openBatch, pb, view } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { bufferView, headerBuffers, Received } from "../consumer/record.ts";
+import { bufferView, headerBuffers, DeliveredRecord } from "../consumer/record.ts";
 import { type HeldRecordId, HeldRecord } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
 import type { Acknowledger } from "./outcomes.ts";
@@ -13,14 +13,14 @@ interface ReadContext {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
   /** Sends the acknowledgements of records (accept, release, reject) to the brokers. */
-  readonly outcomes: Acknowledger;
+  readonly acknowledger: Acknowledger;
 }
 
 /** Decodes the records that this share consumer has acquired from a broker. Records that cannot be read are released to other members.
  * `at` is the partition, `node` the broker, and `taken` the acquired offset ranges; the batches may also contain other records.
  * @param deliveryLimit the highest delivery count that the group allows */
-export async function readRecords(
-  { cluster, settings, outcomes }: ReadContext,
+export async function decodeAcquiredRecords(
+  { cluster, settings, acknowledger }: ReadContext,
   { at, node }: Pick<HeldRecordId, "at" | "node">,
   { records, taken }: pb.SharedPartition,
   deliveryLimit: number,
@@ -51,7 +51,7 @@ export async function readRecords(
         const key = keyFrom < 0 ? null : makeView(bytes, keyFrom, keyUntil);
         const value = valueFrom < 0 ? null : makeView(bytes, valueFrom, valueUntil);
         const { topic, partition } = at;
-        const record = new Received({
+        const record = new DeliveredRecord({
           topic,
           partition,
           offset,
@@ -72,11 +72,11 @@ export async function readRecords(
       for (const offset of attempts.keys()) {
         if (offset < header.baseOffset || offset > header.lastOffset) continue;
         attempts.delete(offset);
-        void outcomes.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS });
+        void acknowledger.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS });
       }
     }
   }
   // The remaining offsets have no record, because compaction has removed it. They are acknowledged as accepted.
-  for (const offset of attempts.keys()) void outcomes.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });
+  for (const offset of attempts.keys()) void acknowledger.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });
   return read;
 }

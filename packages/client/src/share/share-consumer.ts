@@ -59,7 +59,7 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
       if (signal?.aborted) stop.abort();
       return signal === undefined ? () => {} : onAbort(signal, () => stop.abort());
     });
-    this.#running = run.untilStopped(stop).finally(() => {
+    this.#running = run.runUntilStopped(stop).finally(() => {
       for (const remove of listenerRemovers) remove();
       this.#running = null;
     });

@@ -8,7 +8,7 @@ import type { OttlaOptions } from "../ottla.ts";
 import { ShareFetcher } from "./fetching.ts";
 import type { HeldRecord } from "./held-record.ts";
 import { lockThread } from "./lock-thread.ts";
-import { Locks } from "./locks.ts";
+import { LockRenewer } from "./locks.ts";
 import { Membership } from "./membership.ts";
 import type { ShareSettings, ShareRunSettings } from "./options.ts";
 import { Acknowledger } from "./outcomes.ts";
@@ -29,7 +29,7 @@ export class ShareRun {
   readonly #concurrency: number;
   readonly #membership: Membership;
   readonly #acknowledger: Acknowledger;
-  readonly #locks: Locks;
+  readonly #locks: LockRenewer;
   readonly #fetcher: ShareFetcher;
   readonly #processor: RecordProcessor;
   /** Records that the broker has locked for this member, and that wait for a callback. */
@@ -54,27 +54,27 @@ export class ShareRun {
     this.#concurrency = work.concurrency;
     this.#membership = new Membership(cluster, subscription, work);
     this.#acknowledger = new Acknowledger(cluster, subscription.group, this.#membership.id);
-    this.#locks = new Locks(cluster, this.#acknowledger);
-    this.#processor = new RecordProcessor({ cluster, subscription, work, locks: this.#locks, onDone });
+    this.#locks = new LockRenewer(cluster, this.#acknowledger);
+    this.#processor = new RecordProcessor({ cluster, subscription, runSettings: work, locks: this.#locks, onDone });
     this.#fetcher = new ShareFetcher({
       cluster,
       settings: subscription,
       memberId: this.#membership.id,
-      outcomes: this.#acknowledger,
-      room: () => this.#room(),
+      acknowledger: this.#acknowledger,
+      freeCapacity: () => this.#room(),
       onRecords: (records, lockMs) => this.#received(records, lockMs),
     });
   }
 
   /** Works until `stop` aborts. */
-  async untilStopped(stop: AbortController): Promise<void> {
+  async runUntilStopped(stop: AbortController): Promise<void> {
     const { metadata, threadOptions, host } = this.#cluster;
     if (threadOptions !== null && lockThread.isAvailable)
       this.#thread = { id: lockThread.add(host.clock), options: threadOptions, lastSent: "" };
     const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
     const stopListening = metadata.onChange(() => {
       this.#locks.dropLocksOfFormerLeaders();
-      this.#fetcher.refresh();
+      this.#fetcher.fetchIfNeeded();
     });
     // A callback may stop the consumer: no record is started after that.
     const stopListeningForAbort = onAbort(stop.signal, () => (this.#isEnding = true));
@@ -179,7 +179,7 @@ export class ShareRun {
       this.#running.add(running);
     }
     // Fetches more records if there is room for them.
-    this.#fetcher.refresh();
+    this.#fetcher.fetchIfNeeded();
   }
 
   async #process(held: HeldRecord): Promise<void> {

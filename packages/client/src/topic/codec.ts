@@ -77,12 +77,12 @@ export function encoded<T>(codec: Codec<T>, value: T): Uint8Array | string {
 }
 
 /** Whether the codec decodes as {@link json} does. */
-export function readsJson<T>({ decode }: Codec<T>): boolean {
+export function decodesAsJson<T>({ decode }: Codec<T>): boolean {
   return (decode as unknown) === readJson;
 }
 
 /** Whether the codec decodes as {@link string} does. */
-export function readsText<T>({ decode }: Codec<T>): boolean {
+export function decodesAsText<T>({ decode }: Codec<T>): boolean {
   return (decode as unknown) === readText;
 }
 

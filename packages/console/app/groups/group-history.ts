@@ -1,5 +1,5 @@
 import type { AdminResult } from "../api.ts";
-import { count, duration, plural } from "../format.ts";
+import { count, durationText, plural } from "../format.ts";
 
 /** Describes one event of a group's history as a sentence. */
 export function describeGroupEvent({
@@ -30,7 +30,7 @@ export function describeGroupEvent({
     case "topics-changed":
       return `The partitions of the subscribed topics changed${why}`;
     case "rebalanced":
-      return `${members === 1 ? "1 member has" : `${plural(members, "member")} share`} the partitions; ${moved === 0 ? "none moved" : `${count(moved)} moved, and were not consumed for up to ${duration(idleMs)}`}`;
+      return `${members === 1 ? "1 member has" : `${plural(members, "member")} share`} the partitions; ${moved === 0 ? "none moved" : `${count(moved)} moved, and were not consumed for up to ${durationText(idleMs)}`}`;
     case "administered":
       return `An administrator changed the group${why}`;
     default:

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin, messageOf } from "../api.ts";
 import { count, plural, shellQuote } from "../format.ts";
-import { Choice, Dialog, ErrorMessage } from "../parts.tsx";
+import { Dropdown, Dialog, ErrorMessage } from "../parts.tsx";
 
 /** The maximum number of partitions in the preview. */
 const SHOWN_MAX = 100;
@@ -84,13 +84,13 @@ export function ResetOffsetsDialog({
       close={close}
     >
       <p>The members have to be stopped first.</p>
-      <Choice
+      <Dropdown
         title="Topics and partitions"
         of={options.map(([value = "", title = ""]) => [value, title] as const)}
         value={selection}
         choose={(value) => changeForm(() => setSelection(value))}
       />
-      <Choice title="Reset to" of={targets} value={target} choose={(value) => changeForm(() => setTarget(value as Target))} />
+      <Dropdown title="Reset to" of={targets} value={target} choose={(value) => changeForm(() => setTarget(value as Target))} />
       {target === "time" ? (
         <label>
           Time

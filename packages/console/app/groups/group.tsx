@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "../api.ts";
-import { count, duration, plural, shellQuote, time } from "../format.ts";
+import { count, durationText, plural, shellQuote, localTimeText } from "../format.ts";
 import { describeGroupEvent } from "./group-history.ts";
 import { ResetOffsetsDialog } from "./group-reset.tsx";
 import { CommandLine, Sparkline, SPARKLINE_POINTS, Dialog, Loading, ErrorMessage, Table } from "../parts.tsx";
@@ -82,7 +82,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
               .toReversed()
               .map((event) => (
                 <li key={event.number}>
-                  <time>{time(event.timeMs)}</time> {describeGroupEvent(event)}
+                  <time>{localTimeText(event.timeMs)}</time> {describeGroupEvent(event)}
                 </li>
               ))}
           </ul>
@@ -165,7 +165,7 @@ function Lags({ lags, curves }: { lags: PageData["lags"]; curves: ReadonlyMap<st
                 <td class="trend">
                   <Sparkline values={curves.get(name) ?? []} label={`How far ${name} was behind`} />
                 </td>
-                <td class="number">{lagMs === null ? "" : lagMs === 0 ? "–" : duration(lagMs)}</td>
+                <td class="number">{lagMs === null ? "" : lagMs === 0 ? "–" : durationText(lagMs)}</td>
                 <td class="number">{committed === null ? "nothing" : count(committed)}</td>
                 <td>{owner === null ? <span class="quiet">nobody</span> : memberLabel(owner)}</td>
               </tr>

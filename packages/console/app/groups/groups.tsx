@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
 import { FirstSteps } from "../first-steps.tsx";
-import { count, plural, time } from "../format.ts";
+import { count, plural, localTimeText } from "../format.ts";
 import { Loading, ErrorMessage, Table } from "../parts.tsx";
 import { usePolled } from "../use-polled.ts";
 
@@ -56,7 +56,7 @@ export function GroupsView(): JSX.Element {
               <td class="number">{count(members)}</td>
               <td class="number">{count(partitions)}</td>
               <td class="number">{at < WITH_LAG_MAX ? <Lag group={group} isShared={type === "share"} /> : null}</td>
-              <td>{lastCommitMs < 0 ? "" : time(lastCommitMs)}</td>
+              <td>{lastCommitMs < 0 ? "" : localTimeText(lastCommitMs)}</td>
             </tr>
           ))}
         </Table>

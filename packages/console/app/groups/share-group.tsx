@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import type { AdminResult } from "../api.ts";
-import { count, duration, plural } from "../format.ts";
+import { count, durationText, plural } from "../format.ts";
 import { Sparkline, Table } from "../parts.tsx";
 
 const SHOWN_MAX = 500;
@@ -54,7 +54,7 @@ export function ShareGroup({ progress, left }: ShareGroupProps): JSX.Element {
                 {countOrEmpty(value)}
               </td>
             ))}
-            <td class="number">{each.oldestMs === null ? "" : each.oldestMs === 0 ? "–" : duration(each.oldestMs)}</td>
+            <td class="number">{each.oldestMs === null ? "" : each.oldestMs === 0 ? "–" : durationText(each.oldestMs)}</td>
             <td class="number">{countOrEmpty(each.repeated)}</td>
             <td class="number">{countOrEmpty(each.givenUp)}</td>
           </tr>

@@ -1,10 +1,10 @@
 // Builds the data for the page of an `@ottla/streams` program from notes: JSON records that its processes write about themselves to internal topics.
 import type { GroupMember } from "@ottla/client";
 import type { Step } from "./program-graph.ts";
-import type { Note } from "./program-notes.ts";
+import type { StatusRecord } from "./program-notes.ts";
 
 /** The description of the program, which each process writes when it starts (docs/formats/streams.md). Earlier versions leave out `steps`. */
-export interface ProcessNote {
+export interface ProcessDescription {
   /** The input topics. */
   readonly reads: readonly string[];
   /** The output topics. */
@@ -15,42 +15,42 @@ export interface ProcessNote {
 }
 
 /** The statistics that a process writes periodically. The counts are totals since its start. */
-export interface WorkNote {
-  /** In the order of {@link ProcessNote.steps}. */
-  readonly steps: readonly { readonly records: number; readonly dropped?: Dropped }[];
+export interface ProcessStats {
+  /** In the order of {@link ProcessDescription.steps}. */
+  readonly steps: readonly { readonly records: number; readonly dropped?: DroppedCounts }[];
   /** The size in bytes of each state store in this process, by store name. */
   readonly stores: Readonly<Record<string, number>>;
 }
 
 /** The number of dropped records, by reason. */
-export type Dropped = Readonly<Record<string, number>>;
+export type DroppedCounts = Readonly<Record<string, number>>;
 
 /** A step with its statistics, summed over all processes. */
-export interface StepFacts extends Step {
+export interface StepStats extends Step {
   /** The records per second that the step passed on or wrote; null if unknown. */
   readonly perSecond: number | null;
-  readonly dropped: Dropped;
+  readonly dropped: DroppedCounts;
   /** Bytes; null for a step without state, or if that is unknown. */
   readonly stateBytes: number | null;
 }
 
-export interface ProgramFacts {
-  readonly steps: readonly StepFacts[];
+export interface ProgramStats {
+  readonly steps: readonly StepStats[];
   /** The processes that run the program. */
   readonly members: readonly GroupMember[];
   /** How many of the processes run another version of the program, whose steps are not shown. */
   readonly otherVersionCount: number;
 }
 
-type Notes<T> = ReadonlyMap<string, Note<T>>;
+type Notes<T> = ReadonlyMap<string, StatusRecord<T>>;
 
 /** Merges the notes of all processes of a program. During an upgrade, the version that was started last is shown.
  * @returns null if no process has written a note */
 export function mergeProcessNotes(
   members: readonly GroupMember[],
-  programs: Notes<ProcessNote>,
-  work: Notes<WorkNote>,
-): ProgramFacts | null {
+  programs: Notes<ProcessDescription>,
+  work: Notes<ProcessStats>,
+): ProgramStats | null {
   // Notes are keyed by the name of their process, which is its instanceId in the group. If no process runs, the notes of stopped ones are used.
   const running = [...programs].filter(([name]) => members.some(({ instanceId }) => instanceId === name));
   const candidates = running.length > 0 ? running : [...programs];
@@ -75,9 +75,9 @@ export function mergeProcessNotes(
 function statisticsOf(
   { stores = [] }: Step,
   at: number,
-  notes: readonly Note<WorkNote>[],
+  notes: readonly StatusRecord<ProcessStats>[],
   isRunning: boolean,
-): Omit<StepFacts, keyof Step> {
+): Omit<StepStats, keyof Step> {
   const dropped: Record<string, number> = {};
   for (const { value } of notes)
     for (const [why, count] of Object.entries(value.steps[at]?.dropped ?? {})) dropped[why] = (dropped[why] ?? 0) + count;
@@ -94,7 +94,7 @@ function statisticsOf(
 /** The records per second of a step, between the last two notes of its process. A process that has become idle repeats its last note, so its rate is 0.
  * `before` is the previous note of the same process, and `at` the index of the step.
  * @returns null if no previous note is known, or if the count has fallen, which means that the process has restarted between the two notes */
-function rateOf({ value, timestamp, before }: Note<WorkNote>, at: number): number | null {
+function rateOf({ value, timestamp, before }: StatusRecord<ProcessStats>, at: number): number | null {
   const records = (value.steps[at]?.records ?? 0) - (before?.value.steps[at]?.records ?? 0);
   return before === null || records < 0 ? null : (1000 * records) / Math.max(1, timestamp - before.timestamp);
 }
@@ -104,7 +104,7 @@ export function sum(numbers: readonly number[]): number {
 }
 
 /** The steps of a program. Earlier versions of `@ottla/streams` describe only the topics that it reads and writes, and its stores. */
-function stepsOf({ steps, reads, writes, remembers }: ProcessNote): readonly Step[] {
+function stepsOf({ steps, reads, writes, remembers }: ProcessDescription): readonly Step[] {
   if (steps !== undefined) return steps;
   // One step stands for the whole program, between a step for each input topic and one for each output topic. `from` has the indexes of a step's inputs.
   const from = reads.map((_, at) => at);

@@ -2,20 +2,20 @@
 export type Arrow = readonly [from: number, to: number];
 
 /** A box in its layer, or a dummy node where a long arrow crosses a layer. */
-export interface Node {
+export interface LayerNode {
   /** The index of the box; null for a dummy node. */
   readonly box: number | null;
   readonly layer: number;
   /** The nodes that are connected to this one in the layer above, and in the layer below. */
-  readonly above: Node[];
-  readonly below: Node[];
+  readonly above: LayerNode[];
+  readonly below: LayerNode[];
 }
 
 export interface Layers {
   /** From the top down, each from left to right. */
-  readonly layers: readonly Node[][];
+  readonly layers: readonly LayerNode[][];
   /** The nodes on the path of each arrow, from the top down. */
-  readonly paths: readonly (readonly Node[])[];
+  readonly paths: readonly (readonly LayerNode[])[];
   /** Whether each arrow points up, because it closes a loop. */
   readonly pointsUp: readonly boolean[];
 }
@@ -28,8 +28,8 @@ export function layersOf(boxCount: number, arrows: readonly Arrow[]): Layers {
   const { order, pointsUp } = topologicalOrder(boxCount, arrows);
   const downwardArrows = arrows.map(([from, to], at): Arrow => (pointsUp[at] === true ? [to, from] : [from, to]));
   const layerOfBox = assignLayers(order, downwardArrows);
-  const layers: Node[][] = Array.from({ length: Math.max(0, ...layerOfBox.map((layer) => layer + 1)) }, () => []);
-  const add = (box: number | null, layer: number): Node => {
+  const layers: LayerNode[][] = Array.from({ length: Math.max(0, ...layerOfBox.map((layer) => layer + 1)) }, () => []);
+  const add = (box: number | null, layer: number): LayerNode => {
     const node = { box, layer, above: [], below: [] };
     layers[layer]?.push(node);
     return node;
@@ -94,7 +94,7 @@ function assignLayers(order: readonly number[], arrows: readonly Arrow[]): reado
 }
 
 /** Repeatedly sorts each layer by the mean position of each node's neighbors (the barycenter), and keeps the order with the fewest crossings. */
-function minimizeCrossings(layers: readonly Node[][]): readonly Node[][] {
+function minimizeCrossings(layers: readonly LayerNode[][]): readonly LayerNode[][] {
   let [best, fewest] = [layers, crossings(layers)];
   let current = layers;
   for (let round = 0; round < ROUNDS && fewest > 0; round++) {
@@ -102,7 +102,7 @@ function minimizeCrossings(layers: readonly Node[][]): readonly Node[][] {
     const next = [...current];
     for (const layer of side === "above" ? next.keys() : [...next.keys()].toReversed()) {
       const positions = positionsIn(next);
-      const barycenter = (node: Node): number => {
+      const barycenter = (node: LayerNode): number => {
         const neighborPositions = node[side].map((other) => positions.get(other) ?? 0);
         return neighborPositions.length === 0
           ? (positions.get(node) ?? 0)
@@ -117,11 +117,11 @@ function minimizeCrossings(layers: readonly Node[][]): readonly Node[][] {
   return best;
 }
 
-function positionsIn(layers: readonly (readonly Node[])[]): ReadonlyMap<Node, number> {
+function positionsIn(layers: readonly (readonly LayerNode[])[]): ReadonlyMap<LayerNode, number> {
   return new Map(layers.flatMap((layer) => layer.map((node, position) => [node, position] as const)));
 }
 
-function crossings(layers: readonly (readonly Node[])[]): number {
+function crossings(layers: readonly (readonly LayerNode[])[]): number {
   const positions = positionsIn(layers);
   let count = 0;
   for (const layer of layers) {

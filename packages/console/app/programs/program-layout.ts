@@ -1,4 +1,4 @@
-import { type Arrow, layersOf, type Node } from "./program-layers.ts";
+import { type Arrow, layersOf, type LayerNode } from "./program-layers.ts";
 
 export interface Size {
   readonly width: number;
@@ -30,12 +30,12 @@ const ROUNDS = 8;
 /** Computes the coordinates of the boxes and arrows of a stream program's diagram, in layers, so that arrows point down. */
 export function layOut(sizes: readonly Size[], arrows: readonly Arrow[], gaps: Gaps): Layout {
   const { layers, paths: arrowPaths, pointsUp } = layersOf(sizes.length, arrows);
-  const sizeOf = ({ box }: Node): Size => (box === null ? undefined : sizes[box]) ?? { width: 0, height: 0 };
+  const sizeOf = ({ box }: LayerNode): Size => (box === null ? undefined : sizes[box]) ?? { width: 0, height: 0 };
   const heights = layers.map((layer) => Math.max(...layer.map((node) => sizeOf(node).height)));
   const tops = heights.map((_, at) => heights.slice(0, at).reduce((sum, height) => sum + height + gaps.below, 0));
   const centers = centersOf(layers, (node) => sizeOf(node).width, gaps.beside);
   const left = Math.min(...Array.from(centers, ([node, center]) => center - sizeOf(node).width / 2));
-  const centerOf = (node: Node): number => (centers.get(node) ?? 0) - left;
+  const centerOf = (node: LayerNode): number => (centers.get(node) ?? 0) - left;
   const boxes = sizes.map(() => ({ x: 0, y: 0 }));
   for (const node of layers.flat())
     if (node.box !== null) boxes[node.box] = { x: centerOf(node) - sizeOf(node).width / 2, y: tops[node.layer] ?? 0 };
@@ -58,10 +58,14 @@ export function layOut(sizes: readonly Size[], arrows: readonly Arrow[], gaps: G
 
 /** Finds the x coordinate of each node's center: as close to the mean of its neighbors as the other nodes of its layer allow, so that a chain forms a straight
  * line. */
-function centersOf(layers: readonly (readonly Node[])[], widthOf: (node: Node) => number, gap: number): ReadonlyMap<Node, number> {
-  const centers = new Map<Node, number>();
+function centersOf(
+  layers: readonly (readonly LayerNode[])[],
+  widthOf: (node: LayerNode) => number,
+  gap: number,
+): ReadonlyMap<LayerNode, number> {
+  const centers = new Map<LayerNode, number>();
   /** Puts the centers of a layer's nodes as close to `targets` as possible without overlaps. */
-  const place = (layer: readonly Node[], targets: readonly number[]): void => {
+  const place = (layer: readonly LayerNode[], targets: readonly number[]): void => {
     let offset = 0;
     // The distance of each center from the first one when the layer is packed tightly.
     const offsets = layer.map((node, at) => (offset += at === 0 ? 0 : (widthOf(layer[at - 1] ?? node) + widthOf(node)) / 2 + gap));

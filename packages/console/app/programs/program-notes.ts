@@ -1,16 +1,16 @@
 import { request } from "../api.ts";
 
 /** A JSON record that a process of `@ottla/streams` writes about itself to an internal topic (docs/formats/streams.md). */
-export interface Note<T> {
+export interface StatusRecord<T> {
   readonly value: T;
   readonly timestamp: number;
   /** The previous note with the same key; null if this page has not seen one. */
-  readonly before: Omit<Note<T>, "before"> | null;
+  readonly before: Omit<StatusRecord<T>, "before"> | null;
 }
 
 /** The latest note for each key in an internal topic of a streams program. Each `read` continues where the previous one ended. */
-export class Notes<T> {
-  readonly latest = new Map<string, Note<T>>();
+export class StatusRecords<T> {
+  readonly latest = new Map<string, StatusRecord<T>>();
   readonly #path: string;
   readonly #prefix: string;
   #nextOffset = 0;

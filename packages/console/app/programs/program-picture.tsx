@@ -1,7 +1,7 @@
 import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useEffect, useId, useMemo, useState } from "preact/hooks";
-import { type StepFacts, sum } from "./program-facts.ts";
+import { type StepStats, sum } from "./program-facts.ts";
 import { type Box, type Graph, graphOf, connectedComponents } from "./program-graph.ts";
 import { layOut, type Point, type Size } from "./program-layout.ts";
 import { lagOf } from "./program-stages.ts";
@@ -20,12 +20,12 @@ const LAG_WARNING_MS = 10_000;
 interface PictureProps {
   /** The id of the `@ottla/streams` program. */
   readonly id: string;
-  readonly steps: readonly StepFacts[];
+  readonly steps: readonly StepStats[];
   readonly lags: readonly PartitionLag[];
 }
 
 /** The diagram of a program's steps and topics, from the top down. Unconnected parts are laid out separately. */
-export function ProgramPicture(props: PictureProps): JSX.Element {
+export function ProgramDiagram(props: PictureProps): JSX.Element {
   // Each poll brings new step objects. With this key the graph is rebuilt only when its structure changes.
   const shape = JSON.stringify(props.steps.map(({ from, reads, looksIn, writes, stores }) => [from, reads, looksIn, writes, stores]));
   const parts = useMemo(() => connectedComponents(graphOf(props.steps)), [shape]);
@@ -99,7 +99,7 @@ function TopicBox({ id, topic, steps, lags }: PictureProps & { topic: string }):
   );
 }
 
-function StepsBox({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
+function StepsBox({ steps }: { steps: readonly StepStats[] }): JSX.Element {
   return (
     <ol>
       {steps.map((step, at) => (
@@ -124,11 +124,11 @@ function StepsBox({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
 }
 
 /** Whether a step needs a second line. A step with a state store always gets one, so that the layout does not jump when its size arrives. */
-function hasDetailLine(step: StepFacts): boolean {
+function hasDetailLine(step: StepStats): boolean {
   return step.stores !== undefined || stepDetails(step).length > 0;
 }
 
-function sizeOf(box: Box, steps: readonly StepFacts[], width: number): Size {
+function sizeOf(box: Box, steps: readonly StepStats[], width: number): Size {
   const lines = "topic" in box ? 2 : sum(box.steps.map((at) => (steps[at] !== undefined && hasDetailLine(steps[at]) ? 2 : 1)));
   return { width, height: lines * LINE + 2 * PADDING };
 }

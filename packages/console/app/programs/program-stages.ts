@@ -3,7 +3,7 @@ import { sum } from "./program-facts.ts";
 import type { Step } from "./program-graph.ts";
 
 /** A stage of an `@ottla/streams` program: a group of steps with no topic between them. Each partition of its input is a separate task. */
-export interface StageFacts {
+export interface StageStats {
   /** The input topics of the stage. */
   readonly topics: readonly string[];
   /** The lag in records; null if unknown. */
@@ -15,7 +15,7 @@ export interface StageFacts {
 }
 
 /** Groups a program's steps into stages, each with its lag and the members of the program's consumer group that run it. */
-export function stagesOf(steps: readonly Step[], members: readonly GroupMember[], lags: readonly PartitionLag[]): StageFacts[] {
+export function stagesOf(steps: readonly Step[], members: readonly GroupMember[], lags: readonly PartitionLag[]): StageStats[] {
   const stages = new Map<number, Set<string>>();
   for (const { stage, reads } of steps) if (reads !== undefined) stages.set(stage, (stages.get(stage) ?? new Set()).add(reads));
   return [...stages.values()].map((topics) => ({

@@ -1,5 +1,5 @@
-import { bytes, count, duration } from "../format.ts";
-import type { Dropped, StepFacts } from "./program-facts.ts";
+import { bytes, count, durationText } from "../format.ts";
+import type { DroppedCounts, StepStats } from "./program-facts.ts";
 import type { Step } from "./program-graph.ts";
 
 /** The label of a step in the diagram of an `@ottla/streams` program: its kind, and the name of its state store if it has one. */
@@ -17,20 +17,20 @@ export function formatRate(perSecond: number): string {
 /** Formats the lag of a topic's readers. */
 export function formatLag({ lag, lagMs }: { readonly lag: number | null; readonly lagMs: number | null }): string {
   if (lag === null) return "not read yet";
-  return lag === 0 ? "up to date" : `${count(lag)} behind${lagMs === null ? "" : `, ${duration(lagMs)}`}`;
+  return lag === 0 ? "up to date" : `${count(lag)} behind${lagMs === null ? "" : `, ${durationText(lagMs)}`}`;
 }
 
 /** Display texts for the reasons why records are dropped. Other reasons are shown unchanged. */
 const reasons: Readonly<Record<string, string>> = { "no key": "without a key", "no value": "without a value", "no time": "without a time" };
 
 /** How many records were dropped and why, such as `3 late, 1 failed`; empty for none. */
-export function droppedText(dropped: Dropped): string {
+export function droppedText(dropped: DroppedCounts): string {
   return Object.entries(dropped)
     .map(([why, number]) => `${count(number)} ${reasons[why] ?? why}`)
     .join(", ");
 }
 
 /** The texts below a step's label: the size of its state, and its dropped records. */
-export function stepDetails({ stateBytes, dropped }: StepFacts): readonly string[] {
+export function stepDetails({ stateBytes, dropped }: StepStats): readonly string[] {
   return [...(stateBytes === null ? [] : [bytes(stateBytes)]), droppedText(dropped)].filter((text) => text !== "");
 }

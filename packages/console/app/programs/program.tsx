@@ -2,26 +2,26 @@ import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
-import { bytes, count, duration, plural, shellQuote } from "../format.ts";
+import { bytes, count, durationText, plural, shellQuote } from "../format.ts";
 import { CommandLine, Loading, ErrorMessage, Table } from "../parts.tsx";
-import { mergeProcessNotes, type ProcessNote, type ProgramFacts, type StepFacts, type WorkNote } from "./program-facts.ts";
-import { Notes } from "./program-notes.ts";
-import { ProgramPicture } from "./program-picture.tsx";
-import { type StageFacts, stagesOf } from "./program-stages.ts";
+import { mergeProcessNotes, type ProcessDescription, type ProgramStats, type StepStats, type ProcessStats } from "./program-facts.ts";
+import { StatusRecords } from "./program-notes.ts";
+import { ProgramDiagram } from "./program-picture.tsx";
+import { type StageStats, stagesOf } from "./program-stages.ts";
 import { droppedText, stepLabel, formatRate } from "./program-words.ts";
 import { usePolled } from "../use-polled.ts";
 
 interface PageData {
-  readonly facts: ProgramFacts | null;
+  readonly facts: ProgramStats | null;
   readonly lags: readonly PartitionLag[];
 }
 
 /** The page of one `@ottla/streams` program: its steps with their throughput, lag and dropped records. */
 export function ProgramView({ id }: { id: string }): JSX.Element {
   // The program's processes write JSON records about themselves (notes) to two internal topics: their steps, and their statistics.
-  // `Notes` follows one topic, and keeps the latest record of each key that has the given prefix.
-  const [processNotes] = useState(() => new Notes<ProcessNote>(`${id}-program`, "@process/"));
-  const [workNotes] = useState(() => new Notes<WorkNote>(`${id}-task-times`, "@work/"));
+  // `StatusRecords` follows one topic, and keeps the latest record of each key that has the given prefix.
+  const [processNotes] = useState(() => new StatusRecords<ProcessDescription>(`${id}-program`, "@process/"));
+  const [workNotes] = useState(() => new StatusRecords<ProcessStats>(`${id}-task-times`, "@work/"));
   const load = async (): Promise<PageData> => {
     const [[group], lags] = await Promise.all([
       callAdmin("describeGroups", [id]),
@@ -45,7 +45,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
       {value === undefined || facts === null ? null : (
         <>
           <State {...facts} />
-          <ProgramPicture id={id} steps={facts.steps} lags={value.lags} />
+          <ProgramDiagram id={id} steps={facts.steps} lags={value.lags} />
           <h2>Partition assignment</h2>
           <Stages id={id} stages={stagesOf(facts.steps, facts.members, value.lags)} />
           <h2>Steps</h2>
@@ -57,7 +57,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
   );
 }
 
-function State({ members, otherVersionCount }: ProgramFacts): JSX.Element {
+function State({ members, otherVersionCount }: ProgramStats): JSX.Element {
   if (members.length === 0)
     return (
       <p class="health bad">
@@ -74,7 +74,7 @@ function State({ members, otherVersionCount }: ProgramFacts): JSX.Element {
 
 /** The table of stages. A stage is a group of steps with no topic between them, like a sub-topology of Kafka Streams.
  * A process whose client id differs from the program's id serves queries: its client id contains its address, and is shown as is. */
-function Stages({ id, stages }: { id: string; stages: readonly StageFacts[] }): JSX.Element {
+function Stages({ id, stages }: { id: string; stages: readonly StageStats[] }): JSX.Element {
   const columns = [
     { title: "Reads" },
     { title: "Behind", isNumber: true },
@@ -87,7 +87,7 @@ function Stages({ id, stages }: { id: string; stages: readonly StageFacts[] }): 
         <tr key={topics.join()}>
           <th scope="row">{topics.join(", ")}</th>
           <td class="number">{lag === null ? "unknown" : count(lag)}</td>
-          <td class="number">{lagMs === null ? "" : lagMs === 0 ? "–" : duration(lagMs)}</td>
+          <td class="number">{lagMs === null ? "" : lagMs === 0 ? "–" : durationText(lagMs)}</td>
           <td>
             {processes.length === 0 ? <span class="quiet">nobody</span> : null}
             {processes.map(({ member: { memberId, clientId, instanceId, clientHost }, partitions }) => (
@@ -114,7 +114,7 @@ function ranges(numbers: readonly number[]): string {
 }
 
 /** The content of the diagram as a table, for screen readers. */
-function Steps({ steps }: { steps: readonly StepFacts[] }): JSX.Element {
+function Steps({ steps }: { steps: readonly StepStats[] }): JSX.Element {
   const columns = [
     { title: "Step" },
     { title: "Topic" },

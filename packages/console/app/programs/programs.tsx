@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
-import { count, time } from "../format.ts";
+import { count, localTimeText } from "../format.ts";
 import { CommandLine, Loading, ErrorMessage, Table } from "../parts.tsx";
 import { usePolled } from "../use-polled.ts";
 
@@ -79,7 +79,7 @@ export function ProgramsView(): JSX.Element {
               </th>
               <td class="number">{processes === 0 ? "stopped" : count(processes)}</td>
               <td class="number">{lag === null ? "unknown" : count(lag)}</td>
-              <td>{lastCommitMs < 0 ? "" : time(lastCommitMs)}</td>
+              <td>{lastCommitMs < 0 ? "" : localTimeText(lastCommitMs)}</td>
             </tr>
           ))}
         </Table>

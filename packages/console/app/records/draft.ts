@@ -1,13 +1,13 @@
 import { post } from "../api.ts";
 import { count, shellQuote } from "../format.ts";
-import type { Content, DisplayRecord } from "./record-store.ts";
+import type { RecordContent, DisplayRecord } from "./record-store.ts";
 
 /** A record that the user is about to produce. */
 export interface Draft {
   readonly topic: string;
-  readonly key: Content;
-  readonly value: Content;
-  readonly headers: readonly (readonly [string, Content])[];
+  readonly key: RecordContent;
+  readonly value: RecordContent;
+  readonly headers: readonly (readonly [string, RecordContent])[];
   /** Whether the record is a dead letter that is sent back to its original topic. */
   readonly isReturned?: boolean;
 }
@@ -58,7 +58,7 @@ function lineOf({ key, value, headers }: Draft): string {
 }
 
 /** Whether the value is a JSON object that can be embedded unquoted, which is easier to read. An object with `base64` cannot: it would be read as bytes. */
-function isEmbeddableObject(value: Content): value is string {
+function isEmbeddableObject(value: RecordContent): value is string {
   if (typeof value !== "string" || !/^{.*}$/.test(value)) return false;
   try {
     return !("base64" in (JSON.parse(value) as object));

@@ -1,9 +1,9 @@
-import type { Content } from "./record-store.ts";
+import type { RecordContent } from "./record-store.ts";
 
 const MAX_DUMP_BYTES = 4096;
 
 /** Formats a key or a header value for display. Binary content becomes a hex dump. */
-export function displayText(content: Content): string {
+export function displayText(content: RecordContent): string {
   if (content === null) return "none";
   return typeof content === "string" ? content : hexDump(bytesOfBase64(content.base64));
 }

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { request } from "../api.ts";
 import { produceResultMessage } from "./draft.ts";
 import { shellQuote } from "../format.ts";
-import { Choice, Dialog } from "../parts.tsx";
+import { Dropdown, Dialog } from "../parts.tsx";
 
 const kinds = {
   json: { title: "JSON: a value on each line, or a list", type: "application/json", flag: " --format json" },
@@ -37,7 +37,7 @@ function kindOf(name: string): Kind {
 
 /** The dialog that uploads a JSON, CSV or text file and produces its records to a topic. After the upload it calls `written` with a message for the
  * user, which says how many records were written. */
-export function LoadFile({ topic, close, written }: { topic: string; close(): void; written(message: string): void }): JSX.Element {
+export function LoadFileDialog({ topic, close, written }: { topic: string; close(): void; written(message: string): void }): JSX.Element {
   const [file, setFile] = useState<File | null>(null);
   const [kind, setKind] = useState<Kind>("json");
   const [keyColumn, setKeyColumn] = useState("");
@@ -92,14 +92,14 @@ export function LoadFile({ topic, close, written }: { topic: string; close(): vo
           <input value={keyColumn} onInput={(event) => setKeyColumn(event.currentTarget.value.trim())} autocomplete="off" />
         </label>
       ) : null}
-      {isCsv ? <Choice title="Delimiter" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
+      {isCsv ? <Dropdown title="Delimiter" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
       {isCsv ? (
         <label class="check">
           <input type="checkbox" checked={parsesNumbers} onChange={(event) => setParsesNumbers(event.currentTarget.checked)} /> Store
           columns of numbers as numbers
         </label>
       ) : null}
-      <Choice title="Encoding" of={encodings} value={encoding} choose={setEncoding} />
+      <Dropdown title="Encoding" of={encodings} value={encoding} choose={setEncoding} />
     </Dialog>
   );
 }

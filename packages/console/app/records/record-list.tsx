@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type Draft, parseDeadLetter } from "./draft.ts";
-import { time } from "../format.ts";
+import { localTimeText } from "../format.ts";
 import { RecordDetail } from "./record-detail.tsx";
 import type { DisplayRecord } from "./record-store.ts";
 
@@ -29,7 +29,7 @@ export function RecordList({ records, sendBack }: { records: readonly DisplayRec
           return (
             <li key={id}>
               <button type="button" class="row" aria-expanded={open === id} onClick={() => setOpen(open === id ? null : id)}>
-                <time>{record.timestamp < 0 ? "" : time(record.timestamp)}</time>
+                <time>{record.timestamp < 0 ? "" : localTimeText(record.timestamp)}</time>
                 <span class="place">{id}</span>
                 <span class="key">{typeof record.key === "string" ? record.key.slice(0, 60) : record.key === null ? "" : "(bytes)"}</span>
                 <span class="value">

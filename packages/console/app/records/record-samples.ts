@@ -27,7 +27,7 @@ export async function* samplesOf(path: string, positions: Map<number, number>, s
     // from=-N reads the last N records of each partition.
     for await (const chunk of readRecords(`${path}?from=-${maxPerPartition}`, signal)) newest.push(...chunk);
     const records = newest.filter(({ partition, offset }) => offset >= (positions.get(partition) ?? 0));
-    const writtenPerPartition = advance(positions, records);
+    const writtenPerPartition = advancePositions(positions, records);
     isComplete = writtenPerPartition.every((each) => each <= maxPerPartition);
     yield { records, writtenCount: writtenPerPartition.reduce((sum, each) => sum + each, 0), isComplete };
   }
@@ -35,7 +35,10 @@ export async function* samplesOf(path: string, positions: Map<number, number>, s
 
 /** Advances the positions past the records.
  * @returns the number of offsets advanced, for each partition that has moved */
-export function advance(positions: Map<number, number>, records: readonly Pick<DisplayRecord, "partition" | "offset">[]): number[] {
+export function advancePositions(
+  positions: Map<number, number>,
+  records: readonly Pick<DisplayRecord, "partition" | "offset">[],
+): number[] {
   const before = new Map(positions);
   for (const { partition, offset } of records) positions.set(partition, Math.max(positions.get(partition) ?? 0, offset + 1));
   return [...positions].map(([partition, offset]) => offset - (before.get(partition) ?? 0)).filter((moved) => moved > 0);

@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "../api.ts";
 import { followTopic } from "./record-follow.ts";
 import type { Sample } from "./record-samples.ts";
-import { newestFirst, type Progress, readRecords, type DisplayRecord, SHOWN_MAX } from "./record-store.ts";
+import { newestFirst, type SearchProgress, readRecords, type DisplayRecord, SHOWN_MAX } from "./record-store.ts";
 import { NEWEST_COUNT, searchBack } from "./search-back.ts";
 import { searchParameters } from "./search-terms.ts";
 
@@ -20,9 +20,9 @@ export interface SearchResult {
   /** The newest of the records that were found. */
   readonly records: readonly DisplayRecord[];
   /** How many were found; at most `SHOWN_MAX` of them are kept. */
-  readonly found: number;
+  readonly matchCount: number;
   /** Null until the node has reported its progress. */
-  readonly progress: Progress | null;
+  readonly progress: SearchProgress | null;
   readonly isRunning: boolean;
   /** Whether the user stopped the search before it was complete. */
   readonly isStopped: boolean;
@@ -35,7 +35,7 @@ export interface SearchResult {
 
 const initialResult: SearchResult = {
   records: [],
-  found: 0,
+  matchCount: 0,
   progress: null,
   isRunning: true,
   isStopped: false,
@@ -65,7 +65,7 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
     const change = (fields: Partial<SearchResult>): void => void (latest = { ...latest, ...fields });
     // `foundCount` is how many records count as found. For a sample it includes the skipped ones.
     const receive = (chunk: readonly DisplayRecord[], foundCount = chunk.length): void => {
-      change({ found: latest.found + foundCount });
+      change({ matchCount: latest.matchCount + foundCount });
       arrived.push(...chunk.slice(-SHOWN_MAX));
       // Bound the memory. Trimming needs a sort, so it waits until several times too many records have collected.
       if (arrived.length > 4 * SHOWN_MAX) arrived = newestFirst(arrived).slice(0, SHOWN_MAX);
@@ -103,7 +103,7 @@ export function useSearch(topic: string, search: Search, isLive: boolean, round:
       refused: (reason: string) => finish(reason),
     };
     const read = async (): Promise<void> => {
-      const onProgress = (progress: Progress): void => change({ progress });
+      const onProgress = (progress: SearchProgress): void => change({ progress });
       // To find the newest matches, search backwards through the whole topic. Without search terms, FROM_NEWEST just reads the newest records.
       const found =
         search.from === FROM_NEWEST && terms.size > 0

@@ -2,7 +2,7 @@
 import { request } from "../api.ts";
 
 /** A key or a value: text, null, or binary data in base64. */
-export type Content = string | null | { readonly base64: string };
+export type RecordContent = string | null | { readonly base64: string };
 
 /** A record as the HTTP API shows it. */
 export interface DisplayRecord {
@@ -10,8 +10,8 @@ export interface DisplayRecord {
   readonly partition: number;
   readonly offset: number;
   readonly timestamp: number;
-  readonly key: Content;
-  readonly headers?: readonly (readonly [string, Content])[];
+  readonly key: RecordContent;
+  readonly headers?: readonly (readonly [string, RecordContent])[];
   /** The value as it was written: JSON, text, or binary data in base64, as `valueKind` says. Null for a tombstone. */
   readonly value: string | null;
   readonly valueKind: "json" | "text" | "bytes" | "none";
@@ -36,7 +36,7 @@ export function parseLine(line: string): DisplayRecord {
 }
 
 /** How much of the topic a search has read, in records. */
-export interface Progress {
+export interface SearchProgress {
   readonly searched: number;
   /** The total number of records to search. */
   readonly of: number;
@@ -50,7 +50,7 @@ const PROGRESS = '{"progress":';
 export async function* readRecords(
   address: string,
   signal: AbortSignal,
-  onProgress: (progress: Progress) => void = () => {},
+  onProgress: (progress: SearchProgress) => void = () => {},
 ): AsyncGenerator<DisplayRecord[]> {
   const { body } = await request(address, { signal });
   if (body === null) return;
@@ -62,7 +62,7 @@ export async function* readRecords(
       const lines = (rest + decoder.decode(part.value, { stream: true })).split("\n");
       rest = lines.pop() ?? "";
       const progress = lines.findLast((line) => line.startsWith(PROGRESS));
-      if (progress !== undefined) onProgress((JSON.parse(progress) as { progress: Progress }).progress);
+      if (progress !== undefined) onProgress((JSON.parse(progress) as { progress: SearchProgress }).progress);
       const records = lines.filter((line) => !line.startsWith(PROGRESS)).map(parseLine);
       if (records.length > 0) yield records;
     }

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { parseDeadLetter, type Draft } from "./draft.ts";
 import { FirstSteps } from "../first-steps.tsx";
 import { count, plural } from "../format.ts";
-import { LoadFile } from "./load-file.tsx";
+import { LoadFileDialog } from "./load-file.tsx";
 import { ErrorMessage } from "../parts.tsx";
 import { RecordList } from "./record-list.tsx";
 import { FROM_NEWEST, type Search, type SearchResult, useSearch } from "./record-search.ts";
@@ -11,7 +11,7 @@ import type { DisplayRecord } from "./record-store.ts";
 import { NEWEST_COUNT } from "./search-back.ts";
 import { SearchForm } from "./search-form.tsx";
 import { looksLikeCondition, searchParameters } from "./search-terms.ts";
-import { SendBackDialog, WriteRecord } from "./write-record.tsx";
+import { SendBackDialog, WriteRecordDialog } from "./write-record.tsx";
 
 /** The records of a topic: a search or a live view, each record in full, and dialogs for producing records. */
 export function RecordsView({ topic }: { topic: string }): JSX.Element {
@@ -23,7 +23,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   // The record that is being edited in the dialog "Write a record"; null while that dialog is closed.
   const [draft, setDraft] = useState<Draft | null>(null);
   const [dialog, setDialog] = useState<"sendBack" | "load" | null>(null);
-  const { records, found, isRunning, isStopped, error } = result;
+  const { records, matchCount, isRunning, isStopped, error } = result;
   // For each dead letter among the records, the record that would send it back to the topic it came from.
   const deadLetters = records.flatMap((record) => parseDeadLetter(record)?.draft ?? []);
   const [outcome, setOutcome] = useState<string | null>(null);
@@ -68,11 +68,11 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
           Write a record
         </button>
       </div>
-      {found === 0 && !isRunning && !isStopped && error === null ? <NothingFound topic={topic} search={search} /> : null}
+      {matchCount === 0 && !isRunning && !isStopped && error === null ? <NothingFound topic={topic} search={search} /> : null}
       <RecordList key={`${JSON.stringify(search)} ${isLive} ${round}`} records={records} sendBack={setDraft} />
-      {draft === null ? null : <WriteRecord draft={draft} close={() => setDraft(null)} written={written} />}
+      {draft === null ? null : <WriteRecordDialog draft={draft} close={() => setDraft(null)} written={written} />}
       {dialog === "sendBack" ? <SendBackDialog letters={deadLetters} close={() => setDialog(null)} written={written} /> : null}
-      {dialog === "load" ? <LoadFile topic={topic} close={() => setDialog(null)} written={written} /> : null}
+      {dialog === "load" ? <LoadFileDialog topic={topic} close={() => setDialog(null)} written={written} /> : null}
     </>
   );
 }
@@ -106,9 +106,9 @@ function Progress({
   isOnlyNewest: boolean;
   stop(): void;
 }): JSX.Element {
-  const { records, found, progress, isRunning, isStopped } = result;
-  const foundText = `${isOnlyNewest ? "the newest " : ""}${plural(found, "record")}`;
-  const summary = found > records.length ? `${count(found)} records, the newest ${count(records.length)} are shown` : foundText;
+  const { records, matchCount, progress, isRunning, isStopped } = result;
+  const foundText = `${isOnlyNewest ? "the newest " : ""}${plural(matchCount, "record")}`;
+  const summary = matchCount > records.length ? `${count(matchCount)} records, the newest ${count(records.length)} are shown` : foundText;
   const searched = progress === null ? "" : ` ${count(progress.searched)} of ${count(progress.of)}`;
   // A finished search and the live view get only a line of text. A running search also gets a progress bar and a Stop button.
   if (!isRunning || isLive)
@@ -130,9 +130,9 @@ function Progress({
 }
 
 /** The status line of the live view. */
-function liveStatusText({ found, isDisconnected, isSampling }: SearchResult, summary: string): string {
+function liveStatusText({ matchCount, isDisconnected, isSampling }: SearchResult, summary: string): string {
   if (isDisconnected) return `${summary}. This node does not answer; trying again`;
-  return isSampling ? `${count(found)} records, too many to show: this is a sample` : `${summary}, waiting for more`;
+  return isSampling ? `${count(matchCount)} records, too many to show: this is a sample` : `${summary}, waiting for more`;
 }
 
 function NothingFound({ topic, search: { from, text } }: { topic: string; search: Search }): JSX.Element {

@@ -1,4 +1,4 @@
-import { type Progress, readRecords, type DisplayRecord } from "./record-store.ts";
+import { type SearchProgress, readRecords, type DisplayRecord } from "./record-store.ts";
 
 /** How many of the newest records of each partition are shown, and searched first. */
 export const NEWEST_COUNT = 50;
@@ -12,7 +12,7 @@ export async function* searchBack(
   path: string,
   conditions: URLSearchParams,
   signal: AbortSignal,
-  onProgress: (progress: Progress) => void,
+  onProgress: (progress: SearchProgress) => void,
 ): AsyncGenerator<DisplayRecord[]> {
   /** The lowest offset of a match in each partition. */
   const lowestOffsets = new Map<number, number>();
@@ -21,7 +21,7 @@ export async function* searchBack(
   for (let [until, from] = [0, NEWEST_COUNT]; ; [until, from] = [from, from * 10]) {
     const range = new URLSearchParams({ from: `-${from}`, ...(until === 0 ? {} : { until: `-${until}` }), progress: "true" });
     let rangeSize = 0;
-    const onRangeProgress = (part: Progress): void => {
+    const onRangeProgress = (part: SearchProgress): void => {
       rangeSize = part.of;
       onProgress({ searched: searched + part.searched, of: searched + part.of });
     };

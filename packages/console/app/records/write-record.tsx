@@ -9,7 +9,7 @@ import { Dialog } from "../parts.tsx";
 /** The dialog that produces a record: a new one, or a dead letter, which can be edited before it is sent back.
  * @param draft the topic and the initial content of the record; `isReturned` marks a dead letter
  * @param written called after the record is produced, with the message to show to the user */
-export function WriteRecord({ draft, close, written }: { draft: Draft; close(): void; written(message: string): void }): JSX.Element {
+export function WriteRecordDialog({ draft, close, written }: { draft: Draft; close(): void; written(message: string): void }): JSX.Element {
   const [key, setKey] = useState(draft.key);
   const [value, setValue] = useState(draft.value);
   const [headers, setHeaders] = useState(formatHeaderLines(draft.headers));

@@ -4,7 +4,7 @@ import {
   ALL_OPERATIONS,
   CLUSTER_RESOURCE,
   operationsOn,
-  operationWord,
+  formatOperation,
   ProtocolError,
   resourceTypes,
   resourceTypeWord,
@@ -36,7 +36,7 @@ function typeFault(acl: pb.Acl): string | null {
     return `There is no resource type ${acl.resourceType}; valid types are ${Object.values(resourceTypes).map(resourceTypeWord).join(", ")}`;
   return validOperations.includes(acl.operation)
     ? null
-    : `There is no operation ${acl.operation}; valid operations are ${validOperations.map(operationWord).join(", ")}`;
+    : `There is no operation ${acl.operation}; valid operations are ${validOperations.map(formatOperation).join(", ")}`;
 }
 
 function operationFault(acl: pb.Acl): string | null {
@@ -45,7 +45,7 @@ function operationFault(acl: pb.Acl): string | null {
   if (type === undefined) return null;
   const validOperations = [ALL_OPERATIONS, ...operationsOn[type].map((name) => accessOperations[name])];
   if (validOperations.includes(operation)) return null;
-  return `The operation ${operationWord(operation)} does not apply to a ${resourceTypeWord(resourceType)}; valid operations are ${validOperations.map(operationWord).join(", ")}`;
+  return `The operation ${formatOperation(operation)} does not apply to a ${resourceTypeWord(resourceType)}; valid operations are ${validOperations.map(formatOperation).join(", ")}`;
 }
 
 function nameFault({ resourceType, resource }: pb.Acl): string | null {

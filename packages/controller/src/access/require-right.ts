@@ -1,4 +1,4 @@
-import { accessPolicy, decide, type Requirement, requiredRights } from "@ottla/metadata";
+import { accessPolicy, decideAccess, type Requirement, requiredRights } from "@ottla/metadata";
 import { accessOperations, ANONYMOUS, CLUSTER_RESOURCE, pb, ProtocolError, resourceTypes, type AccessOperation } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 
@@ -11,17 +11,18 @@ const permissionsByOperation: Readonly<Partial<Record<string, Requirement>>> = r
  * Commands that brokers send on their own behalf have no requester and are not checked.
  * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED */
 export function requireClusterPermission({ draft, config, requester }: Context, command: Command): void {
-  // `instead` is another permission on the cluster that is sufficient by itself.
-  const { cluster: required, instead } = permissionsFor(command) ?? {};
+  // `clusterAlternative` is another permission on the cluster that is sufficient by itself.
+  const { cluster: required, clusterAlternative } = permissionsFor(command) ?? {};
   if (required === undefined || requester === undefined || config.authorizerClassName === "") return;
   // `alias` is a second name of the principal, as some certificates have.
   const { host, alias } = requester;
   const principal = requester.principal === "" ? ANONYMOUS : requester.principal;
   const resource = { resourceType: resourceTypes.cluster, resource: CLUSTER_RESOURCE };
-  // `decide` evaluates the ACLs. `draft` is the log entry being built; its `state` has the newest ACLs.
+  // `decideAccess` evaluates the ACLs. `draft` is the log entry being built; its `state` has the newest ACLs.
   const allows = (operation: AccessOperation): boolean =>
-    decide(draft.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...resource }).allowed;
-  if (allows(required) || (instead !== undefined && allows(instead))) return;
+    decideAccess(draft.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...resource })
+      .allowed;
+  if (allows(required) || (clusterAlternative !== undefined && allows(clusterAlternative))) return;
   throw new ProtocolError("CLUSTER_AUTHORIZATION_FAILED", `${principal} may not ${required} cluster "${CLUSTER_RESOURCE}"`);
 }
 

@@ -1,6 +1,6 @@
 import { type Address, deadline, type Host, NetworkError } from "@ottla/host";
 import type { Environment } from "../commands/context.ts";
-import type { FormerStatus } from "./registration.ts";
+import type { IncarnationStatus } from "./registration.ts";
 import type { Draft } from "../state/draft.ts";
 import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
@@ -54,9 +54,9 @@ export class BrokerWatch {
   }
 
   /** Called when this controller becomes the leader. Every live broker now has `RECONNECT_GRACE_MS` to open a session with it. */
-  leadershipGained(): void {
+  onLeadershipGained(): void {
     const nowMs = this.#host.clock.monotonicMs();
-    this.#liveness.begin(nowMs);
+    this.#liveness.onLeadershipGained(nowMs);
     for (const { nodeId, brokerEpoch, fenced } of this.#state.brokers.values()) {
       if (fenced) continue;
       this.#liveSinceMs.set(nodeId, nowMs);
@@ -65,7 +65,7 @@ export class BrokerWatch {
     }
   }
 
-  leadershipLost(): void {
+  onLeadershipLost(): void {
     this.#probes.abort(new DOMException("Leadership of the controllers was lost", "AbortError"));
     this.#probes = new AbortController();
     this.#liveness.clear();
@@ -103,7 +103,7 @@ export class BrokerWatch {
 
   /** Called when a broker's session has closed. Checks whether its process is still there. */
   onSessionClosed(session: BrokerSession): void {
-    const lost = this.#liveness.sessionClosed(session);
+    const lost = this.#liveness.onSessionClosed(session);
     if (lost) this.#probe(lost.nodeId, lost.brokerEpoch);
   }
 
@@ -111,7 +111,7 @@ export class BrokerWatch {
    * stay open for a while, but only a process that is alive sends further messages on it.
    * @param session the new session; it may try to register several times
    * @returns "gone" if the old session is closed, "sending" if messages still arrive on it, and "connected" if it is open but silent so far */
-  formerStatusOf(session: BrokerSession): FormerStatus {
+  formerStatusOf(session: BrokerSession): IncarnationStatus {
     const other = this.#liveness.sessionOf(session.nodeId);
     if (other === null || other === session || !other.open) return "gone";
     const nowMs = this.#host.clock.monotonicMs();
@@ -122,7 +122,7 @@ export class BrokerWatch {
   }
 
   /** How many times this controller has fenced a broker. */
-  get fencings(): number {
+  get fencingCount(): number {
     return this.#fencings;
   }
 

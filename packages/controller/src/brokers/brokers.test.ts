@@ -2,9 +2,9 @@ import { errorName, type pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions, idOf, registration } from "../commands/decisions.test.kit.ts";
 import { fence, unfence } from "./fencing.ts";
-import { hasSuccessors, moveLeadersAway, electPreferredLeaders } from "../partitions/elections.ts";
+import { canMoveLeaders, moveLeadersAway, electPreferredLeaders } from "../partitions/elections.ts";
 import { electLongestLog } from "../partitions/unclean-election.ts";
-import { beforeRegistration, register } from "./registration.ts";
+import { beforeRegistration, registerBroker } from "./registration.ts";
 
 function cluster(brokers: number, topic: Partial<pb.NewTopic> = {}): Decisions {
   const decisions = new Decisions();
@@ -19,7 +19,7 @@ const fenceNode = (decisions: Decisions, nodeId: number) =>
 const unfenceNode = (decisions: Decisions, nodeId: number) =>
   decisions.entry((draft) => void unfence(draft, decisions.environment, nodeId, epochOf(decisions, nodeId)));
 const startAgain = (decisions: Decisions, nodeId: number, incarnation: number, o: Partial<pb.RegisterCommand> = {}) =>
-  decisions.entry((draft) => void register(decisions.context(draft, nodeId), { ...registration(nodeId, incarnation), ...o }, "gone"));
+  decisions.entry((draft) => void registerBroker(decisions.context(draft, nodeId), { ...registration(nodeId, incarnation), ...o }, "gone"));
 const events = (decisions: Decisions, kind: string): string[] =>
   [...decisions.state.events.after(0)].filter((event) => event.kind === kind).map(({ text }) => text);
 
@@ -229,7 +229,7 @@ test("a broker that runs or has replicas cannot be removed; a stopped one withou
 
 test("the loss of a broker with thousands of partitions gives one event for each new leader, not one for each partition", () => {
   const decisions = cluster(3, { partitions: 6000, replicationFactor: 3 });
-  const before = decisions.state.events.last;
+  const before = decisions.state.events.lastNumber;
   const draft = fenceNode(decisions, 1);
   expect(draft.records.filter(({ record }) => record.case === "partition").length).toBe(6000);
   expect(decisions.state.partitions.leaderless.size).toBe(0);
@@ -258,7 +258,7 @@ test("a broker that is a last resort gives up partitions that others can lead, k
   const decisions = cluster(3);
   const [a = 0, b = 0, c = 0] = only(decisions).replicas;
   const moveAway = () => decisions.entry((draft) => void moveLeadersAway(draft, decisions.environment, a, "its disk is full"));
-  const isStuck = () => !hasSuccessors(decisions.state, decisions.environment, a);
+  const isStuck = () => !canMoveLeaders(decisions.state, decisions.environment, a);
   for (const each of [a, b, c]) decisions.lastResort.add(each);
   moveAway();
   expect([only(decisions).leader, isStuck()]).toEqual([a, true]);

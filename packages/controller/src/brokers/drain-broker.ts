@@ -1,9 +1,9 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
-import { unknownBroker } from "./remove-broker.ts";
+import { unknownBrokerError } from "./remove-broker.ts";
 import type { Environment, Context } from "../commands/context.ts";
 import { partitionName, writeEvent } from "../cluster/events.ts";
-import { failure } from "../commands/outcome.ts";
+import { failedOutcome } from "../commands/outcome.ts";
 import type { PartitionChange } from "../partitions/partition-change.ts";
 import { placeOneMore } from "../topics/placement.ts";
 import {
@@ -25,16 +25,16 @@ export function drainBroker(context: Context, { nodeId, rate, cancel }: pb.Drain
   const { draft } = context;
   const { brokers, partitions } = draft.state;
   const broker = brokers.get(nodeId);
-  if (!broker) throw unknownBroker(nodeId, "drain");
+  if (!broker) throw unknownBrokerError(nodeId, "drain");
   if (cancel) {
     if (broker.draining) cancelDrain(context, broker);
-    return { replicasLeft: partitions.on(nodeId).size, stuck: [] };
+    return { replicasLeft: partitions.onBroker(nodeId).size, stuck: [] };
   }
   const startsDrain = !broker.draining;
   if (startsDrain || broker.drainingRate !== rate)
     draft.write({ case: "broker", value: { ...broker, draining: true, drainingRate: rate } });
   const stuck = moveOff(draft, context, nodeId, rate);
-  const replicasLeft = partitions.on(nodeId).size;
+  const replicasLeft = partitions.onBroker(nodeId).size;
   const [first] = stuck;
   // Refuse a new drain if the broker has replicas and all of them are stuck.
   if (startsDrain && first && stuck.length === replicasLeft)
@@ -68,7 +68,7 @@ export function isDraining(brokers: Iterable<pb.BrokerRecord>): boolean {
  * error. */
 function moveOff(draft: Draft, environment: Environment, nodeId: number, rate: number): pb.PartitionOutcome[] {
   const { partitions } = draft.state;
-  const hosted = [...partitions.on(nodeId)];
+  const hosted = [...partitions.onBroker(nodeId)];
   let movingCount = hosted.filter(({ removing }) => removing.includes(nodeId)).length;
   const stuck: pb.PartitionOutcome[] = [];
   const changes: PartitionChange[] = [];
@@ -88,7 +88,7 @@ function moveOff(draft: Draft, environment: Environment, nodeId: number, rate: n
       changes.push(change);
       movingCount++;
     } catch (error) {
-      stuck.push({ topicId, partition, ...failure(error) });
+      stuck.push({ topicId, partition, ...failedOutcome(error) });
     }
   }
   writeMoveEvents(draft, changes, `broker ${nodeId} is being drained`);
@@ -130,15 +130,15 @@ function cancelDrain(context: Context, broker: pb.BrokerRecord): void {
   const { nodeId } = broker;
   draft.write({ case: "broker", value: { ...broker, draining: false, drainingRate: 0 } });
   const changes: PartitionChange[] = [];
-  for (const before of [...draft.state.partitions.on(nodeId)]) {
+  for (const before of [...draft.state.partitions.onBroker(nodeId)]) {
     if (!before.removing.includes(nodeId)) continue;
     try {
       const change = cancelReassignment(draft, context, before);
       if (change) changes.push(change);
     } catch (error) {
       // Cancelling is refused if too few replicas would stay in sync without the added one. That move then continues.
-      // `failure` is called only to rethrow any error that is not a ProtocolError.
-      failure(error);
+      // `failedOutcome` is called only to rethrow any error that is not a ProtocolError.
+      failedOutcome(error);
     }
   }
   writeEvent(

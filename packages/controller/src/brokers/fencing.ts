@@ -35,7 +35,7 @@ export function unfence(draft: Draft, environment: Environment, nodeId: number, 
 }
 
 /** Handles a broker's controlled shutdown: its partitions get other leaders, and it leaves their in-sync replicas. */
-export function shutdown(context: Context): pb.ShutdownReply {
+export function shutDownBroker(context: Context): pb.ShutdownReply {
   const { draft, nodeId } = context;
   const broker = draft.state.brokers.get(nodeId);
   assert(broker !== undefined, `broker ${nodeId} shuts down without being registered`);

@@ -18,8 +18,8 @@ test("a broker counts as silent when its session timeout has passed since its la
 test("a broker whose session has ended may return within the rest of its session timeout", () => {
   const liveness = new Liveness<string>(1000, 100, 0);
   liveness.recordHeartbeat(1, 5, "s1", 0);
-  expect(liveness.sessionClosed("s1")).toEqual({ nodeId: 1, brokerEpoch: 5 });
-  expect(liveness.sessionClosed("s1")).toBeNull();
+  expect(liveness.onSessionClosed("s1")).toEqual({ nodeId: 1, brokerEpoch: 5 });
+  expect(liveness.onSessionClosed("s1")).toBeNull();
   for (let nowMs = 100; nowMs < 900; nowMs += 100) silent(liveness, nowMs);
   liveness.recordHeartbeat(1, 5, "s2", 850);
   expect(silent(liveness, 1000)).toEqual([]);
@@ -45,7 +45,7 @@ test("after an election a registered broker must connect within the given time, 
 
 test("the time in which another controller led does not count as a late tick", () => {
   const liveness = new Liveness<string>(2000, 100, 0);
-  liveness.begin(60_000);
+  liveness.onLeadershipGained(60_000);
   liveness.expectSession(1, 5, 1000, 60_000);
   for (let nowMs = 60_100; nowMs < 61_000; nowMs += 100) expect(silent(liveness, nowMs)).toEqual([]);
   expect(silent(liveness, 61_000)).toEqual([1]);

@@ -21,7 +21,7 @@ export class Liveness<Session> {
   }
 
   /** Called when this controller becomes the leader. There were no ticks while another controller led, and that gap must not count as a pause. */
-  begin(nowMs: number): void {
+  onLeadershipGained(nowMs: number): void {
     this.#lastTickMs = nowMs;
   }
 
@@ -37,7 +37,7 @@ export class Liveness<Session> {
 
   /** Forgets the session, but not the deadline: the broker may open another session until then.
    * @returns the broker that the session belonged to */
-  sessionClosed(session: Session): { nodeId: number; brokerEpoch: number } | null {
+  onSessionClosed(session: Session): { nodeId: number; brokerEpoch: number } | null {
     for (const [nodeId, watched] of this.#brokers) {
       if (watched.session !== session) continue;
       this.#brokers.set(nodeId, { ...watched, session: null });

@@ -1,6 +1,6 @@
 import type { pb } from "@ottla/protocol";
 import type { Environment } from "../commands/context.ts";
-import { hasSuccessors, moveLeadersAway } from "../partitions/elections.ts";
+import { canMoveLeaders, moveLeadersAway } from "../partitions/elections.ts";
 import { writeEvent } from "../cluster/events.ts";
 import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
@@ -20,7 +20,7 @@ interface LowDisk {
 
 /** Moves leadership away from brokers whose disk is nearly full, because they refuse records from clients. They stay in sync as followers for as long as
  * they have room, and may lead again once there is space. */
-export class LowSpace {
+export class LowSpaceWatch {
   readonly #state: State;
   readonly #proposer: Proposer;
   readonly #environment: () => Environment;
@@ -51,8 +51,8 @@ export class LowSpace {
     this.#nextCheckMs = nowMs + RETRY_MS;
     for (const [nodeId, { untilMs, reported }] of [...this.#low]) {
       if (nowMs < untilMs) {
-        // `hasSuccessors`: another replica can take over a partition that this broker still leads.
-        if (!reported || hasSuccessors(this.#state, this.#environment(), nodeId)) this.#moveLeadersAway(nodeId);
+        // `canMoveLeaders`: another replica can take over a partition that this broker still leads.
+        if (!reported || canMoveLeaders(this.#state, this.#environment(), nodeId)) this.#moveLeadersAway(nodeId);
         continue;
       }
       this.#low.delete(nodeId);

@@ -20,7 +20,7 @@ export class MetadataLag {
   }
 
   /** Called when a broker reports that it has applied the metadata log up to `index`. */
-  applied(nodeId: number, index: number): void {
+  onApplied(nodeId: number, index: number): void {
     this.#applied.set(nodeId, Math.max(index, this.#applied.get(nodeId) ?? 0));
   }
 

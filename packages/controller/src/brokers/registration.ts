@@ -15,13 +15,13 @@ const PARTITIONS_PER_DECISION = 100;
 
 /** The status of a broker's registered incarnation (process) when a new one tries to register with the same node id. "gone": it has no open session.
  * "connected": its session is open but silent, so it may have crashed. "sending": it still sends messages on that session, so it is certainly alive. */
-export type FormerStatus = "gone" | "connected" | "sending";
+export type IncarnationStatus = "gone" | "connected" | "sending";
 
 /** Registers a new incarnation of a broker; its broker epoch is the index of this entry. An incarnation that registers again keeps its epoch. The former
  * incarnation loses its leaderships, and replicas that may lack acknowledged records can no longer be elected (P1 and P9 in docs/invariants.md).
  * @param formerStatus whether the incarnation registered now still runs
  * @throws ProtocolError DUPLICATE_BROKER_REGISTRATION, UNSUPPORTED_VERSION, INVALID_REGISTRATION */
-export function register(context: Context, command: pb.RegisterCommand, formerStatus: FormerStatus): pb.RegisterReply {
+export function registerBroker(context: Context, command: pb.RegisterCommand, formerStatus: IncarnationStatus): pb.RegisterReply {
   const { draft, nodeId } = context;
   const refusal = validationError(draft.state, context, nodeId, command);
   if (refusal) throw refusal;
@@ -79,13 +79,13 @@ export function beforeRegistration(
   environment: Environment,
   nodeId: number,
   command: pb.RegisterCommand,
-  formerStatus: () => FormerStatus,
+  formerStatus: () => IncarnationStatus,
 ): ((draft: Draft) => void)[] {
   const former = state.brokers.get(nodeId);
   if (!former?.fenced || sameBytes(former.incarnation, command.incarnation) || formerStatus() !== "gone") return [];
   if (validationError(state, environment, nodeId, command)) return [];
   const unclean = uncleanReplicas(command, former);
-  const affected = [...state.partitions.on(nodeId)].filter((partition) => unclean(partition) !== null);
+  const affected = [...state.partitions.onBroker(nodeId)].filter((partition) => unclean(partition) !== null);
   const decisions: ((draft: Draft) => void)[] = [];
   // The last partitions are left to the registration itself.
   for (let at = PARTITIONS_PER_DECISION; at < affected.length; at += PARTITIONS_PER_DECISION) {

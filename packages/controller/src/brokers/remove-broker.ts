@@ -8,8 +8,8 @@ import { forgetReplicas } from "../topics/delete-topics.ts";
 export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall): pb.RemoveBrokerAnswer {
   const { brokers, partitions, deletedTopics, replies } = draft.state;
   const broker = brokers.get(nodeId);
-  if (!broker) throw unknownBroker(nodeId, "remove");
-  const replicaCount = partitions.on(nodeId).size;
+  if (!broker) throw unknownBrokerError(nodeId, "remove");
+  const replicaCount = partitions.onBroker(nodeId).size;
   if (replicaCount > 0)
     throw new ProtocolError(
       "INVALID_REQUEST",
@@ -30,7 +30,7 @@ export function removeBroker({ draft }: Context, { nodeId }: pb.RemoveBrokerCall
 }
 
 /** @param action the verb for the message, such as "remove" */
-export function unknownBroker(nodeId: number | string, action: string): ProtocolError {
+export function unknownBrokerError(nodeId: number | string, action: string): ProtocolError {
   return new ProtocolError(
     "BROKER_ID_NOT_REGISTERED",
     `Cannot ${action} broker ${nodeId}: no broker has this id; "ottla broker list" shows the registered brokers`,

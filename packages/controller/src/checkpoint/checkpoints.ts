@@ -2,7 +2,7 @@ import type { FactKey, Change } from "@ottla/metadata";
 import { join } from "node:path";
 import { type Clock, DiskError, type Host, type Logger, messageOf } from "@ottla/host";
 import type { State } from "../state/state.ts";
-import { CheckpointDirectory, type Committed } from "./directory.ts";
+import { CheckpointDirectory, type CommittedState } from "./directory.ts";
 import { OtherFormatError } from "./header.ts";
 
 // A checkpoint is a copy of the controller's state on disk, like a Raft snapshot. It consists of facts: key-value entries such as a topic or a broker.
@@ -37,8 +37,8 @@ export interface CommittedSource {
   readonly appliedTerm: number;
   /** A hash of the state. */
   readonly digest: Uint8Array;
-  readonly allFacts: () => Committed["facts"];
-  readonly factsOf: (keys: Iterable<FactKey>) => Committed["facts"];
+  readonly allFacts: () => CommittedState["facts"];
+  readonly factsOf: (keys: Iterable<FactKey>) => CommittedState["facts"];
 }
 
 /** Keeps two checkpoints of the committed state and updates them in turn, each with the keys that changed since its own last update. If one is damaged, the
@@ -96,7 +96,7 @@ export class Checkpoints {
   }
 
   /** Records the keys that committed entries changed, for the next update of each checkpoint. */
-  committed(changes: readonly Change[]): void {
+  trackChanges(changes: readonly Change[]): void {
     for (const { key } of changes) {
       for (const checkpoint of this.#checkpoints) if (checkpoint.appliedIndex !== null) checkpoint.changed.add(key);
     }
@@ -104,7 +104,7 @@ export class Checkpoints {
   }
 
   /** Whether it is time to call {@link write}. */
-  get due(): boolean {
+  get isWriteDue(): boolean {
     return this.#changesSinceWrite >= this.#everyChanges && !this.#writing;
   }
 

@@ -2,8 +2,8 @@ import type { FactKey, Fact } from "@ottla/metadata";
 import { join } from "node:path";
 import type { Disk, Host, Store, StoreOperation } from "@ottla/host";
 import { encodeFact } from "../state/facts.ts";
-import { encodeHeader, HEADER_KEY, type Header } from "./header.ts";
-import { load, readHeader, type Loaded } from "./load.ts";
+import { encodeHeader, HEADER_KEY, type CheckpointHeader } from "./header.ts";
+import { loadCheckpoint, readHeader, type Loaded } from "./load.ts";
 import { wrapValue } from "./value.ts";
 
 /** The number of keys after which encoding pauses, so that other work can run. */
@@ -13,9 +13,9 @@ const KEYS_PER_BATCH = 5000;
 
 const encoder = new TextEncoder();
 
-/** The controller's committed state at the log index in the `Header`. `facts` are the key-value entries of the state, with null for a deleted key: all
+/** The controller's committed state at the log index in the `CheckpointHeader`. `facts` are the key-value entries of the state, with null for a deleted key: all
  * entries for a new checkpoint, the changed ones for an update. Facts are immutable, so they cannot change while they are being written. */
-export interface Committed extends Header {
+export interface CommittedState extends CheckpointHeader {
   readonly facts: readonly (readonly [FactKey, Fact | null])[];
 }
 
@@ -39,17 +39,17 @@ export class CheckpointDirectory {
   /** Loads and verifies the whole checkpoint.
    * @throws Error when it does not verify; the store is closed then */
   load(): Promise<Loaded> {
-    return this.#read(load);
+    return this.#read(loadCheckpoint);
   }
 
   /** Reads the header alone, without verifying the facts.
-   * @throws Error like {@link load} */
-  header(): Promise<Header> {
+   * @throws Error like {@link loadCheckpoint} */
+  header(): Promise<CheckpointHeader> {
     return this.#read(readHeader);
   }
 
   /** Writes the changed facts and the new header to a verified checkpoint, in one atomic batch. */
-  async update(committed: Committed): Promise<void> {
+  async update(committed: CommittedState): Promise<void> {
     const store = await this.#open();
     const operations = await this.#operations(committed.facts);
     operations.push(putHeader(committed));
@@ -57,7 +57,7 @@ export class CheckpointDirectory {
   }
 
   /** Replaces the checkpoint by a new one with the whole state. The old one remains until the new one is complete. */
-  async rewrite(committed: Committed): Promise<void> {
+  async rewrite(committed: CommittedState): Promise<void> {
     const building = new CheckpointDirectory(this.#host, `${this.path}.new`);
     await building.begin();
     for (let at = 0; at < committed.facts.length; at += KEYS_PER_BATCH) await building.add(committed.facts.slice(at, at + KEYS_PER_BATCH));
@@ -73,13 +73,13 @@ export class CheckpointDirectory {
     this.#store = await stores.open(this.path, { create: true });
   }
 
-  async add(facts: Committed["facts"]): Promise<void> {
+  async add(facts: CommittedState["facts"]): Promise<void> {
     const store = await this.#open();
     await store.batch(await this.#operations(facts));
   }
 
   /** Writes the header, which makes the checkpoint valid. */
-  async complete(committed: Header): Promise<void> {
+  async complete(committed: CheckpointHeader): Promise<void> {
     const store = await this.#open();
     await store.batch([putHeader(committed)]);
     await this.close();
@@ -121,7 +121,7 @@ export class CheckpointDirectory {
   }
 
   /** Encodes facts as writes to the store. `wrapValue` adds the key and a checksum to each value, so that loading detects damage. */
-  async #operations(facts: Committed["facts"]): Promise<StoreOperation[]> {
+  async #operations(facts: CommittedState["facts"]): Promise<StoreOperation[]> {
     const operations: StoreOperation[] = [];
     for (const [key, fact] of facts) {
       const keyBytes = encoder.encode(key);
@@ -133,7 +133,7 @@ export class CheckpointDirectory {
   }
 }
 
-function putHeader(committed: Header): StoreOperation {
+function putHeader(committed: CheckpointHeader): StoreOperation {
   return { type: "put", key: HEADER_KEY, value: wrapValue(HEADER_KEY, encodeHeader(committed)) };
 }
 

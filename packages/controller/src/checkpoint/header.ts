@@ -9,7 +9,7 @@ const HEADER_BYTES = 1 + 8 + DIGEST_BYTES + 8 + 1;
 export const HEADER_KEY = new TextEncoder().encode("checkpoint");
 
 /** The header of a checkpoint of the controller's state. It is written in the last batch, after the facts (the key-value entries of the state). */
-export interface Header {
+export interface CheckpointHeader {
   /** The facts are the state after this entry of the controller's log. */
   readonly appliedIndex: number;
   /** The term of the entry at `appliedIndex`. */
@@ -34,7 +34,7 @@ export class OtherFormatError extends Error {
   }
 }
 
-export function encodeHeader({ appliedIndex, appliedTerm, digest, installed }: Header): Uint8Array {
+export function encodeHeader({ appliedIndex, appliedTerm, digest, installed }: CheckpointHeader): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, FORMAT_VERSION);
@@ -46,7 +46,7 @@ export function encodeHeader({ appliedIndex, appliedTerm, digest, installed }: H
 }
 
 /** @throws OtherFormatError */
-export function decodeHeader(bytes: Uint8Array): Header {
+export function decodeHeader(bytes: Uint8Array): CheckpointHeader {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const version = bytes[0] ?? 0;
   // Version 0 was never a format, so it is not reported as one.

@@ -2,19 +2,19 @@ import type { Store } from "@ottla/host";
 import { digestText, sameDigest } from "../state/digest.ts";
 import { decodeFact, factKey } from "../state/facts.ts";
 import { State } from "../state/state.ts";
-import { decodeHeader, HEADER_KEY, type Header } from "./header.ts";
+import { decodeHeader, HEADER_KEY, type CheckpointHeader } from "./header.ts";
 import { unwrapValue } from "./value.ts";
 
 const utf8 = new TextDecoder();
 
-export interface Loaded extends Header {
+export interface Loaded extends CheckpointHeader {
   readonly state: State;
 }
 
 /** Reads only the header of a checkpoint.
  * @throws Error that says what is missing or damaged; "it" in the message is the checkpoint, which the caller names
  * @throws OtherFormatError if another version of Ottla wrote the checkpoint in another format */
-export async function readHeader(store: Store): Promise<Header> {
+export async function readHeader(store: Store): Promise<CheckpointHeader> {
   const checksummed = await store.get(HEADER_KEY);
   if (!checksummed) throw new Error("it has no header");
   // Each value is stored with its key and a checksum. `unwrapValue` verifies both, and returns the content.
@@ -24,7 +24,7 @@ export async function readHeader(store: Store): Promise<Header> {
 /** Reads the controller's state from a checkpoint, fact by fact (a fact is one key-value entry). Verifies each value and the digest of the whole state.
  * @throws Error that says which check failed
  * @throws OtherFormatError */
-export async function load(store: Store): Promise<Loaded> {
+export async function loadCheckpoint(store: Store): Promise<Loaded> {
   const header = await readHeader(store);
   const state = new State();
   const headerKey = utf8.decode(HEADER_KEY);

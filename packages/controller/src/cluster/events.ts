@@ -39,7 +39,7 @@ export function writeEvent(draft: Draft, kind: EventKind, about: About, text: st
   draft.write({
     case: "event",
     value: {
-      number: draft.state.events.last + 1,
+      number: draft.state.events.lastNumber + 1,
       timeMs: draft.decidedAtMs,
       kind,
       nodeId: about.nodeId ?? -1,

@@ -4,7 +4,7 @@ interface PendingWrite {
 }
 
 /** Answers to the reads that were decided together. One round of heartbeats confirms them all. */
-export interface Reads {
+export interface HeldReads {
   /** The last entry that the reads may have seen. */
   readonly index: number;
   readonly deliver: readonly (() => void)[];
@@ -14,9 +14,9 @@ export interface Reads {
 
 /** Holds back the leading controller's answers to commands until the entries they depend on are committed. Reads also wait until a majority has
  * confirmed that this node still leads. */
-export class Answers {
+export class HeldAnswers {
   #writes: PendingWrite[] = [];
-  #reads: Reads[] = [];
+  #reads: HeldReads[] = [];
 
   /** Holds the answer to a command that writes, until the entry at `index` is committed. Calls come in order of index. */
   holdWrite(index: number, deliver: () => void): void {
@@ -24,8 +24,8 @@ export class Answers {
   }
 
   /** Holds the answers to commands that only read, until the entry at `index` is committed and the caller has set `confirmed` in the returned object. */
-  holdReads(index: number, deliver: readonly (() => void)[]): Reads {
-    const reads: Reads = { index, deliver, confirmed: false };
+  holdReads(index: number, deliver: readonly (() => void)[]): HeldReads {
+    const reads: HeldReads = { index, deliver, confirmed: false };
     this.#reads.push(reads);
     return reads;
   }
@@ -45,7 +45,7 @@ export class Answers {
   }
 
   /** Discards all answers, after leadership is lost. */
-  drop(): void {
+  discardAll(): void {
     this.#writes = [];
     this.#reads = [];
   }

@@ -13,7 +13,7 @@ export class AppliedWaits {
   #waits: Wait[] = [];
 
   /** Called when a broker reports that it has applied the log up to `index`. Releases the answers that wait for no other broker. */
-  applied(nodeId: number, index: number): void {
+  onApplied(nodeId: number, index: number): void {
     if (index <= (this.#applied.get(nodeId) ?? 0)) return;
     this.#applied.set(nodeId, index);
     for (const wait of this.#waits) if (wait.index <= index) wait.nodes.delete(nodeId);

@@ -1,6 +1,6 @@
 import type { Host, Logger } from "@ottla/host";
 import { type ErrorName, pb, uuidFromBytes } from "@ottla/protocol";
-import { decideCommand, refusal } from "./decide-command.ts";
+import { decideCommand, refusalReply } from "./decide-command.ts";
 import { type Context, RetryLaterError, type Environment } from "./context.ts";
 import type { QuorumView } from "./quorum-view.ts";
 import { beforeRegistration } from "../brokers/registration.ts";
@@ -98,7 +98,9 @@ export class Commands {
 
   #submit(session: BrokerSession, command: pb.Command, task: Task): void {
     if (this.#options.proposer.submit(task)) return;
-    session.reply(refusal(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", NO_INDEX));
+    session.reply(
+      refusalReply(command.sequence, "THROTTLING_QUOTA_EXCEEDED", "The controller's command queue is full; try again", NO_INDEX),
+    );
   }
 
   /** Called when the part of the state with the key `awaited` has changed, such as a group or the set of live brokers. Has brokers resend the commands
@@ -125,7 +127,7 @@ export class Commands {
   }
 
   /** Forgets all waiting commands, after leadership is lost. */
-  drop(): void {
+  discardWaiting(): void {
     this.#waiting.clear();
     this.#deferred = [];
   }
@@ -134,7 +136,7 @@ export class Commands {
     const { sequence, timeoutMs } = command;
     const startedMs = this.#options.host.clock.monotonicMs();
     const waitUntilMs = startedMs + Math.min(MAX_DEFERRAL_MS, timeoutMs / 2);
-    const refuse = (error: ErrorName, text: string): void => session.reply(refusal(sequence, error, text, NO_INDEX));
+    const refuse = (error: ErrorName, text: string): void => session.reply(refusalReply(sequence, error, text, NO_INDEX));
     const task: Task = {
       bytes,
       deadlineMs: startedMs + timeoutMs,
@@ -169,7 +171,7 @@ export class Commands {
       if (isOrdinaryBug(error)) return this.#refuseAfterBug(session, command, error);
       if (!(error instanceof RetryLaterError)) throw error;
       // The command cannot be decided yet. A broker that sets `mayWait`, to either value, understands the answer `waiting`; an older broker leaves it unset.
-      if (command.mayWait !== undefined) return this.#waiting.add(error.awaited, session, command.sequence, host.clock.monotonicMs());
+      if (command.mayWait !== undefined) return this.#waiting.add(error.waitKey, session, command.sequence, host.clock.monotonicMs());
       this.#deferred.push(deferred);
       return noop;
     }
@@ -206,7 +208,7 @@ export class Commands {
     const fields = { err: error, broker: session.nodeId, command: command.case, client: requester?.clientId };
     logger.error(fields, `Cannot decide a command of broker ${session.nodeId}, because of an unexpected error; nothing was changed`);
     const text = "The command failed unexpectedly, and nothing was changed; see the log of the leading controller for details";
-    return () => session.reply(refusal(sequence, "UNKNOWN_SERVER_ERROR", text, NO_INDEX));
+    return () => session.reply(refusalReply(sequence, "UNKNOWN_SERVER_ERROR", text, NO_INDEX));
   }
 
   /** Answers a command after its decision is committed. */

@@ -2,7 +2,7 @@ import { NotLeaderError } from "@ottla/quorum";
 
 /** Confirms with a majority of the voters that this node still leads (Raft's ReadIndex). Commands that only read the state are answered after that, so
  * that a deposed leader gives no stale answers. */
-export class Confirmations {
+export class LeadershipConfirmer {
   readonly #quorum: { readIndex(signal: AbortSignal): Promise<number> };
   /** Reports an unexpected error, from which the controller cannot recover. */
   readonly #fail: (error: Error) => void;
@@ -21,18 +21,18 @@ export class Confirmations {
       if (signal.aborted) return;
       if (!(error instanceof NotLeaderError))
         this.#fail(new Error("A read of the controllers' state could not be confirmed", { cause: error }));
-      // Either leadership is lost and `drop` is called next, or it is being transferred and `resume` retries if the transfer fails.
+      // Either leadership is lost and `discardRetries` is called next, or it is being transferred and `retryFailed` retries if the transfer fails.
       else this.#retries.push(() => this.confirm(signal, confirmed));
     });
   }
 
   /** Retries the failed confirmations after a leadership transfer has failed. */
-  resume(): void {
+  retryFailed(): void {
     for (const confirm of this.#retries.splice(0)) confirm();
   }
 
   /** Forgets the retries. Called when leadership is lost. */
-  drop(): void {
+  discardRetries(): void {
     this.#retries.length = 0;
   }
 }

@@ -45,11 +45,11 @@ export interface Context extends Environment {
 export class RetryLaterError extends Error {
   override readonly name = "RetryLaterError";
   /** The wait key, which names the thing that must change, such as {@link LIVE_BROKERS} or a group. */
-  readonly awaited: string;
+  readonly waitKey: string;
 
   constructor(awaited: string) {
     super(`The command waits for ${awaited}`);
-    this.awaited = awaited;
+    this.waitKey = awaited;
   }
 }
 

@@ -1,15 +1,15 @@
 import { pb, ProtocolError, type ErrorName } from "@ottla/protocol";
 import { decide } from "./decisions.ts";
 import type { Context } from "./context.ts";
-import { register, type FormerStatus } from "../brokers/registration.ts";
+import { registerBroker, type IncarnationStatus } from "../brokers/registration.ts";
 
 /** Information about the broker that sent a command, from the request that carried the command and from the broker's session. */
-export interface Origin {
+export interface CommandOrigin {
   readonly brokerEpoch: number;
   /** The broker has received (and hereby acknowledges) the replies to all its commands with lower sequence numbers. */
   readonly lowestUnanswered: number;
   /** Used for registrations: whether the broker's previously registered process still runs. */
-  readonly formerStatus: FormerStatus;
+  readonly formerStatus: IncarnationStatus;
 }
 
 /** How many replies the state keeps for one broker. */
@@ -23,12 +23,12 @@ const MAX_COMMAND_BYTES = 4 * 1024 * 1024;
  * is cached in the state, so that a resent command gets the same reply instead of running twice.
  * A refused command is decided again each time.
  * @throws RetryLaterError when it cannot be decided yet; nothing is written then */
-export function decideCommand(context: Context, origin: Origin, command: pb.Command): pb.CommandReply {
+export function decideCommand(context: Context, origin: CommandOrigin, command: pb.Command): pb.CommandReply {
   const { draft, nodeId } = context;
   const savepoint = draft.mark();
   try {
     if (command.command.case === "register") {
-      const value = register(context, command.command.value, origin.formerStatus);
+      const value = registerBroker(context, command.command.value, origin.formerStatus);
       return reply(context, command, { case: "register", value });
     }
     checkOrigin(context, origin);
@@ -48,13 +48,13 @@ export function decideCommand(context: Context, origin: Origin, command: pb.Comm
   } catch (error) {
     draft.rollBack(savepoint);
     if (!(error instanceof ProtocolError)) throw error;
-    return refusal(command.sequence, error.error, error.message, draft.clusterIndex);
+    return refusalReply(command.sequence, error.error, error.message, draft.clusterIndex);
   }
 }
 
 /** Builds the error reply to a command.
  * @param index the last metadata entry that the refusal may depend on, 0 for none */
-export function refusal(sequence: number, error: ErrorName, message: string, index: number): pb.CommandReply {
+export function refusalReply(sequence: number, error: ErrorName, message: string, index: number): pb.CommandReply {
   return {
     sequence,
     errorCode: new ProtocolError(error, message).code,
@@ -65,7 +65,7 @@ export function refusal(sequence: number, error: ErrorName, message: string, ind
   };
 }
 
-function checkOrigin({ draft, nodeId }: Context, { brokerEpoch }: Origin): void {
+function checkOrigin({ draft, nodeId }: Context, { brokerEpoch }: CommandOrigin): void {
   const broker = draft.state.brokers.get(nodeId);
   if (!broker)
     throw new ProtocolError("BROKER_ID_NOT_REGISTERED", `Broker ${nodeId} has not registered: its first command must be to register`);
@@ -76,7 +76,7 @@ function checkOrigin({ draft, nodeId }: Context, { brokerEpoch }: Origin): void 
     );
 }
 
-function checkSequence({ draft, nodeId }: Context, { lowestUnanswered }: Origin, { sequence }: pb.Command): void {
+function checkSequence({ draft, nodeId }: Context, { lowestUnanswered }: CommandOrigin, { sequence }: pb.Command): void {
   if (sequence < lowestUnanswered)
     throw new ProtocolError(
       "INVALID_REQUEST",
@@ -99,7 +99,7 @@ function reply({ draft }: Context, { sequence }: pb.Command, answer: pb.CommandR
 }
 
 /** Caches the reply in the state. If many are cached, first removes those that the broker has acknowledged. */
-function cacheReply({ draft, nodeId }: Context, { brokerEpoch, lowestUnanswered }: Origin, decided: pb.CommandReply): void {
+function cacheReply({ draft, nodeId }: Context, { brokerEpoch, lowestUnanswered }: CommandOrigin, decided: pb.CommandReply): void {
   const { replies } = draft.state;
   const [oldest] = replies.of(nodeId);
   if (replies.count(nodeId) >= DROP_REPLIES_FROM && oldest && oldest.sequence < lowestUnanswered)

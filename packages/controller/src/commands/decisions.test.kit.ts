@@ -6,7 +6,7 @@ import { decideCommand } from "./decide-command.ts";
 import { Draft } from "../state/draft.ts";
 import { writeFoundingRecords } from "../cluster/founding.ts";
 import type { Environment, Context } from "./context.ts";
-import { register } from "../brokers/registration.ts";
+import { registerBroker } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import { ShareMembers } from "../groups/share/members.ts";
 import { EndingTransactions } from "../transactions/ending-transactions.ts";
@@ -76,7 +76,7 @@ export class Decisions {
   broker(nodeId: number, incarnation: number, rack = ""): number {
     let epoch = 0;
     this.entry((draft) => {
-      epoch = register(this.context(draft, nodeId), registration(nodeId, incarnation, rack), "gone").brokerEpoch;
+      epoch = registerBroker(this.context(draft, nodeId), registration(nodeId, incarnation, rack), "gone").brokerEpoch;
     });
     this.entry((draft) => void unfence(draft, this.environment, nodeId, epoch));
     return epoch;

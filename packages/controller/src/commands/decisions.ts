@@ -4,7 +4,7 @@ import { alterUsers } from "../access/alter-users.ts";
 import { createAcls } from "../access/create-acls.ts";
 import { deleteAcls } from "../access/delete-acls.ts";
 import { requireClusterPermission } from "../access/require-right.ts";
-import { shutdown } from "../brokers/fencing.ts";
+import { shutDownBroker } from "../brokers/fencing.ts";
 import { removeBroker } from "../brokers/remove-broker.ts";
 import { alterConfigs } from "../configs/alter-configs.ts";
 import type { Context } from "./context.ts";
@@ -31,7 +31,7 @@ import { heartbeatGroup, syncGroup } from "../groups/sync-group.ts";
 import { shareHeartbeat } from "../groups/share/heartbeat.ts";
 import { alterShareOffsets, describeShareOffsets } from "../groups/share/offsets.ts";
 import { readShareProgress, writeShareProgress } from "../groups/share/progress.ts";
-import { heartbeats } from "../groups/heartbeats.ts";
+import { handleHeartbeats } from "../groups/heartbeats.ts";
 import { listGroups } from "../groups/list-groups.ts";
 import { allocateProducerIds } from "../producers/allocate-producer-ids.ts";
 import { reassignPartitions } from "../partitions/reassign-partitions.ts";
@@ -67,7 +67,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   deleteGroups,
   deleteOffsets,
   confirmDeletion, // a broker has removed the logs of deleted topics
-  shutdown, // a broker's controlled shutdown
+  shutdown: shutDownBroker, // a broker's controlled shutdown
   alterPartitions,
   reassignPartitions,
   electLeaders,
@@ -83,7 +83,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   awaitGroup, // the second half of JoinGroup: waits until all members have joined
   syncGroup,
   heartbeatGroup, // the heartbeat of one member of a classic group
-  heartbeats, // a batch of heartbeats from group members that report no change
+  heartbeats: handleHeartbeats, // a batch of heartbeats from group members that report no change
   leaveGroup,
   describeGroups,
   consumerHeartbeat,

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { NotLeaderError } from "@ottla/quorum";
 import { digestText } from "../state/digest.ts";
 import type { Draft } from "../state/draft.ts";
-import { InFlight } from "../state/in-flight.ts";
+import { UncommittedEntries } from "../state/in-flight.ts";
 import { Proposer } from "./proposer.ts";
 import type { Task } from "./task.ts";
 import { State } from "../state/state.ts";
@@ -38,7 +38,7 @@ interface Bench {
   readonly host: MemoryHost;
   readonly quorum: HeldQuorum;
   readonly state: State;
-  readonly inFlight: InFlight;
+  readonly inFlight: UncommittedEntries;
   readonly proposer: Proposer;
   readonly answers: string[];
   readonly failures: Error[];
@@ -49,13 +49,13 @@ function bench(): Bench {
   const host = memoryHost();
   const quorum = new HeldQuorum();
   const state = new State();
-  const inFlight = new InFlight(state);
+  const inFlight = new UncommittedEntries(state);
   const failures: Error[] = [];
   const proposer = new Proposer(host.clock, host.random, state, inFlight, quorum, (error) => failures.push(error));
-  proposer.lead();
+  proposer.startLeading();
   const commit = (index: number): void => {
     inFlight.commit(index);
-    proposer.committed(index);
+    proposer.onCommitted(index);
   };
   return { host, quorum, state, inFlight, proposer, answers: [], failures, commit };
 }

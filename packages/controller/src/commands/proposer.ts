@@ -1,10 +1,10 @@
 import type { Clock, Random, Timer } from "@ottla/host";
 import { assert, ProtocolError, type pb } from "@ottla/protocol";
 import { NotLeaderError, type Quorum, VoterChangeError, type Voters, votersIn } from "@ottla/quorum";
-import { Answers } from "./answers.ts";
-import { Confirmations } from "./confirmations.ts";
+import { HeldAnswers } from "./answers.ts";
+import { LeadershipConfirmer } from "./confirmations.ts";
 import { Draft } from "../state/draft.ts";
-import type { InFlight } from "../state/in-flight.ts";
+import type { UncommittedEntries } from "../state/in-flight.ts";
 import type { State } from "../state/state.ts";
 import { internalTask, TaskQueue, type Task } from "./task.ts";
 
@@ -29,15 +29,15 @@ export class Proposer {
   readonly #random: Random;
   readonly #state: State;
   /** The entries that are appended and already applied to the state, but not yet committed. */
-  readonly #inFlight: InFlight;
+  readonly #inFlight: UncommittedEntries;
   readonly #quorum: ProposerQuorum;
   /** Reports an unexpected error, from which the controller cannot recover. */
   readonly #fail: (error: Error) => void;
   readonly #queue = new TaskQueue();
   /** Holds back the answers of decided tasks until their entries are committed. */
-  readonly #answers = new Answers();
+  readonly #answers = new HeldAnswers();
   /** Confirms with a majority that this node still leads (Raft's ReadIndex), before tasks that only read are answered. */
-  readonly #confirmations: Confirmations;
+  readonly #confirmations: LeadershipConfirmer;
   #scheduled: Timer | null = null;
   #leadership: AbortController | null = null;
   #committedIndex = 0;
@@ -47,14 +47,21 @@ export class Proposer {
    * starts with the last committed index as an upper bound. */
   #lastClusterIndex = 0;
 
-  constructor(clock: Clock, random: Random, state: State, inFlight: InFlight, quorum: ProposerQuorum, fail: (error: Error) => void) {
+  constructor(
+    clock: Clock,
+    random: Random,
+    state: State,
+    inFlight: UncommittedEntries,
+    quorum: ProposerQuorum,
+    fail: (error: Error) => void,
+  ) {
     this.#clock = clock;
     this.#random = random;
     this.#state = state;
     this.#inFlight = inFlight;
     this.#quorum = quorum;
     this.#fail = fail;
-    this.#confirmations = new Confirmations(quorum, fail);
+    this.#confirmations = new LeadershipConfirmer(quorum, fail);
   }
 
   get queued(): number {
@@ -81,7 +88,7 @@ export class Proposer {
   }
 
   /** Begins to decide tasks. Everything in the log must be committed and replayed. */
-  lead(): void {
+  startLeading(): void {
     this.#leadership = new AbortController();
     this.#lastIndex = this.#committedIndex;
     this.#lastClusterIndex = this.#committedIndex;
@@ -97,12 +104,12 @@ export class Proposer {
     this.#scheduled = null;
     this.#inFlight.undo();
     this.#queue.clear();
-    this.#confirmations.drop();
-    this.#answers.drop();
+    this.#confirmations.discardRetries();
+    this.#answers.discardAll();
   }
 
   /** Called when everything up to `index` is committed and replayed. */
-  committed(index: number): void {
+  onCommitted(index: number): void {
     this.#committedIndex = index;
     this.#answers.deliver(index);
     this.#schedule();
@@ -110,7 +117,7 @@ export class Proposer {
 
   /** Resumes after a leadership transfer has failed. */
   resume(): void {
-    this.#confirmations.resume();
+    this.#confirmations.retryFailed();
     this.#schedule();
   }
 
@@ -174,7 +181,7 @@ export class Proposer {
       (draft.records.length > before ? writers : readers).push({ task, deliver });
       voters = votersSetBy(draft.records.slice(before));
     }
-    this.#queue.drop(count);
+    this.#queue.removeFirst(count);
     const refused = draft.records.length > 0 ? this.#append(draft, voters) : null;
     if (refused) {
       for (const { task } of writers) task.refuse(refused);

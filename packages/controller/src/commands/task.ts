@@ -69,7 +69,7 @@ export class TaskQueue {
   }
 
   /** Removes the first `count` tasks, which are decided. */
-  drop(count: number): void {
+  removeFirst(count: number): void {
     for (const { bytes } of this.#tasks.splice(0, count)) this.#bytes -= bytes;
   }
 

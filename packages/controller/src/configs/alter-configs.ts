@@ -52,7 +52,7 @@ function write({ draft, ...environment }: Context, target: ConfigTarget, changes
   const effective = changes.filter(({ name, value }) => target.configs.get(name) !== value);
   for (const { name, value } of effective) draft.write({ case: "config", value: target.record(name, value) });
   if (effective.some(({ name }) => name === MIN_IN_SYNC)) updateEligibleReplicas(draft, environment, target.partitions());
-  if (effective.length > 0) target.applied?.();
+  if (effective.length > 0) target.afterWrite?.();
 }
 
 function withChanges(configs: ReadonlyMap<string, string>, changes: readonly Change[]): ReadonlyMap<string, string> {

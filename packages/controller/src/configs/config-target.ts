@@ -10,7 +10,7 @@ import {
   topicSettingName,
 } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
-import { unknownBroker } from "../brokers/remove-broker.ts";
+import { unknownBrokerError } from "../brokers/remove-broker.ts";
 import type { Context } from "../commands/context.ts";
 import { findTopic } from "../topics/find.ts";
 import { groupTarget } from "./group-target.ts";
@@ -38,7 +38,7 @@ export interface ConfigTarget {
    * @throws ProtocolError INVALID_CONFIG, POLICY_VIOLATION */
   checkTogether?(after: ReadonlyMap<string, string>): void;
   /** Called after the settings are written, to update records that depend on them. */
-  applied?(): void;
+  afterWrite?(): void;
 }
 
 /** Finds the resource that an AlterConfigs request names.
@@ -84,7 +84,7 @@ function allBrokers({ draft, config }: Context): ConfigTarget {
 function oneBroker({ draft }: Context, resource: string): ConfigTarget {
   const { brokers, brokerConfigs } = draft.state;
   const nodeId = Number(resource);
-  if (String(nodeId) !== resource || brokers.get(nodeId) === undefined) throw unknownBroker(resource, "alter the settings of");
+  if (String(nodeId) !== resource || brokers.get(nodeId) === undefined) throw unknownBrokerError(resource, "alter the settings of");
   const configs = brokerConfigs.of(resource);
   return {
     record: (name, value) => ({ resourceType: pb.ResourceType.RESOURCE_BROKER, resource, name, value }),

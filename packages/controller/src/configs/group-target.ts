@@ -40,7 +40,7 @@ export function groupTarget({ draft, config }: Context, group: string): ConfigTa
         );
     },
     // Called after the settings are written: gives the current members the new session timeout, in the same log entry (`draft`).
-    applied() {
+    afterWrite() {
       const { consumerSessionTimeoutMs: sessionTimeoutMs } = groupConfig(config, groupConfigs.of(group));
       for (const member of [...(groups.get(group)?.members.values() ?? [])]) {
         // Members of the classic protocol, which have `protocols`, choose their timeout themselves.

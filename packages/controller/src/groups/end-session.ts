@@ -1,7 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { endTransactionOf } from "../transactions/end-transaction.ts";
-import { inSeconds } from "./history.ts";
+import { formatSeconds } from "./history.ts";
 import { removeMember } from "./remove-member.ts";
 
 /** Removes a group member whose connection broke, unless it has sent a heartbeat within the last `silentMs`. Also aborts the member's open transaction, which
@@ -12,7 +12,7 @@ export function endSession({ draft, memberWatch }: Context, command: pb.EndSessi
   // `ended` says whether the member is gone from the group.
   if (!member) return { ended: true };
   if (memberWatch.sinceHeartbeatMs(member) < silentMs) return { ended: false };
-  const why = `its connection broke, and it did not come back within ${inSeconds(silentMs)}`;
+  const why = `its connection broke, and it did not come back within ${formatSeconds(silentMs)}`;
   removeMember(draft, group, memberId, pb.GroupEvent_Kind.TIMED_OUT, why, silentMs);
   const transaction = draft.state.transactions.get(transactionalId);
   if (transaction?.state === pb.TransactionState.ONGOING) endTransactionOf(draft, transaction, { commit: false, raiseEpoch: true });

@@ -15,7 +15,7 @@ export function fetchOffsets({ draft, allowEmptyGroup, member }: Context, call: 
   // An offset is pending if a transaction that is still open has committed one for the same group and partition.
   const isPending = (topicId: Uint8Array, partition: number): boolean => {
     if (pendingOffsets.isEmpty) return false;
-    const [first] = pendingOffsets.at(call.group, uuidFromBytes(topicId), partition);
+    const [first] = pendingOffsets.ofPartition(call.group, uuidFromBytes(topicId), partition);
     return first !== undefined;
   };
   const fetched = ({ topicId, partition, offset, leaderEpoch, metadata, commitTimeMs }: pb.OffsetRecord): pb.FetchedOffset => {

@@ -43,16 +43,16 @@ export class GroupWatch implements MemberWatch {
     this.#timeLimits = new TimeLimits({
       ...o,
       limits: (state) => groupTimeLimits(state, o.config),
-      changes: ({ groups }) => groups.changes,
+      changes: ({ groups }) => groups.changeCount,
     });
   }
 
-  leadershipGained(): void {
+  onLeadershipGained(): void {
     // A group's `record` is its replicated metadata, such as its phase and generation.
     for (const { record } of this.#state.groups.all()) if (isNew(record)) this.delayFirstGeneration(record);
   }
 
-  leadershipLost(): void {
+  onLeadershipLost(): void {
     for (const { timer } of this.#newGroups.values()) timer.cancel();
     this.#newGroups.clear();
     this.#pendingMemberIds.clear();
@@ -128,9 +128,9 @@ export class GroupWatch implements MemberWatch {
    * pattern matches. */
   #reassignIfTopicsChanged(): void {
     const { topics, acls } = this.#state;
-    const haveTopicsChanged = topics.changes !== this.#topicChanges;
+    const haveTopicsChanged = topics.revision !== this.#topicChanges;
     if (!haveTopicsChanged && acls.version === this.#aclsVersion) return;
-    this.#topicChanges = topics.changes;
+    this.#topicChanges = topics.revision;
     this.#aclsVersion = acls.version;
     for (const { record, members } of this.#state.groups.all()) {
       if (record.type !== pb.GroupType.CONSUMER || members.size === 0) continue;

@@ -5,7 +5,7 @@ import { heartbeatGroup } from "./sync-group.ts";
 
 /** Handles a broker's batch of heartbeats from group members that report no change.
  * @returns the positions of the members that need an individual answer, such as a new assignment or an error; each must send its own heartbeat */
-export function heartbeats(context: Context, { members }: pb.HeartbeatsCommand): pb.HeartbeatsReply {
+export function handleHeartbeats(context: Context, { members }: pb.HeartbeatsCommand): pb.HeartbeatsReply {
   const toAsk: number[] = [];
   for (const [at, member] of members.entries()) {
     const isAccepted = member.isConsumer ? acceptConsumerHeartbeat(context, member) : acceptClassicHeartbeat(context, member);

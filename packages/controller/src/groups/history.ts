@@ -31,7 +31,7 @@ export function writeGroupEvent(
   const group = draft.state.groups.get(groupId);
   if (!group || metadataVersionOf(draft.state) < METADATA_VERSION_WITH_CONSUMER_GROUPS) return;
   const event: pb.GroupEvent = {
-    number: group.history.last + 1,
+    number: group.history.lastNumber + 1,
     timeMs: draft.decidedAtMs,
     kind,
     generation: group.record.generation,
@@ -76,7 +76,7 @@ export function writeRebalanced(draft: Draft, groupId: string, moved?: number): 
 }
 
 /** Formats a duration: 45 000 ms becomes "45 s". */
-export function inSeconds(ms: number): string {
+export function formatSeconds(ms: number): string {
   return `${ms / 1000} s`;
 }
 

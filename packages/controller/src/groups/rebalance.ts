@@ -1,7 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { Draft } from "../state/draft.ts";
 import type { Group } from "../state/groups.ts";
-import { inSeconds, writeGroupEvent } from "./history.ts";
+import { formatSeconds, writeGroupEvent } from "./history.ts";
 
 // `draft` is the log entry that the leading controller is building. A record written to it changes the state, and so `group`, at once.
 // `group.record` is the stored metadata of the group: its phase, generation, protocol and leader.
@@ -27,7 +27,7 @@ export function completeJoin(draft: Draft, group: Group): void {
   for (const member of [...group.members.values()])
     if (member.generation !== generation && member.instanceId === undefined) {
       writeGroupEvent(draft, member.group, TOO_SLOW, member, {
-        reason: `did not join again within ${inSeconds(member.rebalanceTimeoutMs)}`,
+        reason: `did not join again within ${formatSeconds(member.rebalanceTimeoutMs)}`,
       });
       removeMember(draft, member);
     }

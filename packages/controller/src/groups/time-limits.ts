@@ -4,7 +4,7 @@ import type { Group } from "../state/groups.ts";
 import type { State } from "../state/state.ts";
 import type { TimeLimit } from "../commands/time-limits.ts";
 import { expireOffsets } from "./expire-offsets.ts";
-import { inSeconds } from "./history.ts";
+import { formatSeconds } from "./history.ts";
 import { completeJoin } from "./rebalance.ts";
 import { removeMember } from "./remove-member.ts";
 
@@ -43,7 +43,7 @@ function* memberLimits(member: pb.GroupMemberRecord): Iterable<TimeLimit> {
   yield {
     key: sessionKey(member),
     ms: sessionTimeoutMs,
-    decide: (draft) => evict(draft, TIMED_OUT, `silent for ${inSeconds(sessionTimeoutMs)}`),
+    decide: (draft) => evict(draft, TIMED_OUT, `silent for ${formatSeconds(sessionTimeoutMs)}`),
   };
   const key = revokingKey(member);
   if (key === null) return;
@@ -53,7 +53,7 @@ function* memberLimits(member: pb.GroupMemberRecord): Iterable<TimeLimit> {
     decide(draft) {
       const present = draft.state.groups.get(group)?.members.get(memberId);
       if (!present || revokingKey(present) !== key) return false;
-      return evict(draft, TOO_SLOW, `did not give up its partitions within ${inSeconds(rebalanceTimeoutMs)}`);
+      return evict(draft, TOO_SLOW, `did not give up its partitions within ${formatSeconds(rebalanceTimeoutMs)}`);
     },
   };
 }

@@ -11,7 +11,7 @@ import {
   writePartitionEvents,
   type PartitionEvent,
 } from "../cluster/events.ts";
-import { failure, success } from "../commands/outcome.ts";
+import { failedOutcome, successOutcome } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find.ts";
 import { changePartition, type PartitionChange } from "./partition-change.ts";
 
@@ -38,9 +38,9 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
           text: () => eventText(partitionName(draft, before), change, request.reason),
         });
       }
-      return { topicId, partition, ...success, partitionEpoch: (change?.after ?? before).partitionEpoch };
+      return { topicId, partition, ...successOutcome, partitionEpoch: (change?.after ?? before).partitionEpoch };
     } catch (error) {
-      return { topicId, partition, ...failure(error), partitionEpoch: 0 };
+      return { topicId, partition, ...failedOutcome(error), partitionEpoch: 0 };
     }
   });
   const [reason] = command.partitions.map((each) => each.reason).filter((each) => each !== "");

@@ -17,7 +17,7 @@ export function removeFromIsr(
   environment: Environment,
   nodeId: number,
   uncleanReportOf: (partition: pb.PartitionRecord) => pb.ReplicaReport | null = () => null,
-  partitions: readonly pb.PartitionRecord[] = [...draft.state.partitions.on(nodeId)],
+  partitions: readonly pb.PartitionRecord[] = [...draft.state.partitions.onBroker(nodeId)],
 ): PartitionChange[] {
   const changes: PartitionChange[] = [];
   for (const partition of partitions) {
@@ -75,7 +75,7 @@ export function electPreferredLeaders(draft: Draft, environment: Environment, is
  * @param why the reason given in the cluster event */
 export function moveLeadersAway(draft: Draft, environment: Environment, nodeId: number, why: string): PartitionChange[] {
   const changes: PartitionChange[] = [];
-  for (const partition of [...draft.state.partitions.on(nodeId)]) {
+  for (const partition of [...draft.state.partitions.onBroker(nodeId)]) {
     const leader = partition.leader === nodeId ? successorOf(partition, environment) : undefined;
     const change = leader === undefined ? null : changePartition(draft, environment, partition, { leader });
     if (change) changes.push(change);
@@ -85,8 +85,8 @@ export function moveLeadersAway(draft: Draft, environment: Environment, nodeId: 
 }
 
 /** Whether {@link moveLeadersAway} has anything to do. */
-export function hasSuccessors({ partitions }: State, environment: Environment, nodeId: number): boolean {
-  for (const partition of partitions.on(nodeId))
+export function canMoveLeaders({ partitions }: State, environment: Environment, nodeId: number): boolean {
+  for (const partition of partitions.onBroker(nodeId))
     if (partition.leader === nodeId && successorOf(partition, environment) !== undefined) return true;
   return false;
 }

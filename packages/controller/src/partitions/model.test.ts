@@ -7,7 +7,7 @@ import { fence, unfence } from "../brokers/fencing.ts";
 import { continueDrains } from "../brokers/drain-broker.ts";
 import { electPreferredLeaders } from "./elections.ts";
 import { electLongestLog } from "./unclean-election.ts";
-import { register } from "../brokers/registration.ts";
+import { registerBroker } from "../brokers/registration.ts";
 
 const NODES = [1, 2, 3, 4];
 const TOPICS = ["a", "b", "c"];
@@ -91,7 +91,7 @@ class Model {
 
   run(each: Step): void {
     const before = new Map(this.#partitions().map((partition) => [name(partition), partition]));
-    const last = this.decisions.state.events.last;
+    const last = this.decisions.state.events.lastNumber;
     this.#events.length = 0;
     this.#decide(each);
     this.#events.push(...this.decisions.state.events.after(last));
@@ -199,7 +199,7 @@ class Model {
               .map(({ topicId, partition }) => ({ topicId, partition, kind: 0, lastEpoch: nodeId % 2, endOffset: nodeId }))
           : [],
     };
-    decisions.entry((draft) => void register(decisions.context(draft, nodeId), value, "gone"));
+    decisions.entry((draft) => void registerBroker(decisions.context(draft, nodeId), value, "gone"));
     if (former) for (const partition of mine) if (unclean(partition)) this.#complete.get(name(partition))?.delete(nodeId);
   }
 

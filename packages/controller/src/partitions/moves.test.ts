@@ -177,7 +177,7 @@ test("a drained broker loses its replicas as others catch up, live or dead, and 
     inSync(decisions, dead ? [1, 2, 3] : [1, 2, 3, 4], 1);
     expect(drain()).toEqual({ replicasLeft: 0, stuck: [] });
     expect(decisions.create({ name: "u", partitions: 20, replicationFactor: 3 })[0]?.errorCode).toBe(0);
-    expect(decisions.state.partitions.on(4).size, "a drained broker gets no new replicas").toBe(0);
+    expect(decisions.state.partitions.onBroker(4).size, "a drained broker gets no new replicas").toBe(0);
   }
 });
 
@@ -242,7 +242,7 @@ test("a drain continues with stuck replicas once another broker can take them, e
   expect(decisions.partitions("full")[0]).toMatchObject({ adding: [4], removing: [3], addingRate: 9 });
   decisions.command(1, { case: "drainBroker", value: { nodeId: 3, rate: 0, cancel: true } });
   expect(decisions.state.brokers.get(3)?.draining).toBe(false);
-  expect(decisions.state.partitions.moving.size).toBe(0);
+  expect(decisions.state.partitions.reassigning.size).toBe(0);
   expect(decisions.partitions("full")[0]?.replicas.toSorted()).toEqual([1, 2, 3]);
 });
 
@@ -259,7 +259,7 @@ test("a replication factor is raised and lowered, and refused above the brokers 
   expect(alter(3).errorCode).toBe(0);
   expect(decisions.partitions("t").map(({ adding }) => adding.length)).toEqual([2, 2, 2]);
   for (const partition of [0, 1, 2]) expect(inSync(decisions, [1, 2, 3], partition)).toBe("NONE");
-  expect(decisions.state.partitions.moving.size).toBe(0);
+  expect(decisions.state.partitions.reassigning.size).toBe(0);
   expect(alter(2).errorCode).toBe(0);
   expect(decisions.partitions("t").map(({ replicas, isr }) => [replicas.length, isr.length])).toEqual([
     [2, 2],
@@ -345,8 +345,8 @@ test("the newest thousand events are kept, numbered, and read from where one lef
     const { reply } = decisions.command(1, { case: "describeEvents", value: { afterNumber, limit } });
     return reply.case === "describeEvents" ? reply.value.events.map(({ number }) => number) : [];
   };
-  const { last } = decisions.state.events;
-  expect(read(0, 0)).toEqual(Array.from({ length: 1000 }, (_, at) => last - 999 + at));
-  expect(read(last - 5, 2)).toEqual([last - 1, last]);
-  expect(read(last, 0)).toEqual([]);
+  const { lastNumber } = decisions.state.events;
+  expect(read(0, 0)).toEqual(Array.from({ length: 1000 }, (_, at) => lastNumber - 999 + at));
+  expect(read(lastNumber - 5, 2)).toEqual([lastNumber - 1, lastNumber]);
+  expect(read(lastNumber, 0)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { type Clock, type Session, type Timer, messageOf } from "@ottla/host";
 import { pb } from "@ottla/protocol";
-import { refusal } from "../commands/decide-command.ts";
+import { refusalReply } from "../commands/decide-command.ts";
 
 /** A session is closed when more than this many bytes of replies are unsent, because the broker is not reading them. */
 const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
@@ -159,7 +159,7 @@ export class BrokerSession {
 function limitSize(reply: pb.CommandReply): { readonly reply: pb.CommandReply; readonly bytes: number } {
   const bytes = pb.CommandReply.encode(reply).length;
   if (bytes <= MAX_REPLY_BYTES) return { reply, bytes };
-  const refused = refusal(
+  const refused = refusalReply(
     reply.sequence,
     "POLICY_VIOLATION",
     `The answer has ${bytes} bytes, one message carries at most ${MAX_REPLY_BYTES}; ask for less at a time`,

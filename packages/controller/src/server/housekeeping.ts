@@ -42,7 +42,7 @@ export class Housekeeping {
     if (isDraining(this.#state.brokers.values())) this.#proposer.decide((draft) => continueDrains(draft, this.#environment));
   }
 
-  leadershipLost(): void {
+  onLeadershipLost(): void {
     this.#waitingSinceMs.clear();
   }
 

@@ -20,7 +20,7 @@ function setUp(): {
   const commit = (): void => {
     for (const draft of decisions.entries.slice(committed)) {
       committed = draft.index;
-      publisher.committed(draft.index, draft.records);
+      publisher.onCommitted(draft.index, draft.records);
     }
     publisher.flush();
   };

@@ -7,7 +7,7 @@ import { MetadataStream, type Snapshot } from "./metadata-stream.ts";
 const RECORDS_PER_DELTA = 5000;
 
 /** The index of the last entry that this controller has applied, the controller's current term, and the node id of the leader. Every delta carries them. */
-export interface Position {
+export interface PublisherPosition {
   readonly index: number;
   readonly term: number;
   readonly controllerId: number;
@@ -17,12 +17,12 @@ export interface Position {
  * all brokers. */
 export class MetadataPublisher {
   readonly #streams = new Set<MetadataStream>();
-  readonly #position: () => Position;
+  readonly #position: () => PublisherPosition;
   readonly #snapshotRecords: () => readonly pb.MetadataRecord[];
   #pending: pb.MetadataRecord[] = [];
   #pendingIndex = 0;
 
-  constructor(position: () => Position, snapshotRecords: () => readonly pb.MetadataRecord[]) {
+  constructor(position: () => PublisherPosition, snapshotRecords: () => readonly pb.MetadataRecord[]) {
     this.#position = position;
     this.#snapshotRecords = snapshotRecords;
   }
@@ -56,7 +56,7 @@ export class MetadataPublisher {
   }
 
   /** Adds the records of a committed entry to the next delta, except those that only controllers keep. */
-  committed(index: number, records: readonly pb.MetadataRecord[]): void {
+  onCommitted(index: number, records: readonly pb.MetadataRecord[]): void {
     if (this.#streams.size === 0) return;
     for (const each of records) if (isClusterRecord(each.record)) this.#pending.push(each);
     this.#pendingIndex = index;
@@ -84,7 +84,7 @@ export class MetadataPublisher {
     for (const stream of this.#streams) stream.close();
   }
 
-  #push(position: Position, records: pb.MetadataRecord[]): void {
+  #push(position: PublisherPosition, records: pb.MetadataRecord[]): void {
     // `complete` and `part` matter only for snapshots, which may take several messages.
     const delta = pb.MetadataDelta.encode({ snapshot: false, complete: true, part: 0, ...position, records });
     for (const stream of this.#streams) stream.push(delta, position.index);

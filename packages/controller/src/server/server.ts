@@ -17,7 +17,7 @@ import { BrokerSession } from "./broker-session.ts";
 import { BrokerWatch } from "../brokers/broker-watch.ts";
 import { Commands } from "../commands/commands.ts";
 import { Housekeeping } from "./housekeeping.ts";
-import { LowSpace } from "../brokers/low-space.ts";
+import { LowSpaceWatch } from "../brokers/low-space.ts";
 import { MetadataLag } from "../brokers/metadata-lag.ts";
 import { MetadataPublisher } from "./metadata-publisher.ts";
 import { quorumViewOf } from "../commands/quorum-view.ts";
@@ -47,7 +47,7 @@ export class Server {
   /** Fences brokers that stopped sending heartbeats, and unfences those that returned. */
   readonly #brokerWatch: BrokerWatch;
   readonly #metadataLag: MetadataLag;
-  readonly #lowSpace: LowSpace;
+  readonly #lowSpace: LowSpaceWatch;
   /** Enforces the timeouts of groups, and reassigns partitions when subscribed topics change. */
   readonly #groupWatch: GroupWatch;
   /** The members of share groups, which only the leader keeps, in memory. */
@@ -83,7 +83,7 @@ export class Server {
       // Brokers with lagging metadata or a nearly full disk are elected partition leader only as a last resort.
       lastResortLeaders: { has: (nodeId) => this.#metadataLag.lagging.has(nodeId) || this.#lowSpace.isLowOnSpace(nodeId) },
     };
-    this.#lowSpace = new LowSpace({ state, proposer, environment: () => environment });
+    this.#lowSpace = new LowSpaceWatch({ state, proposer, environment: () => environment });
     this.#brokerWatch = new BrokerWatch({
       host,
       state,
@@ -115,7 +115,7 @@ export class Server {
       state,
       proposer,
       limits: (currentState) => transactionTimeLimits(currentState, config),
-      changes: ({ transactions }) => transactions.changes,
+      changes: ({ transactions }) => transactions.changeCount,
     });
     this.#housekeeping = new Housekeeping({ state, proposer, environment, liveSinceMs: (nodeId) => this.#brokerWatch.liveSinceMs(nodeId) });
     this.#initialUsers = new InitialUsers({ host, users: initialUsers(config.saslInitialUsers), state, proposer });
@@ -132,8 +132,8 @@ export class Server {
   }
 
   /** How many times this controller has fenced a broker since the process started. */
-  get fencings(): number {
-    return this.#brokerWatch.fencings;
+  get fencingCount(): number {
+    return this.#brokerWatch.fencingCount;
   }
 
   /** Accepts a session of a broker.
@@ -148,14 +148,14 @@ export class Server {
   }
 
   /** Called for each committed log entry. Publishes its records to the brokers, and retries the commands that were waiting for them. */
-  committed(index: number, records: readonly pb.MetadataRecord[]): void {
-    this.#publisher.committed(index, records);
-    this.#endingTransactions.committed(records);
+  onCommitted(index: number, records: readonly pb.MetadataRecord[]): void {
+    this.#publisher.onCommitted(index, records);
+    this.#endingTransactions.onCommitted(records);
     for (const awaited of changedWaitKeys(this.#replica.state, records)) this.#commands.retryWaitingFor(awaited);
   }
 
-  /** Called after all entries that were committed together have been passed to {@link committed}. */
-  caughtUp(): void {
+  /** Called after all entries that were committed together have been passed to {@link onCommitted}. */
+  onBatchCommitted(): void {
     this.#publisher.flush();
     const subscribedBrokers = this.#publisher.count;
     if (subscribedBrokers === 0) return;
@@ -165,29 +165,29 @@ export class Server {
     });
   }
 
-  leadershipGained(): void {
+  onLeadershipGained(): void {
     const { nodeId } = this.#options;
     const writeLeaderEvent = (draft: Draft): void =>
       writeEvent(draft, "controller", { nodeId }, `Node ${nodeId} leads the controllers in term ${this.#replica.quorum.status.term}`);
     // Adds a line to `ottla cluster events`, ahead of all queued commands.
     this.#replica.proposer.decide(writeLeaderEvent, { place: "first" });
-    this.#brokerWatch.leadershipGained();
-    this.#groupWatch.leadershipGained();
+    this.#brokerWatch.onLeadershipGained();
+    this.#groupWatch.onLeadershipGained();
     this.#tickTimer?.cancel();
     this.#scheduleTick();
   }
 
-  leadershipLost(): void {
-    this.#brokerWatch.leadershipLost();
-    this.#groupWatch.leadershipLost();
+  onLeadershipLost(): void {
+    this.#brokerWatch.onLeadershipLost();
+    this.#groupWatch.onLeadershipLost();
     this.#shareMembers.clear();
     this.#transactionTimeLimits.clear();
     this.#endingTransactions.clear();
-    this.#housekeeping.leadershipLost();
+    this.#housekeeping.onLeadershipLost();
     this.#metadataLag.clear();
     this.#lowSpace.clear();
     this.#appliedWaits.clear();
-    this.#commands.drop();
+    this.#commands.discardWaiting();
     for (const session of this.#sessions) session.redirect(this.#replica.quorum.status.leader);
   }
 
@@ -202,8 +202,8 @@ export class Server {
     this.#closed = true;
     this.#tickTimer?.cancel();
     this.#publishIndexTimer?.cancel();
-    this.#brokerWatch.leadershipLost();
-    this.#groupWatch.leadershipLost();
+    this.#brokerWatch.onLeadershipLost();
+    this.#groupWatch.onLeadershipLost();
     for (const session of this.#sessions) session.close();
     this.#publisher.close();
   }
@@ -241,9 +241,9 @@ export class Server {
   }
 
   #recordAppliedIndex(nodeId: number, index: number): void {
-    this.#appliedWaits.applied(nodeId, index);
+    this.#appliedWaits.onApplied(nodeId, index);
     if (!this.#replica.proposer.leading) return;
-    this.#metadataLag.applied(nodeId, index);
+    this.#metadataLag.onApplied(nodeId, index);
     this.#brokerWatch.onApplied(nodeId, index);
   }
 

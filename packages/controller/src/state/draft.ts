@@ -4,7 +4,7 @@ import { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
 /** A savepoint in a draft that {@link Draft.rollBack} returns to. `records` and `changes` are the lengths of those lists. */
-export interface Mark {
+export interface Savepoint {
   readonly records: number;
   readonly changes: number;
   readonly bytes: number;
@@ -59,7 +59,7 @@ export class Draft {
     if (isClusterRecord(record)) this.#holdsClusterRecords = true;
   }
 
-  mark(): Mark {
+  mark(): Savepoint {
     return {
       records: this.records.length,
       changes: this.changes.length,
@@ -68,7 +68,7 @@ export class Draft {
     };
   }
 
-  rollBack(mark: Mark): void {
+  rollBack(mark: Savepoint): void {
     this.state.undo(this.changes.splice(mark.changes));
     this.records.length = mark.records;
     this.#bytes = mark.bytes;

@@ -1,10 +1,10 @@
 /** Recent events, numbered from 1: either the events of the cluster, which `ottla cluster events` shows, or the events of one group. */
-export class Events<E extends { readonly number: number }> {
+export class EventHistory<E extends { readonly number: number }> {
   readonly #byNumber = new Map<number, E>();
   #last = 0;
 
   /** The number of the newest event, 0 before the first. */
-  get last(): number {
+  get lastNumber(): number {
     return this.#last;
   }
 
@@ -19,7 +19,7 @@ export class Events<E extends { readonly number: number }> {
 
   /** Replaces the event `before` by `after`; either may be null. Only a fixed number of events is kept, so a new event may replace the oldest one.
    * Also called with the two swapped, to undo a change that was not committed. */
-  change(before: E | null, after: E | null): void {
+  applyChange(before: E | null, after: E | null): void {
     if (before) this.#byNumber.delete(before.number);
     if (after) this.#byNumber.set(after.number, after);
     // Only the newest event is ever undone; `after` is then the older event that it had replaced.

@@ -1,4 +1,4 @@
-import { clusterFacts, type Fact, type FactKey, type FactHandler, type FactHandlers, sortable } from "@ottla/metadata";
+import { clusterFacts, type Fact, type FactKey, type FactHandler, type FactHandlers, sortableNumber } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { groupFacts } from "./groups.ts";
 import { offsetFacts } from "./offsets.ts";
@@ -24,8 +24,8 @@ export const factHandlers: FactHandlers<State> = {
   ...replyFacts,
   event: {
     // The first character of a key ("a" here, "7" below) is chosen so that, in key order, each fact comes after the facts that it refers to.
-    key: ({ number }) => `a/event/${sortable(number % MAX_EVENTS)}`,
-    updateTables: ({ before, after }, { events }) => events.change(before, after),
+    key: ({ number }) => `a/event/${sortableNumber(number % MAX_EVENTS)}`,
+    updateTables: ({ before, after }, { events }) => events.applyChange(before, after),
   },
   producerIds: {
     key: () => "7/producer-ids",
@@ -35,7 +35,7 @@ export const factHandlers: FactHandlers<State> = {
     ...clusterFacts.partition,
     updateTables(change, state) {
       clusterFacts.partition.updateTables(change, state);
-      state.partitions.change(change);
+      state.partitions.applyChange(change);
     },
   },
   *removeTopic(record, state) {

@@ -1,6 +1,6 @@
-import { type FactChange, type FactKey, type FactHandlers, put, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, setOrDelete, sortableNumber } from "@ottla/metadata";
 import { assert, pb } from "@ottla/protocol";
-import { Events } from "./events.ts";
+import { EventHistory } from "./events.ts";
 import { Holdings } from "./holdings.ts";
 import type { State } from "./state.ts";
 
@@ -10,7 +10,7 @@ export interface Group {
   /** By member id, in the order in which they first joined. */
   readonly members: ReadonlyMap<string, pb.GroupMemberRecord>;
   /** Recent events: members that joined or left, and rebalances. */
-  readonly history: Events<pb.GroupEvent>;
+  readonly history: EventHistory<pb.GroupEvent>;
   /** Which partitions the members hold, and which they should hold. */
   readonly holdings: Holdings;
 }
@@ -36,7 +36,7 @@ export class Groups {
   }
 
   /** A counter that increases with each change of a group or of a member. */
-  get changes(): number {
+  get changeCount(): number {
     return this.#changes;
   }
 
@@ -69,22 +69,22 @@ export class Groups {
     this.#changes++;
     const group = this.#byId.get(id);
     assert(group !== undefined, `member ${memberId} belongs to group "${id}", which does not exist`);
-    put(group.members, memberId, after);
+    setOrDelete(group.members, memberId, after);
     // Only members of a group with the consumer protocol (KIP-848) have the field `consumer`, which lists their partitions.
-    if (before?.consumer || after?.consumer) group.holdings.change(before, after);
+    if (before?.consumer || after?.consumer) group.holdings.applyChange(before, after);
   }
 
   changeEvent({ value: { group: id }, before, after }: FactChange<pb.GroupEventRecord>): void {
     const group = this.#byId.get(id);
     assert(group !== undefined, `an event belongs to group "${id}", which does not exist`);
     this.#eventCount += (after ? 1 : 0) - (before ? 1 : 0);
-    group.history.change(before?.event ?? null, after?.event ?? null);
+    group.history.applyChange(before?.event ?? null, after?.event ?? null);
   }
 }
 
 function newGroup(record: pb.GroupRecord): MutableGroup {
   const members = new Map<string, pb.GroupMemberRecord>();
-  return { record, members, history: new Events(), holdings: new Holdings(members) };
+  return { record, members, history: new EventHistory(), holdings: new Holdings(members) };
 }
 
 /** How many events the state keeps of each group at most; with many groups it is fewer, see history.ts. */
@@ -98,7 +98,7 @@ const memberKey = (group: string, memberId: string): FactKey => `c/group-member/
 
 /** Each event replaces the one MAX_GROUP_EVENTS before it. */
 const eventKey = (group: string, number: number): FactKey =>
-  `d/group-event/${group.length}/${group}/${sortable(number % MAX_GROUP_EVENTS)}`;
+  `d/group-event/${group.length}/${group}/${sortableNumber(number % MAX_GROUP_EVENTS)}`;
 
 /** How group records change the state. A record that sets a value (a fact) has a key and updates {@link Groups}; a removal lists the keys to delete. */
 export const groupFacts: FactHandlers<

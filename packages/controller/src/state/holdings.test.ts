@@ -24,11 +24,11 @@ test("a group knows who holds which partitions and who may take some, whenever i
           const before = members.get(id) ?? null;
           const after = member(id, ofMember(targets, id), ofMember(holders, id));
           members.set(id, after);
-          holdings.change(before, after);
+          holdings.applyChange(before, after);
         }
         expect(holdings.isReconciled).toBe(targets.every((target, partition) => target === holders[partition]));
         if (!isAsked) continue;
-        expect(PARTITIONS.map((partition) => holdings.holdersOf(TOPIC, partition))).toEqual(holders.map((id) => (id === "" ? 0 : 1)));
+        expect(PARTITIONS.map((partition) => holdings.holderCount(TOPIC, partition))).toEqual(holders.map((id) => (id === "" ? 0 : 1)));
         const free = PARTITIONS.filter((partition) => targets[partition] !== "" && holders[partition] === "");
         expect(holdings.membersWithFreePartitions()).toEqual(new Set(free.map((partition) => targets[partition])));
       }

@@ -12,7 +12,7 @@ export class Holdings {
   /** How many members do not hold their target yet. */
   #reconciling = 0;
 
-  /** @param members the members of the group. The owner of this map first changes a member there, and then calls {@link change} */
+  /** @param members the members of the group. The owner of this map first changes a member there, and then calls {@link applyChange} */
   constructor(members: ReadonlyMap<string, pb.GroupMemberRecord>) {
     this.#members = members;
   }
@@ -23,7 +23,7 @@ export class Holdings {
   }
 
   /** How many members hold the partition, or may still hold it. */
-  holdersOf(topicId: string, partition: number): number {
+  holderCount(topicId: string, partition: number): number {
     return this.#indexed().holders.get(`${topicId}-${partition}`) ?? 0;
   }
 
@@ -33,7 +33,7 @@ export class Holdings {
   }
 
   /** Called when a member has joined (`before` is null), changed, or left (`after` is null). */
-  change(before: pb.GroupMemberRecord | null, after: pb.GroupMemberRecord | null): void {
+  applyChange(before: pb.GroupMemberRecord | null, after: pb.GroupMemberRecord | null): void {
     if (before?.consumer && !isReconciled(before.consumer)) this.#reconciling--;
     if (after?.consumer && !isReconciled(after.consumer)) this.#reconciling++;
     if (this.isReconciled) this.#index = null;

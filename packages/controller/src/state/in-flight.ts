@@ -3,7 +3,7 @@ import { assert, type pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
 /** An entry that the leader has appended and replayed, and that is not committed yet. */
-export interface Appended {
+export interface AppendedEntry {
   readonly index: number;
   readonly bytes: number;
   /** The digest (hash) of the whole state before this entry was applied. */
@@ -15,9 +15,9 @@ export interface Appended {
 
 /** The log entries that the leading controller has already applied to its state, but that are not committed yet. Undoing their changes
  * gives the committed state. The state is a map from keys to facts; a fact is the record that last set the value of its key. */
-export class InFlight {
+export class UncommittedEntries {
   readonly #state: State;
-  readonly #entries: Appended[] = [];
+  readonly #entries: AppendedEntry[] = [];
   #bytes = 0;
 
   constructor(state: State) {
@@ -32,14 +32,14 @@ export class InFlight {
     return this.#bytes;
   }
 
-  append(entry: Appended): void {
+  append(entry: AppendedEntry): void {
     this.#entries.push(entry);
     this.#bytes += entry.bytes;
   }
 
   /** Marks the entry at `index` as committed.
    * @returns the entry, or null if this leader did not append it */
-  commit(index: number): Appended | null {
+  commit(index: number): AppendedEntry | null {
     const first = this.#entries[0];
     if (!first) return null;
     assert(first.index >= index, `entry ${index} is committed after entry ${first.index} was appended`);

@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactHandlers, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, sortableNumber } from "@ottla/metadata";
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
 import { blockOf, changeBlock, changedBlock, offsetAt } from "./offset-blocks.ts";
 import type { State } from "./state.ts";
@@ -55,7 +55,7 @@ export class Offsets {
   }
 
   /** Call this when a fact is added (`before` is null), changed, or removed (`after` is null). `value` is the new fact, or the removed one. */
-  change({ key, value, before, after }: FactChange<OffsetsFact>): void {
+  applyChange({ key, value, before, after }: FactChange<OffsetsFact>): void {
     putNested(this.#byGroup, value.group, key, after);
     putNested(this.#byTopic, uuidFromBytes(value.topicId), key, after);
     this.#count += offsetCountOf(after) - offsetCountOf(before);
@@ -89,12 +89,12 @@ export function putNested<Outer, Value>(index: Map<Outer, Map<FactKey, Value>>, 
 
 /** The key of a committed offset that has a record of its own. The leading digit sorts it after the facts that it refers to, such as its topic. */
 export function offsetKey(topicId: Uuid, partition: number, group: string): FactKey {
-  return `8/offset/${topicId}/${sortable(partition)}/${group}`;
+  return `8/offset/${topicId}/${sortableNumber(partition)}/${group}`;
 }
 
 /** The key of a group's offsets for a block of partitions. */
 function groupOffsetsKey(topicId: Uuid, block: number, group: string): FactKey {
-  return `8/group-offsets/${topicId}/${sortable(block)}/${group}`;
+  return `8/group-offsets/${topicId}/${sortableNumber(block)}/${group}`;
 }
 
 /** How offset records change the state: the key that each one sets or removes. `next` merges a record into the stored block, and
@@ -102,12 +102,12 @@ function groupOffsetsKey(topicId: Uuid, block: number, group: string): FactKey {
 export const offsetFacts: FactHandlers<State, "offset" | "groupOffsets" | "removeOffset"> = {
   offset: {
     key: ({ topicId, partition, group }) => offsetKey(uuidFromBytes(topicId), partition, group),
-    updateTables: (change, { offsets }) => offsets.change(change),
+    updateTables: (change, { offsets }) => offsets.applyChange(change),
   },
   groupOffsets: {
     key: (record) => groupOffsetsKey(uuidFromBytes(record.topicId), changedBlock(record), record.group),
     next: changeBlock,
-    updateTables: (change, { offsets }) => offsets.change(change),
+    updateTables: (change, { offsets }) => offsets.applyChange(change),
   },
   removeOffset: ({ topicId, partition, group }) => [offsetKey(uuidFromBytes(topicId), partition, group)],
 };

@@ -22,7 +22,7 @@ export class PartitionIndex {
   readonly #moving = new Set<pb.PartitionRecord>();
 
   /** Partitions with a replica on the broker, including replicas that are still being copied. */
-  on(nodeId: number): ReadonlySet<pb.PartitionRecord> {
+  onBroker(nodeId: number): ReadonlySet<pb.PartitionRecord> {
     return this.#byNode.get(nodeId) ?? noPartitions;
   }
 
@@ -36,7 +36,7 @@ export class PartitionIndex {
   }
 
   /** Partitions that are being reassigned. */
-  get moving(): ReadonlySet<pb.PartitionRecord> {
+  get reassigning(): ReadonlySet<pb.PartitionRecord> {
     return this.#moving;
   }
 
@@ -45,7 +45,7 @@ export class PartitionIndex {
   }
 
   /** Updates the index when a partition's metadata changes. A new partition has no `before`, and a deleted one has no `after`. */
-  change({ before, after }: Pick<FactChange<pb.PartitionRecord>, "before" | "after">): void {
+  applyChange({ before, after }: Pick<FactChange<pb.PartitionRecord>, "before" | "after">): void {
     if (before) {
       for (const nodeId of before.replicas) this.#byNode.get(nodeId)?.delete(before);
       this.#leaderless.delete(before);

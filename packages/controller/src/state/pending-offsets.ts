@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactHandlers, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, sortableNumber } from "@ottla/metadata";
 import { assert, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { offsetKey, putNested } from "./offsets.ts";
 import type { State } from "./state.ts";
@@ -22,7 +22,7 @@ export class PendingOffsets {
   }
 
   /** The pending offsets of all transactions for this group and partition. */
-  at(group: string, topicId: Uuid, partition: number): Iterable<PendingOffset> {
+  ofPartition(group: string, topicId: Uuid, partition: number): Iterable<PendingOffset> {
     return this.#byOffset.get(offsetKey(topicId, partition, group))?.values() ?? [];
   }
 
@@ -38,7 +38,7 @@ export class PendingOffsets {
 
   /** Updates both indexes when a pending offset is set or removed. For a removal `after` is null and `value` is the last value; `putNested` then deletes
    * the entry. */
-  change({ key, value, after }: FactChange<pb.PendingOffsetRecord>): void {
+  applyChange({ key, value, after }: FactChange<pb.PendingOffsetRecord>): void {
     const { transactionalId } = value;
     const offset = offsetOf(value);
     const pending = after && { ...after, offset };
@@ -55,14 +55,14 @@ function offsetOf({ transactionalId, offset }: pb.PendingOffsetRecord): pb.Offse
 type GroupPartition = Pick<pb.OffsetRecord, "group" | "topicId" | "partition">;
 
 function pendingOffsetKey(transactionalId: string, { group, topicId, partition }: GroupPartition): FactKey {
-  return `f/pending-offset/${uuidFromBytes(topicId)}/${sortable(partition)}/${group.length}/${group}/${transactionalId}`;
+  return `f/pending-offset/${uuidFromBytes(topicId)}/${sortableNumber(partition)}/${group.length}/${group}/${transactionalId}`;
 }
 
 /** How the records of pending offsets change the state: the key that each one sets or removes. */
 export const pendingOffsetFacts: FactHandlers<State, "pendingOffset" | "removePendingOffset"> = {
   pendingOffset: {
     key: (record) => pendingOffsetKey(record.transactionalId, offsetOf(record)),
-    updateTables: (change, { pendingOffsets }) => pendingOffsets.change(change),
+    updateTables: (change, { pendingOffsets }) => pendingOffsets.applyChange(change),
   },
   removePendingOffset: (record) => [pendingOffsetKey(record.transactionalId, record)],
 };

@@ -1,9 +1,9 @@
-import { type FactChange, type FactKey, type FactHandlers, put } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, setOrDelete } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
 /** The controller's cached replies, by broker and command sequence number. A broker that resends a command gets the cached reply. */
-export class Replies {
+export class ReplyCache {
   readonly #byNode = new Map<number, Map<number, pb.ReplyRecord>>();
 
   get(nodeId: number, sequence: number): pb.ReplyRecord | undefined {
@@ -19,10 +19,10 @@ export class Replies {
   }
 
   /** Adds, replaces or removes a reply when a record is applied. `after` is the new reply; null if it was removed. */
-  change({ value: { nodeId, sequence }, after }: FactChange<pb.ReplyRecord>): void {
+  applyChange({ value: { nodeId, sequence }, after }: FactChange<pb.ReplyRecord>): void {
     let replies = this.#byNode.get(nodeId);
     if (!replies) this.#byNode.set(nodeId, (replies = new Map()));
-    put(replies, sequence, after);
+    setOrDelete(replies, sequence, after);
     if (replies.size === 0) this.#byNode.delete(nodeId);
   }
 }
@@ -32,7 +32,7 @@ const replyKey = (nodeId: number, sequence: number): FactKey => `9/reply/${nodeI
 
 /** How reply records change the state: the key that each one sets, or the keys that it removes. A fact is the record that is stored under a key. */
 export const replyFacts: FactHandlers<State, "reply" | "removeReply"> = {
-  reply: { key: ({ nodeId, sequence }) => replyKey(nodeId, sequence), updateTables: (change, { replies }) => replies.change(change) },
+  reply: { key: ({ nodeId, sequence }) => replyKey(nodeId, sequence), updateTables: (change, { replies }) => replies.applyChange(change) },
   *removeReply({ nodeId, belowSequence }, { replies }) {
     for (const { sequence } of replies.of(nodeId)) if (sequence < belowSequence) yield replyKey(nodeId, sequence);
   },

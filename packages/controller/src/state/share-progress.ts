@@ -1,9 +1,9 @@
-import { type FactChange, type FactKey, type FactHandlers, sortable } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, sortableNumber } from "@ottla/metadata";
 import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
 // The controller's state consists of facts: a fact is the latest metadata record stored under a key. The prefix of a key ("8/" in this file) only
-// determines where this kind of fact sorts among the other kinds. `sortable` formats a number so that keys sort in numeric order.
+// determines where this kind of fact sorts among the other kinds. `sortableNumber` formats a number so that keys sort in numeric order.
 
 /** The progress of a share group in one partition: every record below `record.end` is finished, except those listed in `blocks`. */
 export interface PartitionProgress {
@@ -79,12 +79,12 @@ function partitionKey(topicId: Uuid, partition: number): string {
 }
 
 function progressKey({ group, topicId, partition }: GroupPartition): FactKey {
-  return `8/share-progress/${uuidFromBytes(topicId)}/${sortable(partition)}/${group}`;
+  return `8/share-progress/${uuidFromBytes(topicId)}/${sortableNumber(partition)}/${group}`;
 }
 
 /** A group id may contain any character, even the separator, so the key includes its length. */
 function blockKey({ group, topicId, partition, block }: GroupPartition & Pick<pb.ShareBlockRecord, "block">): FactKey {
-  return `8/share-block/${uuidFromBytes(topicId)}/${sortable(partition)}/${group.length}/${group}/${sortable(block)}`;
+  return `8/share-block/${uuidFromBytes(topicId)}/${sortableNumber(partition)}/${group.length}/${group}/${sortableNumber(block)}`;
 }
 
 /** How share group records change the state: the key that each one sets, or the keys that it removes. */

@@ -1,13 +1,13 @@
 import { type Change, ClusterTables, type Fact, type FactKey, Facts } from "@ottla/metadata";
 import { assert, type pb } from "@ottla/protocol";
 import { Digest } from "./digest.ts";
-import { Events } from "./events.ts";
+import { EventHistory } from "./events.ts";
 import { encodeFact, factHandlers } from "./facts.ts";
 import { Groups } from "./groups.ts";
 import { Offsets } from "./offsets.ts";
 import { PartitionIndex } from "./partition-index.ts";
 import { PendingOffsets } from "./pending-offsets.ts";
-import { Replies } from "./replies.ts";
+import { ReplyCache } from "./replies.ts";
 import { ShareProgress } from "./share-progress.ts";
 import { Transactions } from "./transactions.ts";
 
@@ -25,14 +25,14 @@ export class State extends ClusterTables {
   readonly shareProgress = new ShareProgress();
   readonly transactions = new Transactions();
   /** Cached replies to the commands of brokers, for commands that are resent. */
-  readonly replies = new Replies();
+  readonly replies = new ReplyCache();
   /** The recent events that `ottla cluster events` shows. */
-  readonly events = new Events<pb.EventRecord>();
+  readonly events = new EventHistory<pb.EventRecord>();
   nextProducerId = 0;
 
   /** The current voters as a record. Until the voters are first changed, they are the cluster's initial voters. */
   get votersRecord(): pb.VotersRecord {
-    return this.changedVoters ?? { voters: [...this.voters], replacing: [] };
+    return this.lastVoterChange ?? { voters: [...this.voters], replacing: [] };
   }
 
   /** The number of facts. */

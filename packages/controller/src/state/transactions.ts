@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactHandlers, put } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, setOrDelete } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
@@ -28,12 +28,12 @@ export class Transactions {
   }
 
   /** A counter that increases with each change of a transaction. */
-  get changes(): number {
+  get changeCount(): number {
     return this.#changes;
   }
 
   /** The transactions that have begun and are neither committed nor aborted yet. */
-  *open(): Iterable<pb.TransactionRecord> {
+  *openTransactions(): Iterable<pb.TransactionRecord> {
     for (const id of this.#open) {
       const record = this.#byId.get(id);
       if (record) yield record;
@@ -41,9 +41,9 @@ export class Transactions {
   }
 
   /** Updates the tables when the record of a transactional id is added (`before` is null), replaced, or removed (`after` is null). */
-  change({ value: { transactionalId }, before, after }: FactChange<pb.TransactionRecord>): void {
+  applyChange({ value: { transactionalId }, before, after }: FactChange<pb.TransactionRecord>): void {
     this.#changes++;
-    put(this.#byId, transactionalId, after);
+    setOrDelete(this.#byId, transactionalId, after);
     if (before) this.#producers.delete(before.producerId);
     if (after) this.#producers.set(after.producerId, transactionalId);
     if (after?.state === pb.TransactionState.ONGOING) this.#open.add(transactionalId);
@@ -57,7 +57,7 @@ const transactionKey = (transactionalId: string): FactKey => `e/transaction/${tr
 export const transactionFacts: FactHandlers<State, "transaction" | "removeTransaction"> = {
   transaction: {
     key: ({ transactionalId }) => transactionKey(transactionalId),
-    updateTables: (change, { transactions }) => transactions.change(change),
+    updateTables: (change, { transactions }) => transactions.applyChange(change),
   },
   removeTransaction: ({ transactionalId }) => [transactionKey(transactionalId)],
 };

@@ -5,7 +5,7 @@ import { fence, unfence } from "../brokers/fencing.ts";
 import { digestText } from "./digest.ts";
 import type { Draft } from "./draft.ts";
 import { encodeFact } from "./facts.ts";
-import { InFlight } from "./in-flight.ts";
+import { UncommittedEntries } from "./in-flight.ts";
 import { State } from "./state.ts";
 import { Decisions, newTopic, registration } from "../commands/decisions.test.kit.ts";
 
@@ -110,10 +110,10 @@ function content(state: State): unknown {
     metricNames: ["a", "b", "c.d"].map((each) => state.topics.byMetricName(each)?.id ?? null),
     partitionCount: state.topics.partitionCount,
     loads: [1, 2, 3].map((each) => ({ ...state.partitions.load(each) })),
-    held: [1, 2, 3].map((each) => partitionNames(state.partitions.on(each))),
+    held: [1, 2, 3].map((each) => partitionNames(state.partitions.onBroker(each))),
     leaderless: partitionNames(state.partitions.leaderless),
     away: partitionNames(state.partitions.imbalanced),
-    moving: partitionNames(state.partitions.moving),
+    moving: partitionNames(state.partitions.reassigning),
     events: [...state.events.after(0)].map(({ number }) => number),
     groups: [...state.offsets.groups()]
       .map(([id, offsets]) => [id, [...offsets].map(({ topicId: topic, partition }) => `${uuidFromBytes(topic)}-${partition}`).sort()])
@@ -144,7 +144,7 @@ test("losing leadership with entries in flight returns to the state of what was 
     fc.property(fc.array(step, { maxLength: 30 }), fc.nat(30), (steps, committed) => {
       const decisions = liveCluster();
       const entries = [...decisions.entries];
-      const inFlight = new InFlight(decisions.state);
+      const inFlight = new UncommittedEntries(decisions.state);
       for (const [at, each] of steps.entries()) {
         const draft = run(decisions, each);
         if (at < committed) entries.push(draft);
@@ -192,7 +192,7 @@ test("a command that is rolled back leaves no trace", () => {
   );
 });
 
-function fromFacts(inFlight: InFlight): State {
+function fromFacts(inFlight: UncommittedEntries): State {
   const state = new State();
   for (const [, fact] of inFlight.committedFacts()) state.replay({ record: fact }, []);
   return state;

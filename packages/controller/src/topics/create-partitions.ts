@@ -3,7 +3,7 @@ import { assert, ProtocolError, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { MAX_PARTITIONS_PER_CLUSTER, MAX_PARTITIONS_PER_COMMAND } from "./create-topics.ts";
 import { findTopic } from "./find.ts";
-import { failure, success } from "../commands/outcome.ts";
+import { failedOutcome, successOutcome } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 import { targetReplicas } from "../partitions/reassign-partitions.ts";
 
@@ -14,9 +14,9 @@ export function createPartitions(context: Context, call: pb.CreatePartitionsCall
     try {
       const topic = findTopic(context.draft.state, wanted.name);
       addPartitions(context, topic, wanted, call.validateOnly, budget);
-      return { name: topic.name, topicId: topic.idBytes, ...success };
+      return { name: topic.name, topicId: topic.idBytes, ...successOutcome };
     } catch (error) {
-      return { name: wanted.name, topicId: new Uint8Array(0), ...failure(error) };
+      return { name: wanted.name, topicId: new Uint8Array(0), ...failedOutcome(error) };
     }
   });
   return { topics };

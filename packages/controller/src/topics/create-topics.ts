@@ -1,7 +1,7 @@
 import { isActive } from "@ottla/metadata";
 import { checkTopicConfig, checkTopicName, ProtocolError, uuidFromBytes, pb } from "@ottla/protocol";
 import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
-import { failure } from "../commands/outcome.ts";
+import { failedOutcome } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 
 /** How many partitions one command may create, as in Kafka. */
@@ -150,5 +150,5 @@ function create({ draft }: Context, { topic, partitions, factor }: Plan, validat
 }
 
 function refused(topic: pb.NewTopic, error: unknown): pb.CreatedTopic {
-  return { name: topic.name, topicId: new Uint8Array(0), partitions: 0, replicationFactor: 0, ...failure(error) };
+  return { name: topic.name, topicId: new Uint8Array(0), partitions: 0, replicationFactor: 0, ...failedOutcome(error) };
 }

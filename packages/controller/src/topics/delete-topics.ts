@@ -1,7 +1,7 @@
 import type { Topic } from "@ottla/metadata";
 import { uuidFromBytes, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
-import { failure, success } from "../commands/outcome.ts";
+import { failedOutcome, successOutcome } from "../commands/outcome.ts";
 import type { Draft } from "../state/draft.ts";
 import { findTopic, findTopicById } from "./find.ts";
 import { forgetMarkersOf } from "../transactions/confirm-markers.ts";
@@ -50,8 +50,8 @@ function deleteTopic(context: Context, requested: { name: string; topicId: Uint8
     // Transactions no longer wait for this topic's partitions to confirm their end markers.
     forgetMarkersOf(context, topic.id);
     if (homes.length > 0) draft.write({ case: "deletedTopic", value: { topicId, homes } });
-    return { name, topicId, ...success };
+    return { name, topicId, ...successOutcome };
   } catch (error) {
-    return { ...requested, ...failure(error) };
+    return { ...requested, ...failedOutcome(error) };
   }
 }

@@ -2,7 +2,7 @@ import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { throwStillEnding, checkTransactionalId, isEnding, transactionOf } from "./find.ts";
-import { identityOf, isFormerIdentity, nextIdentity } from "./identity.ts";
+import { identityOf, isFormerIdentity, nextProducerEpoch } from "./identity.ts";
 import { completePendingOffsets } from "./pending-offsets.ts";
 
 const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionState;
@@ -47,7 +47,7 @@ function abortEmptyTransaction(context: Context, record: pb.TransactionRecord): 
   if (isEnding(record)) throwStillEnding(context, record);
   const { producerId: formerProducerId, producerEpoch: formerProducerEpoch } = record;
   // `number` counts the transactions within one producer epoch.
-  const next = { ...nextIdentity(draft, record), number: 0, formerProducerId, formerProducerEpoch };
+  const next = { ...nextProducerEpoch(draft, record), number: 0, formerProducerId, formerProducerEpoch };
   const after = { ...record, ...next, state: ABORTED, changedMs: draft.decidedAtMs };
   draft.write({ case: "transaction", value: after });
   return { ending: false, ...identityOf(after) };
@@ -82,7 +82,7 @@ export function endTransactionOf(
     const marker = o.raiseEpoch ? { producerEpoch: producerEpoch + 1, number: 0 } : { producerEpoch, number };
     draft.write({ case: "markers", value: { producerId, ...marker, committed: o.commit, transactionalId, partitions } });
   }
-  const next = o.raiseEpoch ? { ...nextIdentity(draft, record), number: 0 } : { producerId, producerEpoch, number };
+  const next = o.raiseEpoch ? { ...nextProducerEpoch(draft, record), number: 0 } : { producerId, producerEpoch, number };
   const after: pb.TransactionRecord = {
     ...record,
     ...next,

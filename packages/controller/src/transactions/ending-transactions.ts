@@ -45,7 +45,7 @@ export class EndingTransactions {
   }
 
   /** Forgets transactions that all partitions have confirmed, once the entry that says so is committed: until then it may be undone. */
-  committed(records: readonly pb.MetadataRecord[]): void {
+  onCommitted(records: readonly pb.MetadataRecord[]): void {
     for (const { record } of records) if (record.case === "removeMarkers") this.#confirmed.delete(record.value.producerId);
   }
 

@@ -3,7 +3,7 @@ import type { Context } from "../commands/context.ts";
 import type { Draft } from "../state/draft.ts";
 import { endTransactionOf } from "./end-transaction.ts";
 import { throwStillEnding, checkTransactionalId, isEnding } from "./find.ts";
-import { identityOf, isFormerIdentity, newProducerId, nextIdentity } from "./identity.ts";
+import { identityOf, isFormerIdentity, newProducerId, nextProducerEpoch } from "./identity.ts";
 
 /** Handles InitProducerId: gives the producer the next epoch of its transactional id, which fences all earlier producers. A transaction that they left open
  * is aborted first.
@@ -36,7 +36,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
     return { ending: true, ...identityOf(endTransactionOf(draft, existing, { commit: false, raiseEpoch: true })) };
   // A transaction is ending while it is decided, but not all partitions have confirmed its marker.
   if (existing && isEnding(existing)) throwStillEnding(context, existing);
-  const next = existing ? nextIdentity(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
+  const next = existing ? nextProducerEpoch(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
   const record: pb.TransactionRecord = {
     transactionalId,
     ...next,

@@ -27,7 +27,7 @@ export function completePendingOffsets(draft: Draft, transactionalId: string, co
 export function dropOlderPendingOffsets(draft: Draft, { group, topicId, partition }: GroupPartition, index: number): void {
   const { pendingOffsets } = draft.state;
   if (pendingOffsets.isEmpty) return;
-  for (const pending of [...pendingOffsets.at(group, uuidFromBytes(topicId), partition)])
+  for (const pending of [...pendingOffsets.ofPartition(group, uuidFromBytes(topicId), partition)])
     if (pending.index <= index) remove(draft, pending);
 }
 

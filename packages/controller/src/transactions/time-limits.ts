@@ -10,7 +10,7 @@ const MAX_EXPIRED_PER_ENTRY = 1000;
 /** The timeouts of transactions: a transaction that exceeds its timeout is aborted, and an unused transactional id expires. When a limit
  * runs out, its `decide` writes records to `draft`, the log entry that the leading controller is building. */
 export function* transactionTimeLimits({ transactions }: State, config: NodeConfig): Iterable<TimeLimit> {
-  for (const { transactionalId, producerId, producerEpoch, number, timeoutMs } of transactions.open())
+  for (const { transactionalId, producerId, producerEpoch, number, timeoutMs } of transactions.openTransactions())
     yield {
       key: `transaction ${producerId} ${producerEpoch} ${number}`,
       ms: timeoutMs,

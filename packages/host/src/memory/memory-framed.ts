@@ -72,7 +72,7 @@ export class MemoryFramedConnection implements FramedConnection {
 
   /** The size of the partly received message and how much of it has arrived; null between messages and while reading is paused. */
   get arriving(): { readonly bytes: number; readonly received: number } | null {
-    return this.#isPaused ? null : this.#assembler.arriving;
+    return this.#isPaused ? null : this.#assembler.partialFrame;
   }
 
   send(frame: Frame): Promise<void> {

@@ -3,7 +3,7 @@ import path from "node:path";
 import type { Level } from "level";
 import { DiskError, type Disk } from "../disk.ts";
 import type { Store, StoreFactory, StoreOperation } from "../store.ts";
-import { diskError, hasCode, lacksLocks, levelCause } from "./disk/errors.ts";
+import { diskError, hasCode, lacksLocks, unwrapLevelError } from "./disk/errors.ts";
 import { makeDirectories } from "./disk/make-directories.ts";
 import { retryWhileHeld } from "./disk/retry-while-held.ts";
 
@@ -37,7 +37,7 @@ export function levelStores(disk: Disk): StoreFactory {
         }
         return new LevelStore(directory, db, { sync: true });
       } catch (error) {
-        throw diskError(create ? "create store" : "open store", directory, levelCause(error));
+        throw diskError(create ? "create store" : "open store", directory, unwrapLevelError(error));
       }
     },
     async openCache(directory) {
@@ -47,7 +47,7 @@ export function levelStores(disk: Disk): StoreFactory {
         await openWithRetry(db);
         return new LevelStore(directory, db, { sync: false });
       } catch (error) {
-        const cause = levelCause(error);
+        const cause = unwrapLevelError(error);
         throw lacksLocks(cause) ? new DiskError("open store", directory, "ENOLCK", cause) : diskError("open store", directory, cause);
       }
     },
@@ -70,7 +70,7 @@ export function levelStores(disk: Disk): StoreFactory {
 function openWithRetry(db: Db, options: { createIfMissing?: boolean; errorIfExists?: boolean } = {}): Promise<void> {
   return retryWhileHeld(
     () => db.open(options),
-    (error) => hasCode(levelCause(error), "LEVEL_IO_ERROR"),
+    (error) => hasCode(unwrapLevelError(error), "LEVEL_IO_ERROR"),
   );
 }
 
@@ -104,7 +104,7 @@ class LevelStore implements Store {
     try {
       return await this.#db.get(key);
     } catch (error) {
-      throw diskError("read store", this.#directory, levelCause(error));
+      throw diskError("read store", this.#directory, unwrapLevelError(error));
     }
   }
 
@@ -113,7 +113,7 @@ class LevelStore implements Store {
     try {
       return this.#db.getSync(key);
     } catch (error) {
-      throw diskError("read store", this.#directory, levelCause(error));
+      throw diskError("read store", this.#directory, unwrapLevelError(error));
     }
   }
 
@@ -127,7 +127,7 @@ class LevelStore implements Store {
     try {
       for (;;) {
         const entries = await iterator.nextv(1000).catch((error: unknown) => {
-          throw diskError("scan store", this.#directory, levelCause(error));
+          throw diskError("scan store", this.#directory, unwrapLevelError(error));
         });
         if (entries.length === 0) return;
         for (const entry of entries) yield entry;
@@ -146,7 +146,7 @@ class LevelStore implements Store {
         else batch.del(operation.key, DELETE);
       await batch.write(this.#options);
     } catch (error) {
-      this.#failure = diskError("write store", this.#directory, levelCause(error));
+      this.#failure = diskError("write store", this.#directory, unwrapLevelError(error));
       throw this.#failure;
     }
   }
@@ -155,7 +155,7 @@ class LevelStore implements Store {
     try {
       await this.#db.close();
     } catch (error) {
-      throw diskError("close store", this.#directory, levelCause(error));
+      throw diskError("close store", this.#directory, unwrapLevelError(error));
     }
   }
 

@@ -13,16 +13,16 @@ const producer = { producerId: 7, producerEpoch: 0, baseSequence: 100 };
 function rulesFor(latest: Record<string, number>, producers: Partial<Producers> = {}, expired = 0): CompactionRules {
   const map = new OffsetMap(10_000, 100, new Uint8Array(8));
   for (const [key, offset] of Object.entries(latest)) {
-    map.gather(new DataView(text.encode(key).buffer), 0, key.length, offset);
-    map.storeGathered(() => {});
+    map.queueKey(new DataView(text.encode(key).buffer), 0, key.length, offset);
+    map.storeQueuedKeys(() => {});
   }
   return {
-    latest: { map, superseded: new SupersededOffsets(0, 0, 0) },
+    latestOffsets: { map, superseded: new SupersededOffsets(0, 0, 0) },
     startOffset: 0,
     codecs,
     pace: new Pace(clock, () => Infinity),
     producers: { isAborted: () => false, isLast: () => false, ...producers },
-    removesTombstone: (offset) => offset < expired,
+    tryRemoveTombstone: (offset) => offset < expired,
   };
 }
 

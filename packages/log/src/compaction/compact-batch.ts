@@ -20,16 +20,16 @@ export interface Producers {
 
 export interface CompactionRules {
   /** The result of compaction's first pass: the last offset of each key, and the offsets that are superseded. */
-  readonly latest: LatestOffsets;
+  readonly latestOffsets: LatestOffsets;
   /** The log start offset. Records below it are removed. */
   readonly startOffset: number;
   readonly producers: Producers;
   readonly codecs: Codecs;
-  /** Limits the speed of compaction: `isDue` says that it is time for a pause. */
+  /** Limits the speed of compaction: `shouldPause` says that it is time for a pause. */
   readonly pace: Pace;
   /** Whether a tombstone or transaction marker at this offset is old enough to be removed. A true result already counts it as removed, so the caller must
    * remove it. */
-  removesTombstone(offset: number): boolean;
+  tryRemoveTombstone(offset: number): boolean;
 }
 
 /** Removes the records of a batch that are superseded, aborted, without a key or below the log start, and its expired tombstones.
@@ -38,12 +38,12 @@ export async function compactBatch(batch: SourceBatch, rules: CompactionRules): 
   const { header, bytes } = batch;
   const { producers, codecs } = rules;
   // A transaction marker expires like a tombstone, unless it is its producer's last one.
-  if (header.isControl) return producers.isLast(header) || !rules.removesTombstone(header.baseOffset) ? bytes : null;
+  if (header.isControl) return producers.isLast(header) || !rules.tryRemoveTombstone(header.baseOffset) ? bytes : null;
   // The result if no record is kept: the batch is left out, except that a producer's last batch stays without its records.
   const emptied = (): Uint8Array | null =>
     producers.isLast(header) ? compactedBatch(bytes, { bytes: NO_RECORDS, codec: "none", count: 0, maxTimestamp: -1 }) : null;
   const { baseOffset, lastOffset, recordCount } = header;
-  const areAllSuperseded = rules.latest.superseded.hasAll(baseOffset, lastOffset, recordCount);
+  const areAllSuperseded = rules.latestOffsets.superseded.hasAll(baseOffset, lastOffset, recordCount);
   if (recordCount === 0 || areAllSuperseded || (header.isTransactional && producers.isAborted(header))) return emptied();
   // An uncompressed batch is read synchronously, which saves an `await`. `records` or `kept` is null if the records are corrupt.
   const read = decompressRecords(batch, codecs);
@@ -78,7 +78,7 @@ async function findKept(header: BatchHeader, { bytes, start }: BatchRecords, rul
   const keys = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const kept: KeptRecords = { count: 0, maxTimestamp: -1, sizeBytes: 0, runs: [] };
   try {
-    while (!findSomeKept(scanner, keys, rules, kept)) if (rules.pace.isDue) await rules.pace.pause();
+    while (!findSomeKept(scanner, keys, rules, kept)) if (rules.pace.shouldPause) await rules.pace.pause();
   } catch (error) {
     return nullIfCorrupt(error);
   }
@@ -103,10 +103,10 @@ function findSomeKept(scanner: RecordScanner, keys: DataView, rules: CompactionR
 function isKept({ offset, keyStart, keyLength, isTombstone }: RecordScanner, keys: DataView, rules: CompactionRules): boolean {
   // A negative length means that the record has no key.
   if (keyLength < 0 || offset < rules.startOffset) return false;
-  const { map, superseded } = rules.latest;
+  const { map, superseded } = rules.latestOffsets;
   // Remove the record if its key has a later one. The bitmap `superseded` answers that for a range of offsets; outside it, look up the key's last offset.
   if (superseded.covers(offset) ? superseded.has(offset) : map.get(keys, keyStart, keyLength) > offset) return false;
-  return !isTombstone || !rules.removesTombstone(offset);
+  return !isTombstone || !rules.tryRemoveTombstone(offset);
 }
 
 function join(bytes: Uint8Array, { sizeBytes, runs }: KeptRecords): Uint8Array {

@@ -32,7 +32,7 @@ export interface CompactionOptions extends CompactableLimits {
 }
 
 /** The result of a compaction of the offsets from `from` to `until`. */
-export interface Compacted {
+export interface CompactionResult {
   readonly from: number;
   /** Exclusive. */
   readonly until: number;
@@ -74,7 +74,7 @@ export class Compaction {
 
   /** @returns null if there is nothing to compact
    * @throws CompactionStoppedError; UnreadableSegmentError; ProtocolError UNSUPPORTED_COMPRESSION_TYPE; DiskError; LackOfSpaceError */
-  async run(): Promise<Compacted | null> {
+  async run(): Promise<CompactionResult | null> {
     const core = this.#core;
     const { mapBytes, secret, producers, codecs, pace, nowMs, deleteRetentionMs } = this.#options;
     const from = compactedTo(core.compaction);
@@ -91,12 +91,12 @@ export class Compaction {
     this.#until = await this.#findLatestOffsets(segments, from, segmentsEnd, latest);
     const expiredBelowOffset = tombstoneExpiryOffset(core.compaction, nowMs, deleteRetentionMs);
     const rules: CompactionRules = {
-      latest,
+      latestOffsets: latest,
       startOffset: core.startOffset,
       producers,
       codecs,
       pace,
-      removesTombstone: (offset) => {
+      tryRemoveTombstone: (offset) => {
         if (offset >= expiredBelowOffset || !this.#options.mayRemoveTombstone(offset)) return false;
         this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, offset + 1);
         return true;
@@ -202,7 +202,7 @@ export class Compaction {
         if (batch === null) return changed;
         const kept = await compactBatch(batch, rules);
         changed ||= kept !== batch.bytes;
-        if (kept === null) await output.remove(batch.header);
+        if (kept === null) await output.omitBatch(batch.header);
         else await output.add(kept, kept === batch.bytes ? batch.header : readBatchHeader(kept));
         if (source.position - pacedPosition < PACE_EVERY_BYTES) continue;
         if (this.#core.closed || this.#core.failure !== null || !this.#isValid) throw new CompactionStoppedError();

@@ -4,7 +4,7 @@ import type { Segment } from "../segment/segment.ts";
 import { compactedTo } from "./compaction-state.ts";
 
 /** The part of a log that can be compacted now. */
-export interface Compactable {
+export interface CompactableRange {
   /** The first offset with records that were never compacted. */
   readonly from: number;
   /** Exclusive; not above `from` if there is nothing to do. */
@@ -24,7 +24,7 @@ export interface CompactableLimits {
 }
 
 /** Finds the part of a log that can be compacted now. As in Kafka, "clean" segments were compacted before, and "dirty" ones were not. */
-export function compactable(core: LogCore, limits: CompactableLimits): Compactable {
+export function findCompactableRange(core: LogCore, limits: CompactableLimits): CompactableRange {
   const from = compactedTo(core.compaction);
   const closed = closedSegments(core, limits);
   const dirty = closed.filter(({ endOffset }) => endOffset > from);
@@ -41,14 +41,14 @@ export function compactable(core: LogCore, limits: CompactableLimits): Compactab
 /** The segments that compaction may rewrite: they get no more appends, recovery does not scan them, and they end at or below `upTo`. The list stops before
  * the first damaged segment, because a repair may bring its records back. */
 export function closedSegments(core: LogCore, { upTo, minLagMs, nowMs }: CompactableLimits): Segment[] {
-  const { segments, durable, damage, active } = core;
+  const { segments, durableMark, damage, active } = core;
   // Damage whose loss an operator has accepted does not hold up compaction.
   const unreadable = damage.filter(({ status }) => status !== "accepted");
   const end = segments.findIndex(
     (segment) =>
       segment === active ||
-      // `durable` is the position up to which the log is synced; `segmentBase` is the base offset of the segment with that position.
-      segment.endOffset > Math.min(upTo, durable.segmentBase) ||
+      // `durableMark` is the position up to which the log is synced; `segmentBase` is the base offset of the segment with that position.
+      segment.endOffset > Math.min(upTo, durableMark.segmentBase) ||
       (minLagMs > 0 && newestMs(segment) > nowMs - minLagMs) ||
       unreadable.some(({ from, until }) => from < segment.endOffset && until > segment.base),
   );

@@ -43,7 +43,7 @@ export class CompactedSegment {
 
   /** Leaves out a batch. The batch extends the current run of removed batches if one empty batch can cover them all: that needs the same leader epoch,
    * and no more offsets than a batch can span. Otherwise it starts a new run. */
-  async remove({ baseOffset, lastOffset, leaderEpoch }: Pick<BatchHeader, "baseOffset" | "lastOffset" | "leaderEpoch">): Promise<void> {
+  async omitBatch({ baseOffset, lastOffset, leaderEpoch }: Pick<BatchHeader, "baseOffset" | "lastOffset" | "leaderEpoch">): Promise<void> {
     const removed = this.#removed;
     if (removed !== null && removed.leaderEpoch === leaderEpoch && lastOffset - removed.baseOffset < MAX_OFFSETS_OF_BATCH) {
       removed.lastOffset = lastOffset;

@@ -4,7 +4,7 @@ import type { LogDirectory } from "../directory/log-directory.ts";
 import type { Log } from "../log/log.ts";
 import { Rig } from "../rig.test.kit.ts";
 import type { LogSettings } from "../settings.ts";
-import type { Compacted, CompactionOptions } from "./compact.ts";
+import type { CompactionResult, CompactionOptions } from "./compact.ts";
 import { Pace } from "./pace.ts";
 
 export interface KeyedRecord {
@@ -69,12 +69,12 @@ export class KeyedLog {
     this.durable = this.log.endOffset;
   }
 
-  compact(options: Partial<CompactionOptions> = {}): Promise<Compacted | null> {
+  compact(options: Partial<CompactionOptions> = {}): Promise<CompactionResult | null> {
     return this.rig.run(this.beginCompaction(options));
   }
 
   /** For a compaction beside other work: the caller advances the time. */
-  beginCompaction(options: Partial<CompactionOptions> = {}): Promise<Compacted | null> {
+  beginCompaction(options: Partial<CompactionOptions> = {}): Promise<CompactionResult | null> {
     const { clock, codecs } = this.rig.host;
     return this.log.compact({
       upTo: this.log.durableOffset,

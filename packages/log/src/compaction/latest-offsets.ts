@@ -55,20 +55,20 @@ async function addBatchKeys(
   for (;;) {
     const isLast = gatherKeys(scanner, keys, map);
     // Inserts the queued keys, and calls `supersede` with each offset that a later record of the same key replaces.
-    if (!map.storeGathered(supersede)) return false;
+    if (!map.storeQueuedKeys(supersede)) return false;
     if (isLast) return true;
     // Yield to the event loop from time to time.
-    if (pace.isDue) await pace.pause();
+    if (pace.shouldPause) await pace.pause();
   }
 }
 
-/** Hashes the keys of up to {@link KEYS_AT_ONCE} records and queues them in the map, until `storeGathered` inserts them.
+/** Hashes the keys of up to {@link KEYS_AT_ONCE} records and queues them in the map, until `storeQueuedKeys` inserts them.
  * @returns whether the last record, or a corrupt one, was reached */
 function gatherKeys(scanner: RecordScanner, keys: DataView, map: OffsetMap): boolean {
   try {
     for (let step = 0; step < KEYS_AT_ONCE; step++) {
       if (!scanner.next()) return true;
-      if (scanner.keyLength >= 0) map.gather(keys, scanner.keyStart, scanner.keyLength, scanner.offset);
+      if (scanner.keyLength >= 0) map.queueKey(keys, scanner.keyStart, scanner.keyLength, scanner.offset);
     }
     return false;
   } catch (error) {

@@ -9,8 +9,8 @@ const secret = new Uint8Array([1, 2, 3, 4, 5, 6, 7, 8]);
  * @returns the one that it had; null if there was no room */
 function put(map: OffsetMap, key: Uint8Array, offset: number): number | null {
   let former = -1;
-  map.gather(viewOf(key), 0, key.length, offset);
-  return map.storeGathered((each) => (former = each)) ? former : null;
+  map.queueKey(viewOf(key), 0, key.length, offset);
+  return map.storeQueuedKeys((each) => (former = each)) ? former : null;
 }
 
 function get(map: OffsetMap, key: Uint8Array): number {
@@ -33,13 +33,13 @@ test("the map holds the last offset of each key, like a plain map, however many 
         const superseded: number[] = [];
         const expected: number[] = [];
         for (const [offset, key] of keys.entries()) {
-          map.gather(viewOf(key), 0, key.length, offset);
+          map.queueKey(viewOf(key), 0, key.length, offset);
           const former = twin.get(key.join());
           if (former !== undefined) expected.push(former);
           twin.set(key.join(), offset);
-          if ((offset + 1) % atOnce === 0) expect(map.storeGathered((each) => superseded.push(each))).toBe(true);
+          if ((offset + 1) % atOnce === 0) expect(map.storeQueuedKeys((each) => superseded.push(each))).toBe(true);
         }
-        map.storeGathered((each) => superseded.push(each));
+        map.storeQueuedKeys((each) => superseded.push(each));
         expect(superseded).toEqual(expected);
         expect(map.size).toBe(twin.size);
         for (const key of keys) expect(get(map, key)).toBe(twin.get(key.join()));

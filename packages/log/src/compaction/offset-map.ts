@@ -9,7 +9,7 @@ const TWO_32 = 2 ** 32;
 /** The maximum load factor. Beyond it, linear probing becomes slow. */
 const MAX_LOAD = 0.8;
 const MIN_SLOTS = 16;
-/** The most keys that can be gathered before {@link OffsetMap.storeGathered} stores them. */
+/** The most keys that can be gathered before {@link OffsetMap.storeQueuedKeys} stores them. */
 export const KEYS_AT_ONCE = 128;
 const NO_ROOM = -2;
 /** Limit of {@link Table.base}: base and offset together must remain an exact integer. */
@@ -36,7 +36,7 @@ function takeTable(bytes: number): Table {
 }
 
 /** Maps each record key to its last offset, for log compaction. It needs a fixed amount of memory, because it stores only the hashes of keys. Keys are
- * inserted in groups (`gather`, then `storeGathered`), so that their cache misses overlap. */
+ * inserted in groups (`queueKey`, then `storeQueuedKeys`), so that their cache misses overlap. */
 export class OffsetMap implements Disposable {
   readonly #hasher: KeyHasher;
   readonly #slots: number;
@@ -77,8 +77,8 @@ export class OffsetMap implements Disposable {
     return this.#size;
   }
 
-  /** Queues a key and its offset until {@link storeGathered} inserts them. At most {@link KEYS_AT_ONCE} keys can be queued, in order of offset. */
-  gather(bytes: DataView, keyStart: number, keyLength: number, offset: number): void {
+  /** Queues a key and its offset until {@link storeQueuedKeys} inserts them. At most {@link KEYS_AT_ONCE} keys can be queued, in order of offset. */
+  queueKey(bytes: DataView, keyStart: number, keyLength: number, offset: number): void {
     this.#hasher.hash(bytes, keyStart, keyLength, this.#hashes, this.#gathered * HASH_WORDS);
     this.#offsets[this.#gathered++] = offset;
   }
@@ -86,7 +86,7 @@ export class OffsetMap implements Disposable {
   /** Stores the offsets of the gathered keys.
    * @param supersede called with the previous offset of each key that was in the map already
    * @returns false if there was no room for all of them */
-  storeGathered(supersede: (offset: number) => void): boolean {
+  storeQueuedKeys(supersede: (offset: number) => void): boolean {
     const count = this.#gathered;
     this.#gathered = 0;
     this.#prefetchSlots(count);

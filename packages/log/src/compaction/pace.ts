@@ -41,7 +41,7 @@ export class Pace {
   }
 
   /** Whether {@link pause} should be called. */
-  get isDue(): boolean {
+  get shouldPause(): boolean {
     return this.#stopped || this.#clock.monotonicMs() - this.#sliceStartMs >= SLICE_MS;
   }
 
@@ -52,7 +52,7 @@ export class Pace {
     let rate = this.#bytesPerSecond();
     this.#earliestNextMs = Math.max(this.#earliestNextMs, nowMs) + (bytes * 1000) / rate;
     // A wait of less than 1 ms is put off until more bytes have added to it. The slice may be over nevertheless.
-    if (this.#earliestNextMs - nowMs < 1 && this.isDue) return this.pause();
+    if (this.#earliestNextMs - nowMs < 1 && this.shouldPause) return this.pause();
     while (this.#earliestNextMs - nowMs >= 1) {
       await this.#wait(Math.min(this.#earliestNextMs - nowMs, LIMIT_POLL_MS));
       nowMs = this.#clock.monotonicMs();

@@ -1,5 +1,5 @@
 import { isMissing } from "@ottla/host";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import { EpochCache } from "../log/epoch-cache.ts";
 import { compactedBaseOf, compactedName, segmentBaseOf, segmentName } from "../segment/segment.ts";
 import { SegmentSource, UnreadableSegmentError } from "./segment-source.ts";
@@ -9,7 +9,7 @@ import { SegmentSource, UnreadableSegmentError } from "./segment-source.ts";
  *
  * A compacted file is used if some of the old segments are missing, because those are removed only after the file is complete. If all old segments still
  * exist, they are kept, because the compacted file may be incomplete. */
-export async function recoverSwapsWithoutState(shared: Shared, path: string): Promise<void> {
+export async function recoverSwapsWithoutState(shared: SharedResources, path: string): Promise<void> {
   const { disk, logger } = shared;
   const names = await disk.list(path).catch((error: unknown) => {
     if (isMissing(error)) return [];
@@ -34,7 +34,7 @@ export async function recoverSwapsWithoutState(shared: Shared, path: string): Pr
 }
 
 /** The offset after the last batch of a file; -1 if there is no file. */
-async function endOf({ disk }: Shared, path: string, base: number): Promise<number> {
+async function endOf({ disk }: SharedResources, path: string, base: number): Promise<number> {
   try {
     // The file is read to its end, without known leader epochs and without any damaged ranges that were accepted as lost.
     const source = await SegmentSource.open(disk, path, { base, sizeBytes: Infinity }, new EpochCache([]), []);

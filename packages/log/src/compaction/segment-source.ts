@@ -3,7 +3,7 @@ import { type BatchHeader, emptyBatch, ProtocolError, readBatchHeader } from "@o
 import type { DamageRange } from "../log/damage.ts";
 import type { EpochCache } from "../log/epoch-cache.ts";
 import { claimedSize, verifyBatch } from "../segment/verify.ts";
-import { Window } from "../segment/window.ts";
+import { FileWindow } from "../segment/window.ts";
 
 /** The most offsets that one batch can span, because the delta of its last offset is a signed 32-bit number. */
 export const MAX_OFFSETS_OF_BATCH = 2 ** 31;
@@ -22,7 +22,7 @@ export interface SourceBatch {
 export class SegmentSource {
   readonly #file: DiskFile;
   /** The read buffer. `peek` returns bytes only if they are buffered; `at` reads them from the file if necessary. */
-  readonly #window: Window;
+  readonly #window: FileWindow;
   readonly #sizeBytes: number;
   /** The log's leader epochs, each with its first offset. */
   readonly #epochs: EpochCache;
@@ -33,7 +33,7 @@ export class SegmentSource {
 
   private constructor(file: DiskFile, from: { base: number; sizeBytes: number }, epochs: EpochCache, accepted: readonly DamageRange[]) {
     this.#file = file;
-    this.#window = new Window(file, from.sizeBytes);
+    this.#window = new FileWindow(file, from.sizeBytes);
     this.#sizeBytes = from.sizeBytes;
     this.#epochs = epochs;
     this.#acceptedLosses = accepted;
@@ -85,7 +85,7 @@ export class SegmentSource {
   async skipTo(offset: number): Promise<void> {
     for (;;) {
       // The header of a batch has 61 bytes.
-      const head = await this.#window.at(this.#position, 61);
+      const head = await this.#window.readAt(this.#position, 61);
       if (head === null) return;
       const header = headerOf(head);
       if (header === null || header.baseOffset !== this.#offset || header.lastOffset >= offset) return;
@@ -110,9 +110,9 @@ export class SegmentSource {
   }
 
   async #read(): Promise<SourceBatch> {
-    const head = await this.#window.at(this.#position, 12);
+    const head = await this.#window.readAt(this.#position, 12);
     const size = head === null ? null : claimedSize(head);
-    const bytes = size === null ? null : await this.#window.at(this.#position, size);
+    const bytes = size === null ? null : await this.#window.readAt(this.#position, size);
     if (bytes === null) throw this.#unreadable("there is no batch");
     return this.#verified(bytes);
   }

@@ -1,5 +1,5 @@
 import { type Disk, isMissing, removeIfExists } from "@ottla/host";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import type { Mark } from "../directory/mark.ts";
 import type { LogCore } from "../log/core.ts";
 import type { DamageRange } from "../log/damage.ts";
@@ -13,7 +13,7 @@ export interface SwapChanges {
   readonly damage: DamageRange[];
   /** The durable mark is the byte position up to which the log is synced. If the mark is in the rewritten segment, its position changes, and this is
    * the new mark. Null leaves the mark as it is. */
-  readonly durable: Mark | null;
+  readonly durableMark: Mark | null;
 }
 
 /** Replaces `oldSegments` by the new `segment` that was compacted from them. The swap takes effect when the state of the log is saved: a power failure
@@ -23,7 +23,7 @@ export async function swapSegments(
   core: LogCore,
   oldSegments: readonly Segment[],
   segment: Segment,
-  { compaction, damage, durable }: SwapChanges,
+  { compaction, damage, durableMark }: SwapChanges,
 ): Promise<void> {
   const { disk, indexes, cache } = core.shared;
   const { base, endOffset } = segment;
@@ -32,12 +32,12 @@ export async function swapSegments(
   segment.hasTemporaryName = true;
   core.segments = core.segments.flatMap((each) => (each === oldSegments[0] ? segment : oldSegments.includes(each) ? [] : each));
   core.damage = damage;
-  if (durable !== null) core.durable = durable;
+  if (durableMark !== null) core.durableMark = durableMark;
   core.compaction = { ...compaction, swap: { base, endOffset } };
   // A reader that sees the version change during a read retries.
   core.version++;
   // The cached batches up to `endOffset` are those from before the compaction.
-  cache.forget(core.cached, endOffset);
+  cache.evictUpTo(core.cached, endOffset);
   for (const each of oldSegments) {
     indexes.release(each);
     each.index = null;
@@ -48,14 +48,14 @@ export async function swapSegments(
 
 /** Removes the files of the old segments and renames the new one from its temporary name to that of a segment. Does nothing if no swap was begun. */
 export async function finishSwap(core: LogCore): Promise<void> {
-  // `files` is the cache of open files. Its `forget` closes a file once the last user has released it.
+  // `files` is the cache of open files. Its `closeWithoutSync` closes a file once the last user has released it.
   const { disk, files } = core.shared;
   const { swap } = core.compaction;
   if (swap === null) return;
   const segment = core.segments.find(({ base, hasTemporaryName }) => base === swap.base && hasTemporaryName);
   for (const base of await laterOldBases(disk, core.path, swap)) {
     const path = `${core.path}/${segmentName(base)}`;
-    files.forget(path);
+    files.closeWithoutSync(path);
     await disk.remove(path);
   }
   // The removals must be durable before the rename, because `recoverSwap` removes old files only while the new file has its temporary name.
@@ -78,7 +78,7 @@ export async function finishSwap(core: LogCore): Promise<void> {
       core.version++;
     } finally {
       files.release(open);
-      files.forget(from);
+      files.closeWithoutSync(from);
     }
   }
   await disk.syncDirectory(core.path);
@@ -93,7 +93,7 @@ async function laterOldBases(disk: Disk, path: string, { base, endOffset }: { ba
 }
 
 /** Finishes the swap that a crash has interrupted, before the log is opened. */
-export async function recoverSwap({ disk }: Shared, path: string, swap: NonNullable<CompactionState["swap"]>): Promise<void> {
+export async function recoverSwap({ disk }: SharedResources, path: string, swap: NonNullable<CompactionState["swap"]>): Promise<void> {
   const compacted = `${path}/${compactedName(swap.base)}`;
   if (await disk.exists(compacted)) {
     for (const base of await laterOldBases(disk, path, swap)) await disk.remove(`${path}/${segmentName(base)}`);

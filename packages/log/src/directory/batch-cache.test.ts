@@ -18,10 +18,10 @@ describe("the cache of recent batches", () => {
     const log = new CachedLog();
     log.writtenOffset = 3;
     for (const offset of [0, 1, 2]) cache.add(log, offset, offset + 1, new Uint8Array(100).fill(offset));
-    cache.forget(log, 2);
+    cache.evictUpTo(log, 2);
     expect(cache.read(log, 1, 3, 1_000)).toBe(null);
     expect(cache.read(log, 2, 3, 1_000)?.parts[0]?.[0]).toBe(2);
-    cache.forget(log, 3);
+    cache.evictUpTo(log, 3);
     expect(cache.read(log, 2, 3, 1_000)).toBe(null);
   });
 
@@ -42,7 +42,7 @@ describe("the cache of recent batches", () => {
     const cache = new BatchCache(2_000);
     const [cut, other] = [new CachedLog(), new CachedLog()];
     const writing = cache.add(cut, 0, 1, batchOf(1));
-    cache.cut(cut, 0);
+    cache.truncateTo(cut, 0);
     for (let offset = 0; offset < 50; offset++) {
       cache.add(other, offset, offset + 1, batchOf(2));
       other.writtenOffset = offset + 1;
@@ -71,7 +71,7 @@ describe("the cache of recent batches", () => {
     const log = new CachedLog();
     const { buffer } = cache.add(log, 0, 1, batchOf(1));
     log.writtenOffset = 1;
-    cache.cut(log, 0);
+    cache.truncateTo(log, 0);
     expect(cache.add(log, 0, 1, batchOf(2)).buffer).toBe(buffer);
   });
 
@@ -81,7 +81,7 @@ describe("the cache of recent batches", () => {
     cache.add(written, 0, 1, batchOf(1));
     written.writtenOffset = 1;
     cache.add(failed, 0, 1, batchOf(2));
-    cache.cut(failed, 0);
+    cache.truncateTo(failed, 0);
     expect(cache.read(written, 0, 1, 1)).toBe(null);
   });
 

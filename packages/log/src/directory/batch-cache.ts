@@ -123,7 +123,7 @@ export class BatchCache {
   }
 
   /** Removes the batches that end after `offset`, because the log was truncated there. */
-  cut(log: CachedLog, offset: number): void {
+  truncateTo(log: CachedLog, offset: number): void {
     const ringBefore = this.#ring;
     for (
       let last = log.batches.at(log.batches.length - 1);
@@ -141,7 +141,7 @@ export class BatchCache {
   }
 
   /** Removes the batches that end at or below `offset`, because compaction has changed them on the disk. */
-  forget(log: CachedLog, offset: number): void {
+  evictUpTo(log: CachedLog, offset: number): void {
     for (let first = log.batches.at(0); first !== undefined && first.nextOffset <= offset; first = log.batches.at(0)) {
       log.batches.shift();
       this.#drop(first);

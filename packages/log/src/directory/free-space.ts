@@ -8,7 +8,7 @@ const POLL_MS = 5_000;
 /** The pause between two measurements while the space is low, or a part of the reserve is missing. */
 const FAST_POLL_MS = 500;
 
-export interface Space {
+export interface DiskSpace {
   readonly freeBytes: number;
   /** The value of log.min.free.bytes, with its automatic default resolved. */
   readonly limitBytes: number;
@@ -31,7 +31,7 @@ export interface FreeSpaceOptions {
 export class FreeSpace {
   readonly #options: FreeSpaceOptions;
   readonly #reserve: Reserve;
-  #space: Space = { freeBytes: 0, limitBytes: 0, low: false, full: false };
+  #space: DiskSpace = { freeBytes: 0, limitBytes: 0, low: false, full: false };
   #timer: Timer | null = null;
   #polling: Promise<void> | null = null;
   #bytesSincePoll = 0;
@@ -50,7 +50,7 @@ export class FreeSpace {
     return watch;
   }
 
-  get space(): Space {
+  get space(): DiskSpace {
     return this.#space;
   }
 
@@ -61,7 +61,7 @@ export class FreeSpace {
   }
 
   /** Counts written bytes, and measures again before they can take the free space below the next threshold (`low` or `full`). */
-  wrote(bytes: number): void {
+  onBytesWritten(bytes: number): void {
     this.#bytesSincePoll += bytes;
     const { freeBytes, limitBytes, low, full } = this.#space;
     // Measure again when half of the space above the next threshold has been written. The minimums prevent constant measuring close to a threshold.

@@ -41,5 +41,5 @@ export async function consumeCleanMarker(disk: Disk, directory: string): Promise
 }
 
 export async function writeCleanMarker(disk: Disk, directory: string, brokerEpoch: number): Promise<void> {
-  await replaceFile(disk, directory, MARKER_FILE, encodeFile(markerFormat, new FieldWriter(8).i64(brokerEpoch).done()));
+  await replaceFile(disk, directory, MARKER_FILE, encodeFile(markerFormat, new FieldWriter(8).i64(brokerEpoch).toBytes()));
 }

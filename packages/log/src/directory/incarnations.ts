@@ -40,7 +40,7 @@ export class Incarnations {
   }
 
   /** Call when the controllers have registered the newest start. Earlier ones are no longer needed, so a long list is shortened. */
-  registered(): void {
+  onRegistered(): void {
     if (this.#starts === null || this.#starts.length < 4 * MIN_KEPT) return;
     this.#starts = this.#starts.slice(-MIN_KEPT);
     this.#writing = this.#write(this.#starts).catch((error: unknown) =>

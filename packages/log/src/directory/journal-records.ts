@@ -10,7 +10,7 @@ const RECORD_HEADER_BYTES = 12;
 /** The content of a state journal: the file to which the states of all logs of a directory are appended. */
 export interface JournalContent {
   /** The latest encoded record of each log that still exists, by log name. */
-  readonly live: Map<string, Uint8Array>;
+  readonly liveRecords: Map<string, Uint8Array>;
   readonly states: Map<string, LogState>;
   readonly damaged: boolean;
   /** The position after the last valid record. */
@@ -24,7 +24,7 @@ export function encodeRecord(payload: Uint8Array): Uint8Array {
     .u32(payload.length)
     .u32(crc32c(payload))
     .bytes(payload)
-    .done();
+    .toBytes();
 }
 
 /** Parses a state journal. An invalid record at or beyond `syncedBytes`, the length that is known to be synced, is the torn end of the file, where
@@ -32,7 +32,8 @@ export function encodeRecord(payload: Uint8Array): Uint8Array {
 export function parseJournal(bytes: Uint8Array, path: string, syncedBytes: number): JournalContent {
   const live = new Map<string, Uint8Array>();
   const states = new Map<string, LogState>();
-  if (!hasHeader(bytes, journalFormat, path)) return { live, states, damaged: bytes.length > 0 || syncedBytes > 0, goodBytes: 0 };
+  if (!hasHeader(bytes, journalFormat, path))
+    return { liveRecords: live, states, damaged: bytes.length > 0 || syncedBytes > 0, goodBytes: 0 };
   let goodBytes = FILE_HEADER_BYTES;
   let damaged = false;
   for (let at = FILE_HEADER_BYTES; at < bytes.length;) {
@@ -54,7 +55,7 @@ export function parseJournal(bytes: Uint8Array, path: string, syncedBytes: numbe
       states.set(found.name, found.state);
     }
   }
-  return { live, states, damaged: damaged || goodBytes < syncedBytes, goodBytes };
+  return { liveRecords: live, states, damaged: damaged || goodBytes < syncedBytes, goodBytes };
 }
 
 /** The record at this position; null if there is no valid one. `name` is the name of its log, and `state` is null if that log was removed. */

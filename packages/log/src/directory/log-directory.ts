@@ -4,19 +4,19 @@ import { LogCore } from "../log/core.ts";
 import { Log } from "../log/log.ts";
 import { openContent } from "../log/open-content.ts";
 import type { LogSettings } from "../settings.ts";
-import type { Space } from "./free-space.ts";
+import type { DiskSpace } from "./free-space.ts";
 import { hasIdentity, writeCleanMarker, readOrCreateDirectoryId, consumeCleanMarker } from "./identity.ts";
 import { Incarnations } from "./incarnations.ts";
 import { makeDurableDirectory } from "./make-durable.ts";
 import { MAX_NAME_BYTES } from "./mark.ts";
 import type { LogDirectoryOptions } from "./options.ts";
-import { logName, openShared, removedName, type Shared } from "./open-shared.ts";
+import { logNamePattern, openSharedResources, removedName, type SharedResources } from "./open-shared.ts";
 
 const CHECKPOINT_MS = 60_000;
 /** How many logs are opened, checkpointed or closed at the same time. */
 const MAX_CONCURRENT_LOGS = 64;
 
-/** A directory with logs. It owns the resources that they share (`Shared`): a file that records how far each log is synced (`marks`), a journal with each
+/** A directory with logs. It owns the resources that they share (`SharedResources`): a file that records how far each log is synced (`marks`), a journal with each
  * log's saved state (`states`), the cache of recent batches, the open files, and the free-space monitor. It also writes the marker of a clean shutdown. */
 export class LogDirectory implements AsyncDisposable {
   readonly path: string;
@@ -24,7 +24,7 @@ export class LogDirectory implements AsyncDisposable {
   readonly directoryId: Uuid;
   /** The marker of a clean shutdown that was found at open, or null. It has been deleted since. */
   readonly cleanShutdown: { readonly brokerEpoch: number } | null;
-  readonly #shared: Shared;
+  readonly #shared: SharedResources;
   readonly #incarnations: Incarnations;
   /** Whether there was an error after which the process must restart, such as a failed sync. */
   readonly #hadFatalError: () => boolean;
@@ -39,7 +39,7 @@ export class LogDirectory implements AsyncDisposable {
   #closing: Promise<void> | null = null;
 
   private constructor(
-    shared: Shared,
+    shared: SharedResources,
     directoryId: Uuid,
     cleanShutdown: { brokerEpoch: number } | null,
     logNames: Set<string>,
@@ -60,10 +60,10 @@ export class LogDirectory implements AsyncDisposable {
     const { disk, directory, logger } = options;
     if (!(await hasIdentity(disk, directory))) await makeDurableDirectory(disk, directory);
     const id = await readOrCreateDirectoryId(disk, directory, options.random, logger);
-    const { shared, found, removed, hasFailed } = await openShared(options);
-    const opened = new LogDirectory(shared, id, await consumeCleanMarker(disk, directory), found, hasFailed);
-    // `removed` lists the directories of logs that were deleted before this start, but whose files are still there.
-    for (const entry of removed) opened.#removeSoon(`${directory}/${entry}`);
+    const { shared, existingLogs, removedDirectories, hasFailed } = await openSharedResources(options);
+    const opened = new LogDirectory(shared, id, await consumeCleanMarker(disk, directory), existingLogs, hasFailed);
+    // `removedDirectories` lists the directories of logs that were deleted before this start, but whose files are still there.
+    for (const entry of removedDirectories) opened.#removeSoon(`${directory}/${entry}`);
     return opened;
   }
 
@@ -72,7 +72,7 @@ export class LogDirectory implements AsyncDisposable {
     return [...this.#logNames].sort();
   }
 
-  get freeSpace(): Space {
+  get freeSpace(): DiskSpace {
     return this.#shared.space.space;
   }
 
@@ -91,7 +91,7 @@ export class LogDirectory implements AsyncDisposable {
 
   /** Call when the controllers have registered this start. Earlier ones are no longer needed. */
   incarnationRegistered(): void {
-    this.#incarnations.registered();
+    this.#incarnations.onRegistered();
   }
 
   /** Opens a log, or creates it. After anything but a clean shutdown the log is recovered.
@@ -99,7 +99,7 @@ export class LogDirectory implements AsyncDisposable {
    * @param onProgress called when the start or an end offset of the log has changed, when the log has failed, and when damage was found; once for
    * all changes that one synchronous piece of code makes */
   async openLog(name: string, settings: LogSettings, onProgress: (log: Log) => void): Promise<Log> {
-    if (!logName.test(name) || name.length > MAX_NAME_BYTES) {
+    if (!logNamePattern.test(name) || name.length > MAX_NAME_BYTES) {
       throw new Error(`Cannot open a log named "${name}": a name must consist of 1 to ${MAX_NAME_BYTES} ASCII letters, digits, - or _`);
     }
     if (this.#closing !== null) throw new Error(`Cannot open log ${name}: ${this.path} is closed`);
@@ -138,7 +138,7 @@ export class LogDirectory implements AsyncDisposable {
       // Renaming the directory to `trashPath` deletes the log in one atomic step. An earlier log of the same name may still have files at that path.
       await disk.removeDirectory(trashPath);
       await disk.rename(`${this.path}/${name}`, trashPath);
-      await this.#shared.syncNames();
+      await this.#shared.syncRootDirectory();
     } catch (error) {
       // A log can exist without a directory, with only a saved state.
       if (!isMissing(error)) throw error;

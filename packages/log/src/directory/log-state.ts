@@ -8,7 +8,7 @@ import type { LogPosition, SegmentSummary } from "../segment/segment.ts";
 export interface LogState {
   readonly startOffset: number;
   /** The recovery point: all batches before it are durable, and recovery starts there. */
-  readonly point: LogPosition;
+  readonly recoveryPoint: LogPosition;
   readonly epochs: readonly EpochEntry[];
   /** The segments at the time of saving. The segment files may contain more batches, after the recovery point. */
   readonly segments: readonly SegmentSummary[];
@@ -31,7 +31,7 @@ const CLEANING_BYTES = 16;
 export function encodeState(name: string, state: LogState): Uint8Array {
   const fields = new FieldWriter(96 + name.length + state.epochs.length * EPOCH_BYTES + state.segments.length * SEGMENT_BYTES);
   fields.u8(STATE).u8(name.length).bytes(ascii(name)).i64(state.startOffset);
-  fields.i64(state.point.offset).i64(state.point.segmentBase).i64(state.point.position);
+  fields.i64(state.recoveryPoint.offset).i64(state.recoveryPoint.segmentBase).i64(state.recoveryPoint.position);
   fields.u32(state.epochs.length);
   for (const { epoch, startOffset } of state.epochs) fields.i32(epoch).i64(startOffset);
   fields.u32(state.segments.length);
@@ -51,7 +51,7 @@ export function encodeState(name: string, state: LogState): Uint8Array {
   fields.u8(state.relaxedDurability ? 1 : 0);
   // The compaction state is optional: the record of a log that was never compacted ends here.
   if (state.compaction !== neverCompacted) encodeCompaction(fields, state.compaction);
-  return fields.done();
+  return fields.toBytes();
 }
 
 /** `cleanings` are the finished compactions. Compaction may have removed tombstones below the offset `tombstonesRemovedTo`, and records from within batches
@@ -75,7 +75,7 @@ function decodeCompaction(fields: FieldReader): CompactionState {
 }
 
 export function encodeRemoved(name: string): Uint8Array {
-  return new FieldWriter(2 + name.length).u8(REMOVED).u8(name.length).bytes(ascii(name)).done();
+  return new FieldWriter(2 + name.length).u8(REMOVED).u8(name.length).bytes(ascii(name)).toBytes();
 }
 
 /** Decodes a record of the journal. `state` is null for a removed log.
@@ -106,7 +106,7 @@ export function decodeState(record: Uint8Array): { name: string; state: LogState
   }));
   const relaxedDurability = fields.u8() === 1;
   const compaction = fields.left > 0 ? decodeCompaction(fields) : neverCompacted;
-  return { name, state: { startOffset, point, epochs, segments, damage, relaxedDurability, compaction } };
+  return { name, state: { startOffset, recoveryPoint: point, epochs, segments, damage, relaxedDurability, compaction } };
 }
 
 function damageStatusOf(code: number): DamageStatus {

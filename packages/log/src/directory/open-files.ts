@@ -9,7 +9,7 @@ export interface OpenFile {
   /** Whether the file was written to since its last sync began. If so, it is synced before it is closed: a later sync through a new file descriptor
    * might not report that the kernel failed to write the data to the disk. */
   unsynced: boolean;
-  /** Set by `forget` and `retire`: the file is not handed out again, and is closed when its last user releases it. */
+  /** Set by `closeWithoutSync` and `closeAfterSync`: the file is not handed out again, and is closed when its last user releases it. */
   closesOnRelease: boolean;
 }
 
@@ -72,7 +72,7 @@ export class OpenFiles {
   }
 
   /** Closes the file without a sync once its last user has released it. For files that are about to be deleted. */
-  forget(path: string): void {
+  closeWithoutSync(path: string): void {
     const open = this.#open.get(path);
     if (open === undefined) return;
     this.#open.delete(path);
@@ -81,14 +81,14 @@ export class OpenFiles {
     if (open.users === 0) void this.#close(open);
   }
 
-  /** Like {@link forget}, but first waits for an open of this path that is in flight. For a file that is replaced by another of the same name. */
+  /** Like {@link closeWithoutSync}, but first waits for an open of this path that is in flight. For a file that is replaced by another of the same name. */
   async forgetAfterPendingOpen(path: string): Promise<void> {
     await this.#opening.get(path)?.catch(() => undefined);
-    this.forget(path);
+    this.closeWithoutSync(path);
   }
 
   /** Syncs and closes the file once its last user has released it. */
-  retire(path: string): void {
+  closeAfterSync(path: string): void {
     const open = this.#open.get(path);
     if (open === undefined) return;
     this.#open.delete(path);

@@ -9,7 +9,7 @@ import { StateJournal } from "./state-journal.ts";
 import { TurnScheduler } from "./turn-scheduler.ts";
 
 /** The resources that all logs of one directory share. */
-export interface Shared {
+export interface SharedResources {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -27,29 +27,29 @@ export interface Shared {
   /** Whether an append to a full disk may use the reserve: disk space that `space` sets aside in a file. */
   readonly appendsMayUseReserve: boolean;
   /** Syncs the directory, so that new and renamed logs survive a power failure. Calls during a sync share the next one. */
-  syncNames(): Promise<void>;
+  syncRootDirectory(): Promise<void>;
   /** Reports an error after which the process must restart, such as a failed sync. Only the first one is reported. */
-  fatal(error: Error): void;
+  reportFatal(error: Error): void;
 }
 
 /** The memory that the segment indexes of all logs may use together. */
 const INDEX_BYTES = 64 << 20;
 
 /** The names that a log may have. The other files in the directory have a dot in their names and do not match. */
-export const logName = /^[A-Za-z0-9_-]+$/;
+export const logNamePattern = /^[A-Za-z0-9_-]+$/;
 
-export interface OpenedShared {
-  readonly shared: Shared;
+export interface OpenedResources {
+  readonly shared: SharedResources;
   /** The names of the existing logs. */
-  readonly found: Set<string>;
+  readonly existingLogs: Set<string>;
   /** The directories of removed logs that still have to be deleted. */
-  readonly removed: readonly string[];
-  /** Whether {@link Shared.fatal} was called. */
+  readonly removedDirectories: readonly string[];
+  /** Whether {@link SharedResources.reportFatal} was called. */
   hasFailed(): boolean;
 }
 
 /** Opens the resources that the logs of a directory share, and lists its logs. */
-export async function openShared(options: LogDirectoryOptions): Promise<OpenedShared> {
+export async function openSharedResources(options: LogDirectoryOptions): Promise<OpenedResources> {
   const { disk, clock, directory, logger } = options;
   let failed = false;
   const fatal = (error: Error): void => {
@@ -64,7 +64,7 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
     marks = await MarkFile.open(disk, `${directory}/marks.slots`, turn, logger);
     const states = await StateJournal.open({ disk, directory, name: "states.journal", turn, logger, marks, space });
     const entries = await disk.list(directory);
-    const found = new Set(entries.filter((entry) => logName.test(entry)));
+    const found = new Set(entries.filter((entry) => logNamePattern.test(entry)));
     const removed = entries.filter((entry) => nameOfRemoved(entry) !== null);
     await finishRemovals(removed.map(nameOfRemoved), found, { states, marks });
     // A log with a saved state exists even if it has no directory.
@@ -73,7 +73,7 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
       fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
     );
     const directorySync = new CoalescedJob(() => files.retryIfOutOfFiles(() => disk.syncDirectory(directory)));
-    const shared: Shared = {
+    const shared: SharedResources = {
       disk,
       clock,
       logger,
@@ -86,10 +86,10 @@ export async function openShared(options: LogDirectoryOptions): Promise<OpenedSh
       states,
       space,
       appendsMayUseReserve: options.appendsMayUseReserve === true,
-      syncNames: () => directorySync.run(),
-      fatal,
+      syncRootDirectory: () => directorySync.run(),
+      reportFatal: fatal,
     };
-    return { shared, found, removed, hasFailed: () => failed };
+    return { shared, existingLogs: found, removedDirectories: removed, hasFailed: () => failed };
   } catch (error) {
     await space.close();
     await marks?.close().catch(() => undefined);

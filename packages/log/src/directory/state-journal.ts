@@ -51,7 +51,7 @@ export class StateJournal {
   private constructor(options: StateJournalOptions, content: JournalContent) {
     this.#options = options;
     this.#path = `${options.directory}/${options.name}`;
-    this.#liveRecords = content.live;
+    this.#liveRecords = content.liveRecords;
     this.#states = content.states;
     this.damaged = content.damaged;
     this.#size = content.goodBytes;
@@ -154,7 +154,7 @@ export class StateJournal {
   async #compact(): Promise<void> {
     const content = new FieldWriter(this.#size + FILE_HEADER_BYTES).bytes(fileHeader(journalFormat));
     for (const record of this.#liveRecords.values()) content.bytes(record);
-    const bytes = content.done();
+    const bytes = content.toBytes();
     await this.#file?.close();
     this.#file = null;
     const { disk, directory, name, marks, space } = this.#options;

@@ -44,7 +44,7 @@ export class FieldWriter {
   }
 
   /** Returns a view of the written bytes. */
-  done(): Uint8Array {
+  toBytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#at);
   }
 

@@ -22,8 +22,8 @@ export class NewerFormatError extends Error {
 }
 
 export function fileHeader(format: FileFormat): Uint8Array {
-  const head = new FieldWriter(FILE_HEADER_BYTES).bytes(ascii(format.magic)).u32(format.version).done();
-  return new FieldWriter(FILE_HEADER_BYTES).bytes(head).u32(crc32c(head)).done();
+  const head = new FieldWriter(FILE_HEADER_BYTES).bytes(ascii(format.magic)).u32(format.version).toBytes();
+  return new FieldWriter(FILE_HEADER_BYTES).bytes(head).u32(crc32c(head)).toBytes();
 }
 
 /** Whether `bytes` begin with a valid header of this format.
@@ -41,7 +41,7 @@ export function hasHeader(bytes: Uint8Array, format: FileFormat, path: string): 
 
 /** Encodes a small file: header, payload, CRC-32C of the payload. */
 export function encodeFile(format: FileFormat, payload: Uint8Array): Uint8Array {
-  return new FieldWriter(FILE_HEADER_BYTES + payload.length + 4).bytes(fileHeader(format)).bytes(payload).u32(crc32c(payload)).done();
+  return new FieldWriter(FILE_HEADER_BYTES + payload.length + 4).bytes(fileHeader(format)).bytes(payload).u32(crc32c(payload)).toBytes();
 }
 
 /** Decodes a file that {@link encodeFile} wrote, and returns its payload, or null if the file is damaged.

@@ -21,7 +21,7 @@ export class Appender {
     this.#checkOpen();
     const header = readBatchHeader(batch);
     assert(header.sizeBytes === batch.length, `the batch header says ${header.sizeBytes} bytes, but the batch has ${batch.length}`);
-    if (leaderEpoch !== core.epochs.last) {
+    if (leaderEpoch !== core.epochs.lastEpoch) {
       core.epochs.begin(leaderEpoch, core.endOffset);
       // The error can be ignored here: callers that wait for the batch get it, because the batch is not durable until its epoch is saved.
       void core.saveState().catch(() => undefined);
@@ -42,17 +42,17 @@ export class Appender {
     if (baseOffset !== core.endOffset) throw mismatch(core, header, `the next offset must be ${core.endOffset}`);
     if (header.sizeBytes !== batch.length) throw mismatch(core, header, `its actual size is ${batch.length} bytes`);
     if (!batchCrcMatches(batch)) throw mismatch(core, header, "its CRC does not match its bytes");
-    if (leaderEpoch !== core.epochs.last) {
+    if (leaderEpoch !== core.epochs.lastEpoch) {
       const lastBatchEpoch = core.epochs.at(core.endOffset - 1) ?? -1;
       if (leaderEpoch < lastBatchEpoch) throw mismatch(core, header, `the batch before it has epoch ${lastBatchEpoch}`);
       // This replica may have begun an epoch as leader without writing a batch. The current leader does not know that epoch, so remove it.
       // The epoch that is then the last may be that of the new batch, so compare again.
-      core.epochs.cut(core.endOffset);
-      if (leaderEpoch !== core.epochs.last) core.epochs.begin(leaderEpoch, core.endOffset);
+      core.epochs.truncateFromEnd(core.endOffset);
+      if (leaderEpoch !== core.epochs.lastEpoch) core.epochs.begin(leaderEpoch, core.endOffset);
       void core.saveState().catch(() => undefined);
     }
     // The cache must hold a log's newest batches without a gap. This batch is not cached, so drop all that were cached while this replica led.
-    core.shared.cache.cut(core.cached, 0);
+    core.shared.cache.truncateTo(core.cached, 0);
     // A batch with fewer records than offsets has been compacted. `sparseTo` is the offset below which the log may have such batches.
     if (header.recordCount <= header.lastOffsetDelta) core.compaction = { ...core.compaction, sparseTo: header.lastOffset + 1 };
     this.#addToSegment(this.#segmentFor(header), batch, header, baseOffset);
@@ -62,7 +62,7 @@ export class Appender {
     const core = this.#core;
     if (core.failure !== null) throw core.failure;
     assert(
-      !core.closed && !core.changingEnd,
+      !core.closed && !core.isMovingEndOffset,
       `append to log ${core.name} while it is ${core.closed ? "closed" : "being truncated or reset"}`,
     );
   }

@@ -2,7 +2,7 @@ import type { CompactionState } from "../compaction/compaction-state.ts";
 import { CachedLog } from "../directory/batch-cache.ts";
 import type { LogState } from "../directory/log-state.ts";
 import type { Mark } from "../directory/mark.ts";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import { assert } from "@ottla/protocol";
 import { isDiskFull, LogFailedError } from "../errors.ts";
 import { compactedName, Segment, segmentName } from "../segment/segment.ts";
@@ -24,8 +24,8 @@ export interface Recovery {
 export interface LogContent {
   readonly segments: Segment[];
   readonly startOffset: number;
-  /** See {@link LogCore.durable}. */
-  readonly durable: Mark;
+  /** See {@link LogCore.durableMark}. */
+  readonly durableMark: Mark;
   readonly epochs: EpochCache;
   readonly damage: DamageRange[];
   /** Whether unsynced batches may have been acknowledged, as the saved state says. */
@@ -39,7 +39,7 @@ export class LogCore {
   readonly name: string;
   readonly path: string;
   /** The resources that all logs of a log directory share: the disk, open files, caches, and the journal in which their states are saved. */
-  readonly shared: Shared;
+  readonly shared: SharedResources;
   readonly recovery: Recovery;
   settings: LogSettings;
   /** The segments in order of base offset; never empty. Batches are appended to the last one. */
@@ -49,7 +49,7 @@ export class LogCore {
   damage: DamageRange[];
   compaction: CompactionState;
   /** The running compaction; null if there is none. It may remove tombstones and transaction markers below the offset `tombstonesRemovedTo`. */
-  compacting: { readonly tombstonesRemovedTo: number; stop(): void } | null = null;
+  runningCompaction: { readonly tombstonesRemovedTo: number; stop(): void } | null = null;
   /** The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. A running compaction gives up if the
    * truncation has reached the offsets that it works on. */
   lowestTruncation = Infinity;
@@ -61,7 +61,7 @@ export class LogCore {
   /** Batches below this offset are written to the operating system. */
   writtenOffset: number;
   /** The durable mark: the position (offset, segment and byte) below which all batches are synced. */
-  durable: Mark;
+  durableMark: Mark;
   /** Why the log refuses appends; null while it accepts them. */
   failure: LogFailedError | null = null;
   /** Incremented by every change other than an append. A reader that sees it change during a read retries. */
@@ -69,7 +69,7 @@ export class LogCore {
   /** The recent batches of this log in the cache that all logs share. */
   readonly cached = new CachedLog();
   /** The latest save of the state, while it is in flight. */
-  stateSaving: Promise<void> | null = null;
+  pendingStateSave: Promise<void> | null = null;
   /** Whether the log's directory, or a file in it, was created and its directory entry is not synced yet. */
   needsDirectorySync = false;
   /** Whether the log has a directory. */
@@ -78,7 +78,7 @@ export class LogCore {
   readonly isNew: boolean;
   closed = false;
   /** Whether the end offset is being moved: by a truncation, a reset, or a skip over offsets that no replica has. Nothing may be appended meanwhile. */
-  changingEnd = false;
+  isMovingEndOffset = false;
   /** Makes the log refuse appends. The log's writer replaces this default with its own function. */
   fail: (failure: LogFailedError) => void = (failure) => {
     this.failure ??= failure;
@@ -91,7 +91,7 @@ export class LogCore {
   /** The recovery point (the offset from which recovery scans) in the saved state; -1 before the first save. */
   #savedRecoveryPoint = -1;
 
-  constructor(name: string, shared: Shared, settings: LogSettings, content: LogContent, onDisk: boolean, onProgress: () => void) {
+  constructor(name: string, shared: SharedResources, settings: LogSettings, content: LogContent, onDisk: boolean, onProgress: () => void) {
     this.name = name;
     this.path = `${shared.path}/${name}`;
     this.shared = shared;
@@ -108,7 +108,7 @@ export class LogCore {
     this.damage = content.damage;
     this.compaction = content.compaction;
     this.recovery = content.recovery;
-    this.durable = content.durable;
+    this.durableMark = content.durableMark;
     this.writtenOffset = this.endOffset;
     this.cached.writtenOffset = this.writtenOffset;
     this.#onProgress = onProgress;
@@ -153,19 +153,19 @@ export class LogCore {
   saveState(): Promise<void> {
     const state: LogState = {
       startOffset: this.startOffset,
-      point: { offset: this.durable.offset, segmentBase: this.durable.segmentBase, position: this.durable.position },
+      recoveryPoint: { offset: this.durableMark.offset, segmentBase: this.durableMark.segmentBase, position: this.durableMark.position },
       epochs: this.epochs.entries,
       segments: this.segments.map((segment) => segment.summary()),
       damage: this.damage,
       relaxedDurability: this.relaxedDurability.recordedOrPending,
       compaction: this.compaction,
     };
-    this.#savedRecoveryPoint = this.durable.offset;
+    this.#savedRecoveryPoint = this.durableMark.offset;
     const saving = this.shared.states.put(this.name, state);
-    this.stateSaving = saving;
+    this.pendingStateSave = saving;
     saving.then(
       () => {
-        if (this.stateSaving === saving) this.stateSaving = null;
+        if (this.pendingStateSave === saving) this.pendingStateSave = null;
       },
       (error: unknown) => {
         const what = `Cannot save the state of log ${this.name} in ${this.shared.path}`;
@@ -178,7 +178,7 @@ export class LogCore {
             error,
           ),
         );
-        this.shared.fatal(new Error(what, { cause: error }));
+        this.shared.reportFatal(new Error(what, { cause: error }));
       },
     );
     return saving;
@@ -186,7 +186,7 @@ export class LogCore {
 
   /** Whether more batches are durable than the saved state says, so that recovery would scan more than necessary. */
   get recoveryPointIsStale(): boolean {
-    return this.#savedRecoveryPoint !== this.durable.offset;
+    return this.#savedRecoveryPoint !== this.durableMark.offset;
   }
 
   /** Replaces the list of damaged ranges, saves it and notifies the owner. Reads of these ranges fail from now on. */

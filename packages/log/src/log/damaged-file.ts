@@ -1,11 +1,11 @@
 import type { DiskFile } from "@ottla/host";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
 /** Copies a damaged file to PATH.damaged, so that an expert can try to rescue data. If the copy fails, only a warning is logged.
  * @param shared the resources that all logs of the directory share */
-export async function backUpDamagedFile(shared: Shared, from: DiskFile, path: string, sizeBytes: number): Promise<void> {
+export async function backUpDamagedFile(shared: SharedResources, from: DiskFile, path: string, sizeBytes: number): Promise<void> {
   const copy = `${path}.damaged`;
   try {
     if (await shared.disk.exists(copy)) return;
@@ -32,7 +32,7 @@ export async function backUpDamagedFile(shared: Shared, from: DiskFile, path: st
 
 /** Reads a part of a file and writes the same bytes again, so that the next sync writes them to the disk. After a failed sync the kernel may
  * treat pages as clean although they never reached the disk. */
-export async function rewrite(file: DiskFile, fromPosition: number, untilPosition: number): Promise<void> {
+export async function rewriteInPlace(file: DiskFile, fromPosition: number, untilPosition: number): Promise<void> {
   for (let at = fromPosition; at < untilPosition;) {
     const chunk = new Uint8Array(Math.min(CHUNK_BYTES, untilPosition - at));
     await file.read(chunk, at);

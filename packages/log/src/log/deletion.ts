@@ -11,7 +11,7 @@ export async function deleteSegments(core: LogCore, segments: readonly Segment[]
     indexes.release(segment);
     if (!segment.onDisk) continue;
     const path = core.filePath(segment);
-    files.forget(path);
+    files.closeWithoutSync(path);
     await disk.rename(path, `${path}.deleted`);
     await removeIndexFiles(disk, core.path, segment.base);
     renamed.push(`${path}.deleted`);

@@ -18,13 +18,13 @@ export class EpochCache {
   }
 
   /** The newest epoch; -1 if there is none. */
-  get last(): number {
+  get lastEpoch(): number {
     return this.#entries.at(-1)?.epoch ?? -1;
   }
 
   /** Adds an epoch, and removes earlier epochs in which no record was appended. */
   begin(epoch: number, startOffset: number): void {
-    assert(epoch > this.last, `cannot begin epoch ${epoch} at offset ${startOffset}: the last epoch is already ${this.last}`);
+    assert(epoch > this.lastEpoch, `cannot begin epoch ${epoch} at offset ${startOffset}: the last epoch is already ${this.lastEpoch}`);
     while ((this.#entries.at(-1)?.startOffset ?? -1) >= startOffset) this.#entries.pop();
     this.#entries.push({ epoch, startOffset });
   }
@@ -34,7 +34,7 @@ export class EpochCache {
   addIfUnknown(epoch: number, offset: number): boolean {
     if (this.at(offset) === epoch) return false;
     this.forgetBeyond(offset);
-    if (epoch > this.last) this.begin(epoch, offset);
+    if (epoch > this.lastEpoch) this.begin(epoch, offset);
     return true;
   }
 
@@ -51,16 +51,16 @@ export class EpochCache {
   /** The largest known epoch that is not above `epoch`, and its end offset. Both are -1 if `epoch` is above all known ones. If it is below all, the result is
    * `epoch` itself with the start offset of the first known epoch, as in Kafka.
    * @param endOffset the end offset of the log */
-  end(epoch: number, endOffset: number): EpochEnd {
+  endOfEpoch(epoch: number, endOffset: number): EpochEnd {
     const later = this.#entries.findIndex((entry) => entry.epoch > epoch);
-    if (later < 0) return this.last === epoch && epoch >= 0 ? { epoch, endOffset } : { epoch: -1, endOffset: -1 };
+    if (later < 0) return this.lastEpoch === epoch && epoch >= 0 ? { epoch, endOffset } : { epoch: -1, endOffset: -1 };
     const next = this.#entries[later];
     assert(next !== undefined, `epoch entry ${later} of ${this.#entries.length} is missing`);
     return { epoch: this.#entries[later - 1]?.epoch ?? epoch, endOffset: next.startOffset };
   }
 
   /** Removes the epochs that start at or after the new end of a truncated log. */
-  cut(endOffset: number): void {
+  truncateFromEnd(endOffset: number): void {
     this.#entries = this.#entries.filter((entry) => entry.startOffset < endOffset);
   }
 

@@ -4,7 +4,7 @@ import { readIndexFiles, removeIndexFiles, writeIndexFiles } from "../segment/in
 import { batchAt } from "../segment/inspect.ts";
 import type { Segment } from "../segment/segment.ts";
 import { type IndexEntry, SegmentIndex } from "../segment/segment-index.ts";
-import { Window } from "../segment/window.ts";
+import { FileWindow } from "../segment/window.ts";
 import type { LogCore } from "./core.ts";
 
 /** A segment no larger than this many times `indexIntervalBytes` has no index files and is read from its start. */
@@ -13,7 +13,7 @@ const UNINDEXED_INTERVALS = 4;
 const segmentStart: IndexEntry = { relativeOffset: 0, position: 0, timestampBefore: -1 };
 
 /** The complete index of a segment: from memory, else from the index files, else rebuilt from the segment. */
-export async function indexOf(core: LogCore, segment: Segment): Promise<SegmentIndex> {
+export async function loadSegmentIndex(core: LogCore, segment: Segment): Promise<SegmentIndex> {
   if (segment.index?.complete !== true) {
     segment.indexLoading ??= load(core, segment).finally(() => (segment.indexLoading = null));
     await segment.indexLoading;
@@ -34,7 +34,7 @@ export function storeIndexInBackground(core: LogCore, segment: Segment): void {
 export async function storeIndex(core: LogCore, segment: Segment): Promise<void> {
   const { writtenBytes } = segment;
   if (segment.index === null || segment.bytesCoveredByIndexFiles === writtenBytes || isSmall(core, segment)) return;
-  const index = await indexOf(core, segment);
+  const index = await loadSegmentIndex(core, segment);
   // The log's version is incremented by every change other than an append.
   const { version } = core;
   await writeIndexFiles(core.shared.disk, core.path, segment.base, index.entriesBelow(writtenBytes), writtenBytes);
@@ -93,8 +93,8 @@ async function scan(core: LogCore, segment: Segment, from: IndexEntry, untilPosi
 }
 
 async function scanFile(file: DiskFile, base: number, from: IndexEntry, untilPosition: number, interval: number): Promise<IndexEntry[]> {
-  // A `Window` reads the file from front to back through one buffer.
-  const window = new Window(file, untilPosition);
+  // A `FileWindow` reads the file from front to back through one buffer.
+  const window = new FileWindow(file, untilPosition);
   const entries: IndexEntry[] = [];
   let offset = base + from.relativeOffset;
   let { timestampBefore } = from;

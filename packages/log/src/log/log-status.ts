@@ -1,4 +1,4 @@
-import { type Compactable, compactable, type CompactableLimits } from "../compaction/compactable.ts";
+import { type CompactableRange, findCompactableRange, type CompactableLimits } from "../compaction/compactable.ts";
 import { compactedTo } from "../compaction/compaction-state.ts";
 import { segmentName } from "../segment/segment.ts";
 import type { LogCore, Recovery } from "./core.ts";
@@ -63,7 +63,7 @@ export class LogStatus {
 
   /** Batches below this offset are synced to the disk. */
   get durableOffset(): number {
-    return this.#core.durable.offset;
+    return this.#core.durableMark.offset;
   }
 
   /** Whether batches count as replicated before they are synced, as the flush policies `interval` and `os` allow. This becomes true only after the log has
@@ -78,7 +78,7 @@ export class LogStatus {
 
   /** The newest leader epoch, even if it has no batch yet; -1 if there is none. */
   get lastEpoch(): number {
-    return this.#core.epochs.last;
+    return this.#core.epochs.lastEpoch;
   }
 
   /** Why the log refuses appends; null while it accepts them. */
@@ -123,7 +123,7 @@ export class LogStatus {
   /** Below this offset compaction has removed tombstones and transaction markers, or is removing them now. A follower whose log ends below this offset would
    * never get those tombstones, and would keep the records that they delete. It must therefore discard its log before it catches up from this one. */
   get tombstonesRemovedTo(): number {
-    return Math.max(this.#core.compaction.tombstonesRemovedTo, this.#core.compacting?.tombstonesRemovedTo ?? 0);
+    return Math.max(this.#core.compaction.tombstonesRemovedTo, this.#core.runningCompaction?.tombstonesRemovedTo ?? 0);
   }
 
   /** Below this offset all records were compacted: only the last record of each key is left. */
@@ -137,8 +137,8 @@ export class LogStatus {
   }
 
   /** The part of the log that can be compacted now. */
-  compactable(limits: CompactableLimits): Compactable {
-    return compactable(this.#core, limits);
+  compactable(limits: CompactableLimits): CompactableRange {
+    return findCompactableRange(this.#core, limits);
   }
 
   /** What recovery found when the log was opened. */
@@ -155,7 +155,7 @@ export class LogStatus {
   /** The largest known epoch that is not above the given one, and its end offset. A follower uses them to find where its log diverges.
    * Both are -1 when the epoch is above all known ones. @see KIP-101, KIP-320 */
   epochEnd(epoch: number): EpochEnd {
-    return this.#core.epochs.end(epoch, this.endOffset);
+    return this.#core.epochs.endOfEpoch(epoch, this.endOffset);
   }
 
   epochStart(epoch: number): number | null {

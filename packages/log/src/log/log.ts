@@ -1,5 +1,5 @@
 import { assert, type BatchHeader, batches } from "@ottla/protocol";
-import { type Compacted, Compaction, type CompactionOptions } from "../compaction/compact.ts";
+import { type CompactionResult, Compaction, type CompactionOptions } from "../compaction/compact.ts";
 import { CompactionStoppedError } from "../compaction/pace.ts";
 import { LogFailedError } from "../errors.ts";
 import type { LogSettings } from "../settings.ts";
@@ -127,9 +127,9 @@ export class Log extends LogStatus {
   /** Records that a new leader epoch starts at the end of the log. Resolves once that is durable. */
   async recordEpochStart(epoch: number): Promise<void> {
     const core = this.#core;
-    // A new epoch must be saved. A known epoch is durable already, unless a save is still in flight (`stateSaving`); then save again and wait for that.
-    if (epoch !== core.epochs.last) core.epochs.begin(epoch, this.endOffset);
-    else if (core.stateSaving === null) return;
+    // A new epoch must be saved. A known epoch is durable already, unless a save is still in flight (`pendingStateSave`); then save again and wait for that.
+    if (epoch !== core.epochs.lastEpoch) core.epochs.begin(epoch, this.endOffset);
+    else if (core.pendingStateSave === null) return;
     await core.saveState();
   }
 
@@ -172,20 +172,20 @@ export class Log extends LogStatus {
    * compaction of a log may run at a time.
    * @returns null if there is nothing to compact
    * @throws as {@link Compaction.run} */
-  async compact(options: CompactionOptions): Promise<Compacted | null> {
+  async compact(options: CompactionOptions): Promise<CompactionResult | null> {
     const core = this.#core;
-    assert(core.compacting === null, `log ${core.name} is being compacted already`);
+    assert(core.runningCompaction === null, `log ${core.name} is being compacted already`);
     if (core.closed) throw new CompactionStoppedError();
     const compaction = new Compaction(core, this.#maintenance, options);
-    core.compacting = compaction;
-    const running = compaction.run().finally(() => (core.compacting = null));
+    core.runningCompaction = compaction;
+    const running = compaction.run().finally(() => (core.runningCompaction = null));
     this.#compacting = running.catch(() => undefined);
     return running;
   }
 
   /** Stops the running compaction, if there is one. The segments that it has already replaced remain replaced. */
   stopCompaction(): void {
-    this.#core.compacting?.stop();
+    this.#core.runningCompaction?.stop();
   }
 
   /** Closes the active segment: the next append starts a new one. */
@@ -254,7 +254,7 @@ export class Log extends LogStatus {
     const core = this.#core;
     if (core.closed) return;
     core.closed = true;
-    core.compacting?.stop();
+    core.runningCompaction?.stop();
     await this.#compacting;
     // Waits for the running jobs on this log, such as a truncation.
     await core.settled();
@@ -271,12 +271,12 @@ export class Log extends LogStatus {
     });
     await core.settled();
     // Drops this log's batches and indexes from the shared caches, and has its files closed.
-    core.shared.cache.cut(core.cached, 0);
+    core.shared.cache.truncateTo(core.cached, 0);
     for (const segment of core.segments) {
       core.shared.indexes.release(segment);
-      core.shared.files.retire(core.filePath(segment));
+      core.shared.files.closeAfterSync(core.filePath(segment));
     }
-    this.#closedClean = saved && core.failure === null && core.durable.offset === core.endOffset;
+    this.#closedClean = saved && core.failure === null && core.durableMark.offset === core.endOffset;
     core.failure ??= new LogFailedError(`Log ${core.name} is closed`, "CLOSED");
   }
 

@@ -11,7 +11,7 @@ import type { Gap } from "./log-status.ts";
 import { reopen } from "./reopen.ts";
 import { reset } from "./reset.ts";
 import { writeRepair, findRepairTarget } from "./repair.ts";
-import { skip } from "./skip.ts";
+import { skipOverGap } from "./skip.ts";
 import { truncate } from "./truncate.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
@@ -52,7 +52,7 @@ export class LogMaintenance {
         // Keep only the damaged ranges outside the new segment. An operator had given up those inside it, and compaction has turned them into empty batches.
         const damage = core.damage.filter(({ from, until }) => from < segment.base || until > segment.endOffset);
         // `durable: null` leaves the position up to which the log is synced as it is.
-        await swapSegments(core, former, segment, { compaction: compaction(), damage, durable: null });
+        await swapSegments(core, former, segment, { compaction: compaction(), damage, durableMark: null });
         return true;
       } catch (error) {
         this.#fatal(`Cannot swap a compacted segment into log ${core.name} in ${core.path}`, error);
@@ -76,7 +76,7 @@ export class LogMaintenance {
   skipTo(gap: Gap): Promise<void> {
     return this.#changeEnd(`continue log ${this.#core.name} at offset ${gap.until}`, (core) => {
       assert(gap.from === core.endOffset && gap.until > gap.from, `log ${core.name} ends at ${core.endOffset}, not at ${gap.from}`);
-      return () => skip(core, gap);
+      return () => skipOverGap(core, gap);
     });
   }
 
@@ -183,7 +183,7 @@ export class LogMaintenance {
       const job = prepare(core);
       if (job === null) return;
       if (core.failure !== null) throw core.failure;
-      core.changingEnd = true;
+      core.isMovingEndOffset = true;
       try {
         await writer.idle();
         if (core.failure !== null) throw core.failure;
@@ -192,7 +192,7 @@ export class LogMaintenance {
         this.#fatal(`Cannot ${action} in ${core.path}`, error);
         throw error;
       } finally {
-        core.changingEnd = false;
+        core.isMovingEndOffset = false;
       }
     });
   }
@@ -203,7 +203,7 @@ export class LogMaintenance {
     // `reopen` refuses a log that has failed with the reason "SYNC". That is wanted here, so the reason is "SYNC" whatever the cause was.
     const failure = new LogFailedError(`${what}. Restart the node; recovery keeps all acknowledged records`, "SYNC", cause);
     this.#core.fail(failure);
-    this.#core.shared.fatal(failure);
+    this.#core.shared.reportFatal(failure);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import type { LogState } from "../directory/log-state.ts";
 import { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
@@ -13,7 +13,7 @@ import { recover } from "./recover.ts";
  * @param clean whether the last shutdown was clean
  * @returns the content, and whether the log has a directory on disk yet */
 export async function openContent(
-  shared: Shared,
+  shared: SharedResources,
   name: string,
   settings: LogSettings,
   clean: boolean,
@@ -27,9 +27,9 @@ export async function openContent(
     endsAtRecoveryPoint(state) &&
     // No compacted segment was in the middle of replacing older ones.
     state.compaction.swap === null &&
-    // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point (`state.point`), the log has batches that
+    // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point (`state.recoveryPoint`), the log has batches that
     // the saved state does not cover.
-    (shared.marks.get(name)?.offset ?? 0) <= state.point.offset;
+    (shared.marks.get(name)?.offset ?? 0) <= state.recoveryPoint.offset;
   if (canUseSavedState)
     return { content: contentFromSavedState(state, settings), onDisk: state.segments.some((segment) => segment.sizeBytes > 0) };
   return recover({ shared, name, indexIntervalBytes: settings.indexIntervalBytes, statesDamaged: shared.states.damaged });
@@ -39,8 +39,8 @@ function isDamaged({ damage }: LogState): boolean {
   return damage.some(({ status }) => status === "damaged");
 }
 
-function endsAtRecoveryPoint({ point, segments }: LogState): boolean {
-  return segments.at(-1)?.endOffset === point.offset;
+function endsAtRecoveryPoint({ recoveryPoint, segments }: LogState): boolean {
+  return segments.at(-1)?.endOffset === recoveryPoint.offset;
 }
 
 function contentFromSavedState(state: LogState, settings: LogSettings): LogContent {
@@ -51,7 +51,7 @@ function contentFromSavedState(state: LogState, settings: LogSettings): LogConte
   return {
     segments,
     startOffset: state.startOffset,
-    durable: { ...state.point, headerCrc: null },
+    durableMark: { ...state.recoveryPoint, headerCrc: null },
     epochs: new EpochCache(state.epochs),
     damage: [...state.damage],
     // Whether unsynced batches may have been acknowledged.

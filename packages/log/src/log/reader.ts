@@ -5,7 +5,7 @@ import { type Segment, segmentName } from "../segment/segment.ts";
 import { claimedSize } from "../segment/verify.ts";
 import type { LogCore } from "./core.ts";
 import { rescanSegment } from "./rescan-segment.ts";
-import { indexOf } from "./indexing.ts";
+import { loadSegmentIndex } from "./indexing.ts";
 
 export interface ReadOptions {
   readonly from: number;
@@ -179,7 +179,7 @@ export class Reader {
       (place) => place.offset === from && place.segment === segment && place.version === core.version,
     );
     if (remembered !== undefined) return remembered;
-    const index = await indexOf(core, segment);
+    const index = await loadSegmentIndex(core, segment);
     const entry = index.floor(from - segment.base);
     let place: BatchPosition =
       entry === null ? { offset: segment.base, position: 0 } : { offset: segment.base + entry.relativeOffset, position: entry.position };

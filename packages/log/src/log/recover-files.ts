@@ -1,15 +1,15 @@
 import { isMissing, removeIfExists } from "@ottla/host";
 import type { Mark } from "../directory/mark.ts";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import { removeIndexFiles } from "../segment/index-files.ts";
 import { compactedBaseOf, type Segment, segmentBaseOf, segmentName } from "../segment/segment.ts";
-import { rewrite } from "./damaged-file.ts";
+import { rewriteInPlace } from "./damaged-file.ts";
 
 // File operations for the recovery of a log. `shared` holds what all logs of one data directory share, such as the disk and the cache of open files.
 
 /** Lists the base offsets of a log's segment files in order. Returns null if the log has no directory. Also removes files of interrupted deletions and
  * compactions. */
-export async function listSegmentBases(shared: Shared, path: string): Promise<number[] | null> {
+export async function listSegmentBases(shared: SharedResources, path: string): Promise<number[] | null> {
   const names = await shared.disk.list(path).catch((error: unknown) => {
     if (isMissing(error)) return null;
     throw error;
@@ -21,7 +21,7 @@ export async function listSegmentBases(shared: Shared, path: string): Promise<nu
   return bases.sort((a, b) => a - b);
 }
 
-export async function measureSegment(shared: Shared, directory: string, base: number): Promise<{ path: string; bytes: number }> {
+export async function measureSegment(shared: SharedResources, directory: string, base: number): Promise<{ path: string; bytes: number }> {
   const path = `${directory}/${segmentName(base)}`;
   const file = await shared.disk.open(path, "read");
   try {
@@ -31,12 +31,12 @@ export async function measureSegment(shared: Shared, directory: string, base: nu
   }
 }
 
-export async function removeSegments(shared: Shared, directory: string, bases: readonly number[]): Promise<void> {
+export async function removeSegments(shared: SharedResources, directory: string, bases: readonly number[]): Promise<void> {
   const { disk, files } = shared;
   for (const base of bases) {
     const path = `${directory}/${segmentName(base)}`;
     // Drops the file from the cache of open files, which closes it without a sync.
-    files.forget(path);
+    files.closeWithoutSync(path);
     await disk.remove(path);
     await removeIndexFiles(disk, directory, base);
   }
@@ -45,12 +45,12 @@ export async function removeSegments(shared: Shared, directory: string, bases: r
 
 /** Syncs all batches beyond `mark`, the position up to which the log is known to be synced. They are written again first: after an earlier failed sync
  * the kernel may count them as written although they never reached the disk. */
-export async function makeDurable(shared: Shared, directory: string, segments: readonly Segment[], mark: Mark): Promise<void> {
+export async function makeDurable(shared: SharedResources, directory: string, segments: readonly Segment[], mark: Mark): Promise<void> {
   for (const segment of segments) {
     if (!segment.onDisk || segment.base < mark.segmentBase) continue;
     const open = await shared.files.acquire(`${directory}/${segmentName(segment.base)}`, "write");
     try {
-      await rewrite(open.file, segment.base === mark.segmentBase ? mark.position : 0, segment.writtenBytes);
+      await rewriteInPlace(open.file, segment.base === mark.segmentBase ? mark.position : 0, segment.writtenBytes);
       await open.file.sync();
     } finally {
       shared.files.release(open);
@@ -58,5 +58,5 @@ export async function makeDurable(shared: Shared, directory: string, segments: r
   }
   await shared.disk.syncDirectory(directory);
   // Syncs the data directory too, so that the name of the log's own directory survives a power failure.
-  await shared.syncNames();
+  await shared.syncRootDirectory();
 }

@@ -3,7 +3,7 @@ import { recoverSwapsWithoutState } from "../compaction/recover-swaps.ts";
 import { recoverSwap } from "../compaction/swap.ts";
 import type { LogState } from "../directory/log-state.ts";
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import { Segment, segmentName } from "../segment/segment.ts";
 import type { LogContent } from "./core.ts";
 import { backUpDamagedFile } from "./damaged-file.ts";
@@ -15,7 +15,7 @@ import { TornTail } from "./torn-tail.ts";
 
 export interface RecoverOptions {
   /** What all logs of the directory share: the disk, the saved state of each log (`states`) and the durable mark of each log (`marks`). */
-  readonly shared: Shared;
+  readonly shared: SharedResources;
   readonly name: string;
   readonly indexIntervalBytes: number;
   /** Whether the journal that stores the states of all logs was damaged. Then the saved state of this log may be outdated. */
@@ -34,7 +34,7 @@ export async function recover(options: RecoverOptions): Promise<{ content: LogCo
 class Recovery {
   readonly #options: RecoverOptions;
   readonly #path: string;
-  /** The saved state of the log: everything except its batches, such as its start offset and its recovery point (`point`). Null if none was saved. */
+  /** The saved state of the log: everything except its batches, such as its start offset and its recovery point (`recoveryPoint`). Null if none was saved. */
   readonly #state: LogState | null;
   /** The recovery point: all batches before it are known to be valid, so the scan starts here. */
   #recoveryPoint: Mark = markAtSegmentStart(0);
@@ -48,7 +48,7 @@ class Recovery {
   #lastEpoch = -1;
   /** Whether the scan found leader epochs that are not in the saved state. */
   #foundEpochs = false;
-  /** Removes a torn tail and counts its bytes: `cut` truncates a segment, `drop` deletes whole segments. */
+  /** Removes a torn tail and counts its bytes: `truncateSegment` truncates a segment, `deleteSegments` deletes whole segments. */
   readonly #tornTail: TornTail;
   #scannedBatches = 0;
   #startOffset = 0;
@@ -74,7 +74,7 @@ class Recovery {
     this.onDisk = found !== null;
     const bases = found ?? [];
     const firstFileStart = markAtSegmentStart(bases[0] ?? 0);
-    const savedPoint = this.#state === null ? firstFileStart : { ...this.#state.point, headerCrc: null };
+    const savedPoint = this.#state === null ? firstFileStart : { ...this.#state.recoveryPoint, headerCrc: null };
     const savedMark = shared.marks.get(name);
     this.#durableMark = savedMark !== null && savedMark.offset >= savedPoint.offset ? savedMark : savedPoint;
     // If the saved state may be outdated, scan the whole log, and rebuild its epochs and damaged ranges from the files.
@@ -92,7 +92,7 @@ class Recovery {
     return {
       segments: this.#segments,
       startOffset: this.#startOffset,
-      durable: this.#end,
+      durableMark: this.#end,
       epochs: this.#epochs,
       damage: this.#damage,
       // Whether unsynced batches counted as replicated before the crash, so that this replica may lack acknowledged records.
@@ -128,14 +128,14 @@ class Recovery {
       const next = bases[at + 1];
       if (base !== this.#end.offset) {
         // An overlap, or a gap that reaches beyond the durable mark, is treated as a torn tail. A gap in the durable part means that files are missing.
-        if (base < this.#end.offset || base > this.#durableMark.offset) return this.#tornTail.drop(bases.slice(at));
+        if (base < this.#end.offset || base > this.#durableMark.offset) return this.#tornTail.deleteSegments(bases.slice(at));
         this.#addMissingFiles(base);
       }
       if (summary !== undefined && base < this.#recoveryPoint.segmentBase) {
         this.#segments.push(Segment.fromSummary(summary));
         this.#end = { offset: summary.endOffset, segmentBase: base, position: summary.sizeBytes, headerCrc: null };
       } else if (!(await this.#scan(base, next, summary?.maxTimestamp ?? -1, summary?.createdMs))) {
-        return this.#tornTail.drop(bases.slice(at + 1));
+        return this.#tornTail.deleteSegments(bases.slice(at + 1));
       }
     }
   }
@@ -176,7 +176,7 @@ class Recovery {
         base === this.#recoveryPoint.segmentBase && this.#recoveryPoint.position <= sizeBytes
           ? this.#recoveryPoint
           : { offset: base, position: 0 };
-      const { segment, inspection, headerCrc, batches, lastEpoch, foundEpochs, sparseTo } = await scanSegment({
+      const { segment, inspection, headerCrc, batchCount, lastEpoch, foundNewEpochs, sparseTo } = await scanSegment({
         base,
         file: open.file,
         sizeBytes,
@@ -191,13 +191,13 @@ class Recovery {
       });
       this.#segments.push(segment);
       this.#end = { offset: segment.endOffset, segmentBase: base, position: segment.sizeBytes, headerCrc };
-      this.#scannedBatches += batches;
+      this.#scannedBatches += batchCount;
       this.#lastEpoch = lastEpoch;
-      this.#foundEpochs ||= foundEpochs;
+      this.#foundEpochs ||= foundNewEpochs;
       this.#sparseTo = Math.max(this.#sparseTo, sparseTo);
       for (const damage of inspection.damage) this.#addDamage(base, damage);
       if (inspection.damage.length > 0) await backUpDamagedFile(shared, open.file, path, sizeBytes);
-      if (inspection.torn !== null) await this.#tornTail.cut(open.file, inspection, base);
+      if (inspection.torn !== null) await this.#tornTail.truncateSegment(open.file, inspection, base);
       // Torn bytes do not end the log if the next segment begins exactly where the valid batches end. That happens when a write fails, the node truncates
       // the file and begins the next segment, and a power failure then undoes the truncation.
       return inspection.torn === null || segment.endOffset === next;
@@ -268,7 +268,7 @@ class Recovery {
     const { offset, segmentBase, position } = this.#end;
     return {
       startOffset: this.#startOffset,
-      point: { offset, segmentBase, position },
+      recoveryPoint: { offset, segmentBase, position },
       epochs: this.#epochs.entries,
       segments: this.#segments.map((segment) => segment.summary()),
       damage: this.#damage,

@@ -50,7 +50,7 @@ export class RelaxedDurability {
 
   /** Called when the log was synced up to `offset` under the policy `commit`. Clears the flag if that covers all batches that were appended under a relaxed
    * policy. */
-  synced(offset: number): void {
+  onSynced(offset: number): void {
     if (!this.#isRecorded || offset < this.#relaxedEndOffset) return;
     this.#isRecorded = this.#isRecording = false;
     void this.#log.save().catch(() => undefined);

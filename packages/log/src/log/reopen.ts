@@ -1,5 +1,5 @@
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
-import { inspect } from "../segment/inspect.ts";
+import { inspectSegment } from "../segment/inspect.ts";
 import { headerCrcOf } from "../segment/verify.ts";
 import { assert } from "@ottla/protocol";
 import { LogFailedError } from "../errors.ts";
@@ -11,21 +11,21 @@ export async function reopen(core: LogCore): Promise<Mark> {
   const { failure } = core;
   assert(failure !== null, `log ${core.name} has not failed`);
   if (failure.reason === "SYNC" || failure.reason === "CLOSED") throw failure;
-  // `marks` stores the durable mark of each log. `syncNames` syncs the directory that contains all logs, so that a new log survives a power failure.
-  const { disk, files, marks, syncNames } = core.shared;
+  // `marks` stores the durable mark of each log. `syncRootDirectory` syncs the directory that contains all logs, so that a new log survives a power failure.
+  const { disk, files, marks, syncRootDirectory } = core.shared;
   const { active } = core;
   let end: Mark = markAtSegmentStart(active.base);
   try {
     for (const segment of core.segments) {
-      if (!segment.onDisk || segment.base < core.durable.segmentBase) continue;
+      if (!segment.onDisk || segment.base < core.durableMark.segmentBase) continue;
       const open = await files.acquire(core.filePath(segment), "write");
       try {
         await open.file.truncate(segment.writtenBytes);
-        const from = segment.base === core.durable.segmentBase ? core.durable : { offset: segment.base, position: 0 };
-        let headerCrc = segment.base === core.durable.segmentBase ? core.durable.headerCrc : null;
+        const from = segment.base === core.durableMark.segmentBase ? core.durableMark : { offset: segment.base, position: 0 };
+        let headerCrc = segment.base === core.durableMark.segmentBase ? core.durableMark.headerCrc : null;
         // `inspect` verifies the batches after `from`. It reports an invalid batch at or beyond `mark` as `torn` (an incomplete write). Here that applies
         // to every batch, because `mark` equals `from`.
-        const found = await inspect({
+        const found = await inspectSegment({
           file: open.file,
           sizeBytes: segment.writtenBytes,
           from: { ...from, lastEpoch: -1 },
@@ -44,7 +44,7 @@ export async function reopen(core: LogCore): Promise<Mark> {
       }
     }
     if (core.onDisk) await disk.syncDirectory(core.path);
-    await syncNames();
+    await syncRootDirectory();
     await core.saveState();
     await marks.set(core.name, end);
     core.shared.logger.info({ log: core.name, endOffset: end.offset }, "The log accepts appends again");
@@ -66,6 +66,6 @@ function syncFailed(core: LogCore, path: string, cause: unknown): never {
     "SYNC",
     cause,
   );
-  core.shared.fatal(core.failure);
+  core.shared.reportFatal(core.failure);
   throw core.failure;
 }

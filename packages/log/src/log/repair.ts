@@ -11,7 +11,7 @@ export interface RepairTarget {
   /** The largest timestamp of the batches. */
   readonly maxTimestamp: number;
   /** The parts of the range that remain damaged after the repair. */
-  readonly rest: readonly DamageRange[];
+  readonly remainingDamage: readonly DamageRange[];
 }
 
 /** Finds the place of copied batches in a damaged range. Returns null if they do not fit there by offset, epoch and size.
@@ -37,11 +37,15 @@ export function findRepairTarget({ damage, epochs }: LogCore, bytes: Uint8Array,
   const after = { ...range, from: next, startPosition: position + bytes.length };
   // The parts of the range before and after the batches must each be consistent: a part with offsets has bytes, and one without has none.
   const fits = [before, after].every((part) => Math.sign(part.until - part.from) === Math.sign(part.endPosition - part.startPosition));
-  return fits ? { range, position, maxTimestamp, rest: [before, after].filter((part) => part.until > part.from) } : null;
+  return fits ? { range, position, maxTimestamp, remainingDamage: [before, after].filter((part) => part.until > part.from) } : null;
 }
 
 /** Writes copied batches to their place, durably. A power failure during the write does no harm, because the place was damaged before. */
-export async function writeRepair(core: LogCore, { range, position, maxTimestamp, rest }: RepairTarget, bytes: Uint8Array): Promise<void> {
+export async function writeRepair(
+  core: LogCore,
+  { range, position, maxTimestamp, remainingDamage }: RepairTarget,
+  bytes: Uint8Array,
+): Promise<void> {
   const { disk, files } = core.shared;
   const segment = core.segmentAt(range.from);
   const open = await files.acquire(core.filePath(segment), segment.onDisk ? "write" : "create");
@@ -55,7 +59,7 @@ export async function writeRepair(core: LogCore, { range, position, maxTimestamp
   segment.onDisk = true;
   // Retention needs the largest timestamp of the segment.
   segment.raiseMaxTimestamp(maxTimestamp);
-  core.damage = core.damage.flatMap((other) => (other === range ? rest : other));
+  core.damage = core.damage.flatMap((other) => (other === range ? remainingDamage : other));
   // A read that is in progress sees the new version and starts again.
   core.version++;
   await core.saveState();

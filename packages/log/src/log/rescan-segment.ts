@@ -1,5 +1,5 @@
 import { isMissing } from "@ottla/host";
-import { type DamagedBytes, inspect } from "../segment/inspect.ts";
+import { type DamagedBytes, inspectSegment } from "../segment/inspect.ts";
 import type { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
 import { backUpDamagedFile } from "./damaged-file.ts";
@@ -31,7 +31,7 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
   }
   try {
     const sizeBytes = Math.min(await open.file.size(), segment.writtenBytes);
-    const found = await inspect({
+    const found = await inspectSegment({
       file: open.file,
       sizeBytes,
       from: { offset: segment.base, position: 0, lastEpoch: -1 },

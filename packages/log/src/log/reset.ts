@@ -16,20 +16,20 @@ export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: 
   const removed = core.segments;
   const first = removed[0]?.base ?? offset;
   // The durable mark is lowered to the start of the old log, because until the new state is saved, recovery would still find the old log.
-  if (offset < core.durable.offset) await marks.lower(core.name, markAtSegmentStart(first));
+  if (offset < core.durableMark.offset) await marks.lower(core.name, markAtSegmentStart(first));
   const segment = Segment.empty(offset, core.settings.indexIntervalBytes);
 
   core.version++; // makes reads that are in progress retry
   core.segments = [segment];
   // The cache is cleared before the end offset is lowered, because the cache uses `writtenOffset` to tell which batches are written.
-  cache.cut(core.cached, 0); // removes this log's batches from offset 0 on
+  cache.truncateTo(core.cached, 0); // removes this log's batches from offset 0 on
   core.startOffset = core.writtenOffset = core.cached.writtenOffset = offset;
   core.epochs = new EpochCache([]);
   core.damage = [];
   core.compaction = tombstonesRemovedTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo };
   // The reset counts as a truncation at offset 0, which makes a running compaction discard its result.
   core.lowestTruncation = 0;
-  core.durable = end;
+  core.durableMark = end;
   core.notifyProgress();
 
   await core.saveState();

@@ -1,4 +1,4 @@
-import { inspect, type Inspection, type InspectOptions } from "../segment/inspect.ts";
+import { inspectSegment, type SegmentInspection, type InspectOptions } from "../segment/inspect.ts";
 import { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
 import { headerCrcOf } from "../segment/verify.ts";
@@ -17,16 +17,16 @@ export interface ScanOptions extends Omit<InspectOptions, "onBatch"> {
 
 export interface ScannedSegment {
   readonly segment: Segment;
-  readonly inspection: Inspection;
+  readonly inspection: SegmentInspection;
   /** The checksum ({@link headerCrcOf}) of the last batch's header, stored with the position up to which the log is synced; null if no batch
    * was scanned. */
   readonly headerCrc: number | null;
   /** How many batches were scanned. */
-  readonly batches: number;
+  readonly batchCount: number;
   /** The leader epoch of the last batch. */
   readonly lastEpoch: number;
   /** Whether batches had leader epochs that `epochs` lacked. */
-  readonly foundEpochs: boolean;
+  readonly foundNewEpochs: boolean;
   /** The end of the last batch from which compaction has removed records; 0 if there is none. */
   readonly sparseTo: number;
 }
@@ -42,7 +42,7 @@ export async function scanSegment(options: ScanOptions): Promise<ScannedSegment>
   let { lastEpoch } = from;
   let foundEpochs = false;
   let sparseTo = 0;
-  const inspection = await inspect({
+  const inspection = await inspectSegment({
     ...options,
     onBatch: ({ baseOffset, lastOffset, maxTimestamp, leaderEpoch, recordCount }, batch, position) => {
       // A batch with fewer records than offsets has been compacted.
@@ -63,5 +63,5 @@ export async function scanSegment(options: ScanOptions): Promise<ScannedSegment>
   // The write time of the scanned batches is unknown. Using the current time keeps retention from deleting them too early.
   segment.modifiedMs = batches > 0 ? options.nowMs : options.createdMs;
   segment.onDisk = segment.sizeChecked = true;
-  return { segment, inspection, headerCrc, batches, lastEpoch, foundEpochs, sparseTo };
+  return { segment, inspection, headerCrc, batchCount: batches, lastEpoch, foundNewEpochs: foundEpochs, sparseTo };
 }

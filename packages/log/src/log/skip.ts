@@ -7,10 +7,10 @@ import type { Gap } from "./log-status.ts";
 /** Continues the log after a gap of offsets that no replica has: records the range as lost and starts a new segment after it, durably. Everything before the gap
  * must be durable. After a power failure at any point the log ends either before the gap or after it.
  * @returns the new durable mark: the position up to which the log is synced */
-export async function skip(core: LogCore, { from, until, epochs, accepted }: Gap): Promise<Mark> {
+export async function skipOverGap(core: LogCore, { from, until, epochs, accepted }: Gap): Promise<Mark> {
   assert(
-    core.durable.offset === from,
-    `cannot skip to offset ${until} in log ${core.name}: it is durable up to ${core.durable.offset}, but the gap begins at ${from}`,
+    core.durableMark.offset === from,
+    `cannot skip to offset ${until} in log ${core.name}: it is durable up to ${core.durableMark.offset}, but the gap begins at ${from}`,
   );
   const end = markAtSegmentStart(until);
   const segment = Segment.empty(until, core.settings.indexIntervalBytes);
@@ -20,15 +20,15 @@ export async function skip(core: LogCore, { from, until, epochs, accepted }: Gap
   core.segments = [...core.segments.filter(({ sizeBytes }) => sizeBytes > 0), segment];
   core.writtenOffset = core.cached.writtenOffset = until;
   // Drop all batches of this log from the batch cache, and replace the leader epochs from the start of the gap on.
-  core.shared.cache.cut(core.cached, 0);
-  core.epochs.cut(from);
-  for (const { epoch, startOffset } of epochs) if (epoch > core.epochs.last) core.epochs.begin(epoch, startOffset);
+  core.shared.cache.truncateTo(core.cached, 0);
+  core.epochs.truncateFromEnd(from);
+  for (const { epoch, startOffset } of epochs) if (epoch > core.epochs.lastEpoch) core.epochs.begin(epoch, startOffset);
   // The gap is a damaged range without bytes. If an operator has accepted the loss, reads skip the range; otherwise they fail.
   core.damage = [
     ...core.damage,
     { from, until, segmentBase: from, startPosition: 0, endPosition: 0, status: accepted ? "accepted" : "lost" },
   ];
-  core.durable = end;
+  core.durableMark = end;
   core.notifyProgress();
 
   // Save the log's state, which includes the gap, and then the new durable mark.

@@ -32,8 +32,8 @@ export class Syncer {
   constructor(core: LogCore, onSynced: () => void) {
     this.#core = core;
     this.#onSynced = onSynced;
-    this.#writtenEnd = core.durable;
-    this.#requestedOffset = this.#begunOffset = core.durable.offset;
+    this.#writtenEnd = core.durableMark;
+    this.#requestedOffset = this.#begunOffset = core.durableMark.offset;
   }
 
   isSyncing(segment: Segment): boolean {
@@ -76,7 +76,7 @@ export class Syncer {
 
   whenDurable(offset: number): Promise<void> {
     if (this.#core.failure !== null) return Promise.reject(this.#core.failure);
-    return offset <= this.#core.durable.offset ? Promise.resolve() : this.#durableWaiters.wait(offset);
+    return offset <= this.#core.durableMark.offset ? Promise.resolve() : this.#durableWaiters.wait(offset);
   }
 
   async idle(): Promise<void> {
@@ -93,7 +93,7 @@ export class Syncer {
 
   /** Sets the durable end after the log was truncated or reopened. */
   reset(end: Mark): void {
-    this.#core.durable = end;
+    this.#core.durableMark = end;
     this.#writtenEnd = end;
     this.#unsynced.clear();
     this.#requestedOffset = this.#begunOffset = end.offset;
@@ -113,12 +113,12 @@ export class Syncer {
       syncs.push(
         files.retryIfOutOfFiles(() => disk.syncDirectory(core.path)),
         // Syncs the parent directory, so that the name of a new log is durable too.
-        core.shared.syncNames(),
+        core.shared.syncRootDirectory(),
       );
     }
     // Also wait for a save of the log's state that is in flight. It may hold a new leader epoch, which must be saved before its batches count as durable.
     // An error of that save is ignored here, because `saveState` has already made the log fail.
-    const [outcomes] = await Promise.all([Promise.allSettled(syncs), core.stateSaving?.catch(() => {})]);
+    const [outcomes] = await Promise.all([Promise.allSettled(syncs), core.pendingStateSave?.catch(() => {})]);
     const failures = outcomes.filter((outcome) => outcome.status === "rejected").map(({ reason }): unknown => reason);
     // Running out of file descriptors is temporary. Every other error is fatal, and so takes precedence.
     if (failures.length > 0) return this.#onSyncError(failures.find((error) => !isOutOfFiles(error)) ?? failures[0]);
@@ -153,11 +153,11 @@ export class Syncer {
 
   #advance(end: Mark): void {
     const core = this.#core;
-    const newSegment = end.segmentBase !== core.durable.segmentBase;
-    core.durable = end;
+    const newSegment = end.segmentBase !== core.durableMark.segmentBase;
+    core.durableMark = end;
     // An earlier flush policy may have acknowledged batches without syncing them, which the stored flag `relaxedDurability` records.
     // The policy `commit` adds no such batches, so the flag is cleared once the last of them is synced.
-    if (core.settings.flush.kind === "commit") core.relaxedDurability.synced(end.offset);
+    if (core.settings.flush.kind === "commit") core.relaxedDurability.onSynced(end.offset);
     // The previous segment is now completely synced. Saving the state moves the recovery point past it, so that recovery need not scan it.
     if (newSegment) void core.saveState().catch(() => undefined);
     this.#durableWaiters.advance(end.offset);
@@ -178,6 +178,6 @@ export class Syncer {
       error,
     );
     this.#core.fail(failure);
-    this.#core.shared.fatal(failure);
+    this.#core.shared.reportFatal(failure);
   }
 }

@@ -1,7 +1,7 @@
 import { batches, type BatchHeader } from "@ottla/protocol";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
-import { indexOf } from "./indexing.ts";
+import { loadSegmentIndex } from "./indexing.ts";
 import type { Reader } from "./reader.ts";
 
 /** The result of a lookup by timestamp, as for ListOffsets. */
@@ -17,7 +17,7 @@ export async function firstAtOrAfter(core: LogCore, reader: Reader, timestamp: n
   for (const segment of [...core.segments]) {
     if (segment.base >= until) return null;
     if (segment.endOffset <= core.startOffset || segment.maxTimestamp < timestamp) continue;
-    const index = await indexOf(core, segment);
+    const index = await loadSegmentIndex(core, segment);
     const from = segment.base + (index.floorByTimestamp(timestamp)?.relativeOffset ?? 0);
     for await (const found of readBatches(core, reader, segment, from, until)) {
       if (found.header.maxTimestamp >= timestamp && found.header.recordCount > 0) return found;
@@ -42,7 +42,7 @@ export async function withMaxTimestamp(core: LogCore, reader: Reader, until: num
  * Each index entry holds the largest timestamp before it in the segment (`timestampBefore`), so only the batches from the last entry at or below `until`
  * are read. If the log starts within the segment, that value may come from deleted records, so the index is not used. */
 async function maxWithin(core: LogCore, reader: Reader, segment: Segment, until: number): Promise<number> {
-  const entry = segment.base >= core.startOffset ? (await indexOf(core, segment)).floor(until - segment.base) : null;
+  const entry = segment.base >= core.startOffset ? (await loadSegmentIndex(core, segment)).floor(until - segment.base) : null;
   let largest = entry?.timestampBefore ?? -1;
   for await (const { header } of readBatches(core, reader, segment, segment.base + (entry?.relativeOffset ?? 0), until)) {
     largest = Math.max(largest, header.maxTimestamp);

@@ -1,18 +1,18 @@
 import type { DiskFile } from "@ottla/host";
-import type { Shared } from "../directory/open-shared.ts";
+import type { SharedResources } from "../directory/open-shared.ts";
 import { removeIndexFiles } from "../segment/index-files.ts";
-import type { Inspection } from "../segment/inspect.ts";
+import type { SegmentInspection } from "../segment/inspect.ts";
 import { measureSegment, removeSegments } from "./recover-files.ts";
 
 /** Removes the torn tail of a log after a power failure: invalid bytes beyond the last synced position, which were never acknowledged. */
 export class TornTail {
   /** The resources of the log directory, such as its disk and its logger. */
-  readonly #shared: Shared;
+  readonly #shared: SharedResources;
   readonly #name: string;
   readonly #path: string;
   #bytes = 0;
 
-  constructor(shared: Shared, name: string) {
+  constructor(shared: SharedResources, name: string) {
     this.#shared = shared;
     this.#name = name;
     this.#path = `${shared.path}/${name}`;
@@ -23,9 +23,13 @@ export class TornTail {
     return this.#bytes;
   }
 
-  /** Truncates a segment file after its last valid batch, which a scan of the file (the `Inspection`) has found.
+  /** Truncates a segment file after its last valid batch, which a scan of the file (the `SegmentInspection`) has found.
    * @param base the base offset of the segment */
-  async cut(file: DiskFile, { torn, endOffset: fromOffset, endPosition: fromByte }: Inspection, base: number): Promise<void> {
+  async truncateSegment(
+    file: DiskFile,
+    { torn, endOffset: fromOffset, endPosition: fromByte }: SegmentInspection,
+    base: number,
+  ): Promise<void> {
     const bytes = torn?.bytes ?? 0;
     this.#bytes += bytes;
     this.#shared.logger.warn(
@@ -39,7 +43,7 @@ export class TornTail {
 
   /** Deletes the segments after a torn tail; nothing in them was acknowledged.
    * @param bases their base offsets */
-  async drop(bases: readonly number[]): Promise<void> {
+  async deleteSegments(bases: readonly number[]): Promise<void> {
     const { logger } = this.#shared;
     for (const base of bases) {
       const { path, bytes } = await measureSegment(this.#shared, this.#path, base);

@@ -5,11 +5,11 @@ import { batchAt } from "../segment/inspect.ts";
 import { removeIndexFiles } from "../segment/index-files.ts";
 import { Segment } from "../segment/segment.ts";
 import { headerCrcOf, verifyBatch } from "../segment/verify.ts";
-import { Window } from "../segment/window.ts";
+import { FileWindow } from "../segment/window.ts";
 import type { LogCore } from "./core.ts";
 import { deleteSegments } from "./deletion.ts";
 import { rescanSegment } from "./rescan-segment.ts";
-import { indexOf } from "./indexing.ts";
+import { loadSegmentIndex } from "./indexing.ts";
 
 /** The place where a log is truncated: before the batch that contains the offset. */
 interface Cut {
@@ -29,10 +29,10 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   const { disk, files, marks, cache } = core.shared;
   const found = (await findCut(core, offset)) ?? (await findCutPastDamage(core, offset));
   const { segment, end, maxTimestamp } = found.end.offset < core.startOffset ? emptyCut(core) : found;
-  const index = segment.onDisk ? await indexOf(core, segment) : segment.index;
+  const index = segment.onDisk ? await loadSegmentIndex(core, segment) : segment.index;
   // The segments after the cut are removed. A cut at the start offset empties the log, so the segments before it are removed too.
   const removed = core.segments.filter((other) => other !== segment && (other.base > segment.base || end.offset === core.startOffset));
-  if (end.offset < core.durable.offset) await marks.lower(core.name, end);
+  if (end.offset < core.durableMark.offset) await marks.lower(core.name, end);
 
   core.version++; // Makes reads that are in progress retry.
   core.segments = [...core.segments.filter((kept) => kept.base < segment.base && !removed.includes(kept)), segment];
@@ -40,17 +40,17 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   segment.maxTimestamp = segment.writtenMaxTimestamp = maxTimestamp;
   segment.modifiedMs = core.shared.clock.wallMs();
   // Cut the cache before lowering `writtenOffset`: the cache needs the old value to tell which of the removed batches were written.
-  cache.cut(core.cached, end.offset);
+  cache.truncateTo(core.cached, end.offset);
   segment.endOffset = core.writtenOffset = core.cached.writtenOffset = end.offset;
   segment.bytesCoveredByIndexFiles = -1; // Unknown.
   segment.index = index;
-  index?.cut(end.position);
-  core.epochs.cut(end.offset);
+  index?.truncateTo(end.position);
+  core.epochs.truncateFromEnd(end.offset);
   core.damage = core.damage.filter((range) => range.until <= end.offset);
   core.compaction = truncateCompactionState(core.compaction, end.offset);
   // Tells a compaction that is in progress how far the log was truncated.
   core.lowestTruncation = Math.min(core.lowestTruncation, end.offset);
-  if (end.offset < core.durable.offset) core.durable = end;
+  if (end.offset < core.durableMark.offset) core.durableMark = end;
   core.notifyProgress();
 
   await core.saveState();
@@ -67,7 +67,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
       files.release(open);
     }
   }
-  if (end.offset > core.durable.offset) await syncEarlierSegments(core, segment);
+  if (end.offset > core.durableMark.offset) await syncEarlierSegments(core, segment);
   await marks.set(core.name, end);
   return end;
 }
@@ -75,9 +75,9 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
 /** Syncs the segments from the one with the durable mark up to, but excluding, `last`. A truncation sets the mark to the new end of the log, which may be
  * above the old mark. The batches in between may still be only in the page cache, and must be synced before the mark covers them. */
 async function syncEarlierSegments(core: LogCore, last: Segment): Promise<void> {
-  const { disk, files, syncNames } = core.shared;
+  const { disk, files, syncRootDirectory } = core.shared;
   for (const segment of core.segments) {
-    if (segment === last || !segment.onDisk || segment.base < core.durable.segmentBase) continue;
+    if (segment === last || !segment.onDisk || segment.base < core.durableMark.segmentBase) continue;
     const open = await files.acquire(core.filePath(segment), "write");
     try {
       open.unsynced = false; // Cleared first, because a failed sync must not be retried.
@@ -88,7 +88,7 @@ async function syncEarlierSegments(core: LogCore, last: Segment): Promise<void> 
   }
   if (!core.needsDirectorySync) return;
   await disk.syncDirectory(core.path);
-  await syncNames(); // Syncs the parent directory, which has the name of this log's directory.
+  await syncRootDirectory(); // Syncs the parent directory, which has the name of this log's directory.
   core.needsDirectorySync = false;
 }
 
@@ -118,7 +118,7 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
   const segmentStart = { offset: segment.base, position: 0, timestampBefore: -1 };
   if (cutOffset === segment.base || !segment.onDisk) return { segment, end: markAtSegmentStart(segment.base), maxTimestamp: -1 };
   // The new mark holds the header checksum of the last batch that remains. So the scan must read that batch, and starts at or before `cutOffset - 1`.
-  const entry = (await indexOf(core, segment)).floor(cutOffset - 1 - segment.base);
+  const entry = (await loadSegmentIndex(core, segment)).floor(cutOffset - 1 - segment.base);
   const from =
     entry === null
       ? segmentStart
@@ -126,7 +126,7 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
   const open = await core.shared.files.acquire(core.filePath(segment), "write");
   try {
     // A buffer for reading the file from front to back.
-    const window = new Window(open.file, segment.writtenBytes);
+    const window = new FileWindow(open.file, segment.writtenBytes);
     let { offset: next, position, timestampBefore } = from;
     let headerCrc: number | null = null;
     while (next < cutOffset && position < segment.writtenBytes) {

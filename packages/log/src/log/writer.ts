@@ -152,7 +152,7 @@ export class Writer {
     core.cached.writtenOffset = group.endOffset;
     core.shared.cache.trim();
     // `space` tracks the free space of the disk.
-    core.shared.space.wrote(group.bytes);
+    core.shared.space.onBytesWritten(group.bytes);
     this.syncer.onWritten(segment, {
       offset: group.endOffset,
       segmentBase: segment.base,
@@ -192,12 +192,12 @@ export class Writer {
 export function dropUnwritten(core: LogCore): void {
   while (core.segments.length > 1 && core.active.base > core.writtenOffset) core.segments.pop();
   const { active } = core;
-  if (active.sizeBytes !== active.writtenBytes) active.index?.cut(active.writtenBytes);
+  if (active.sizeBytes !== active.writtenBytes) active.index?.truncateTo(active.writtenBytes);
   active.sizeBytes = active.writtenBytes;
   active.endOffset = core.writtenOffset;
   active.maxTimestamp = active.writtenMaxTimestamp;
   core.epochs.forgetBeyond(core.writtenOffset);
-  core.shared.cache.cut(core.cached, core.writtenOffset);
+  core.shared.cache.truncateTo(core.cached, core.writtenOffset);
   // A read in progress may include removed batches. It notices that `version` has changed, and retries.
   core.version++;
 }

@@ -31,8 +31,8 @@ export async function writeIndexFiles(
     offsets.u32(entry.relativeOffset).u32(entry.position);
     times.i64(entry.timestampBefore).u32(entry.relativeOffset);
   }
-  await writeWhole(disk, `${directory}/${offsetIndexName(base)}`, encodeFile(offsetFormat, offsets.done()));
-  await writeWhole(disk, `${directory}/${timeIndexName(base)}`, encodeFile(timeFormat, times.done()));
+  await writeWhole(disk, `${directory}/${offsetIndexName(base)}`, encodeFile(offsetFormat, offsets.toBytes()));
+  await writeWhole(disk, `${directory}/${timeIndexName(base)}`, encodeFile(timeFormat, times.toBytes()));
 }
 
 /** Reads both index files of a segment. Returns null if one is missing or damaged, or if they do not belong together.

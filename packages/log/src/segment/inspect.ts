@@ -1,9 +1,9 @@
 import type { DiskFile } from "@ottla/host";
 import type { BatchHeader } from "@ottla/protocol";
 import type { EpochCache } from "../log/epoch-cache.ts";
-import { resync } from "./resync.ts";
+import { findNextValidBatch } from "./resync.ts";
 import { claimedSize, type ExpectedBatch, headerCrcOf, verifyBatch } from "./verify.ts";
-import { Window } from "./window.ts";
+import { FileWindow } from "./window.ts";
 
 /** The durable mark within a segment: the position up to which it was synced. Invalid bytes below it are damage; at or beyond it they are a torn tail,
  * an incomplete write. */
@@ -37,7 +37,7 @@ export interface InspectOptions {
   onBatch(header: BatchHeader, batch: Uint8Array, position: number): void;
 }
 
-export interface Inspection {
+export interface SegmentInspection {
   readonly endOffset: number;
   readonly endPosition: number;
   readonly damage: readonly DamagedBytes[];
@@ -47,10 +47,10 @@ export interface Inspection {
 
 /** Verifies every batch of a segment from `from` on. Below the durable mark invalid bytes are recorded as damage, and the scan continues after them. At or
  * beyond the mark the log ends at the first invalid batch. */
-export async function inspect(options: InspectOptions): Promise<Inspection> {
+export async function inspectSegment(options: InspectOptions): Promise<SegmentInspection> {
   const { mark, sizeBytes } = options;
-  // A `Window` is a buffered reader of the file.
-  const window = new Window(options.file, sizeBytes);
+  // A `FileWindow` is a buffered reader of the file.
+  const window = new FileWindow(options.file, sizeBytes);
   const damage: DamagedBytes[] = [];
   let { offset, position, lastEpoch } = options.from;
   const skipDamageTo = (until: number, endPosition: number): void => {
@@ -73,7 +73,12 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
       return { endOffset: offset, endPosition: position, damage, torn: { bytes: sizeBytes - position, reason } };
     } else {
       // The invalid bytes are damage. It extends to the next valid batch, which `resync` searches for, or to the mark if there is none before it.
-      const next = await resync(window, { position, limit: Math.min(sizeBytes, mark.position), expected, untilOffset: mark.offset });
+      const next = await findNextValidBatch(window, {
+        position,
+        limit: Math.min(sizeBytes, mark.position),
+        expected,
+        untilOffset: mark.offset,
+      });
       if (next !== null) skipDamageTo(next.offset, next.position);
       else skipDamageTo(mark.offset, mark.position);
     }
@@ -84,13 +89,13 @@ export async function inspect(options: InspectOptions): Promise<Inspection> {
 }
 
 /** Reads the batch at a position. Returns a string with the reason if there is none. */
-export async function batchAt(window: Window, position: number): Promise<Uint8Array | string> {
+export async function batchAt(window: FileWindow, position: number): Promise<Uint8Array | string> {
   // The first 12 bytes of a batch are its base offset and its length.
-  const head = window.peek(position, 12) ?? (await window.at(position, 12));
+  const head = window.peek(position, 12) ?? (await window.readAt(position, 12));
   if (head === null) return "the file ends within its header";
   const size = claimedSize(head);
   if (size === null) return "its length is impossible";
-  return window.peek(position, size) ?? (await window.at(position, size)) ?? `the file ends within its ${size} bytes`;
+  return window.peek(position, size) ?? (await window.readAt(position, size)) ?? `the file ends within its ${size} bytes`;
 }
 
 /** Verifies a batch and, below the durable mark, also that it agrees with the mark. Returns its header, or a string with the reason if it is invalid. */

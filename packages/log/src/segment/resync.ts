@@ -1,6 +1,6 @@
 import { BATCH_HEADER_BYTES, batchCrcMatches } from "@ottla/protocol";
 import { claimedSize, type ExpectedBatch, verifyBatch } from "./verify.ts";
-import type { Window } from "./window.ts";
+import type { FileWindow } from "./window.ts";
 
 /** The position of the magic byte in a record batch. */
 const MAGIC_AT = 16;
@@ -20,9 +20,9 @@ export interface ResyncOptions {
 /** Finds the next valid batch after a damaged one. First it tries the position where the damaged batch claims to end, then every following byte. A batch is
  * accepted if its offset, epoch and CRC fit, and the next batch does not contradict its offset. Returns null if there is none before the limit.
  * @param window a buffered reader of the segment file; `at(position, length)` returns null if the file ends before those bytes */
-export async function resync(window: Window, options: ResyncOptions): Promise<{ offset: number; position: number } | null> {
+export async function findNextValidBatch(window: FileWindow, options: ResyncOptions): Promise<{ offset: number; position: number } | null> {
   // The first 12 bytes of a batch are its base offset and its length.
-  const head = await window.at(options.position, 12);
+  const head = await window.readAt(options.position, 12);
   const claimed = head === null ? null : claimedSize(head);
   if (claimed !== null) {
     const next = await acceptableBatchAt(window, options.position + claimed, options);
@@ -30,7 +30,7 @@ export async function resync(window: Window, options: ResyncOptions): Promise<{ 
   }
   for (let start = options.position + 1; start + BATCH_HEADER_BYTES <= options.limit; start += STEP_BYTES) {
     const length = Math.min(STEP_BYTES + BATCH_HEADER_BYTES, options.limit - start);
-    const view = await window.at(start, length);
+    const view = await window.readAt(start, length);
     if (view === null) return null;
     // Copied, because the reads of `acceptableBatchAt` overwrite the window's buffer.
     const bytes = view.slice();
@@ -46,17 +46,17 @@ export async function resync(window: Window, options: ResyncOptions): Promise<{ 
 
 /** The base offset and position of the batch at `position`; null if no acceptable batch starts there. */
 async function acceptableBatchAt(
-  window: Window,
+  window: FileWindow,
   position: number,
   options: ResyncOptions,
 ): Promise<{ offset: number; position: number } | null> {
   if (position + BATCH_HEADER_BYTES > options.limit) return null;
-  const head = await window.at(position, 12);
+  const head = await window.readAt(position, 12);
   const size = head === null ? null : claimedSize(head);
   if (head === null || size === null || position + size > options.limit) return null;
   const offset = offsetOf(head);
   if (offset <= options.expected.offset || offset >= options.untilOffset) return null;
-  const batch = await window.at(position, size);
+  const batch = await window.readAt(position, size);
   if (batch === null) return null;
   // For an invalid batch `verifyBatch` returns the reason, as a string.
   const header = verifyBatch(batch, { ...options.expected, offset });
@@ -66,10 +66,10 @@ async function acceptableBatchAt(
 
 /** Whether there is a valid batch at `position` whose base offset differs from `nextOffset`, the end offset of the candidate before it. The candidate's
  * offset may then be damaged: the CRC of a batch does not cover its offset. */
-async function isContradicted(window: Window, position: number, nextOffset: number): Promise<boolean> {
-  const head = await window.at(position, 12);
+async function isContradicted(window: FileWindow, position: number, nextOffset: number): Promise<boolean> {
+  const head = await window.readAt(position, 12);
   const size = head === null ? null : claimedSize(head);
-  const batch = size === null ? null : await window.at(position, size);
+  const batch = size === null ? null : await window.readAt(position, size);
   return batch !== null && batchCrcMatches(batch) && offsetOf(batch) !== nextOffset;
 }
 

@@ -93,7 +93,7 @@ export class SegmentIndex {
   }
 
   /** Removes the entries at or after `position`, where the segment was truncated. */
-  cut(position: number): void {
+  truncateTo(position: number): void {
     while (this.#count > 0 && (this.#positions[this.#count - 1] ?? 0) >= position) this.#count--;
     this.fromPosition = Math.min(this.fromPosition, position);
     this.#nextPosition = position === 0 ? this.#interval : position;

@@ -3,7 +3,7 @@ import type { DiskFile } from "@ottla/host";
 const CHUNK_BYTES = 1 << 20;
 
 /** Reads a file from front to back through one buffer. The next call of `at` may overwrite a returned view. */
-export class Window {
+export class FileWindow {
   readonly #file: DiskFile;
   /** The position at which reading ends. */
   readonly #limit: number;
@@ -25,7 +25,7 @@ export class Window {
   }
 
   /** Reads the bytes. Returns null if the file ends before them. */
-  async at(position: number, length: number): Promise<Uint8Array | null> {
+  async readAt(position: number, length: number): Promise<Uint8Array | null> {
     if (position + length > this.#limit) return null;
     const buffered = this.peek(position, length);
     if (buffered !== null) return buffered;

@@ -2,7 +2,7 @@ import { accessOperations, ALL_OPERATIONS, resourceTypes, type pb } from "@ottla
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Acls, type AuthorizationRequest } from "./acls.ts";
-import { decide, decideAny, type AccessPolicy } from "./decide.ts";
+import { decideAccess, decideAny, type AccessPolicy } from "./decide.ts";
 
 const { read, write, create, delete: remove, alter, describe, describeConfigs, alterConfigs } = accessOperations;
 const { topic, group } = resourceTypes;
@@ -32,25 +32,25 @@ function acls(...rules: pb.Acl[]): Acls {
 }
 
 test("nobody may do anything without a rule, but super users may do everything", () => {
-  expect(decide(acls(), strict, ask())).toEqual({ allowed: false, by: "noAclForResource", acl: null });
-  expect(decide(acls(rule({ principal: "User:*", deny: true })), strict, ask({ principal: "User:root" })).allowed).toBe(true);
+  expect(decideAccess(acls(), strict, ask())).toEqual({ allowed: false, by: "noAclForResource", acl: null });
+  expect(decideAccess(acls(rule({ principal: "User:*", deny: true })), strict, ask({ principal: "User:root" })).allowed).toBe(true);
 });
 
 test("a rule that denies wins over every rule that allows", () => {
   const denied = rule({ principal: "User:*", resource: "ord", prefixed: true, deny: true });
   const all = acls(rule({}), rule({ resource: "*" }), denied);
-  expect(decide(all, strict, ask())).toEqual({ allowed: false, by: "acl", acl: denied });
-  expect(decide(all, strict, ask({ resource: "others" })).allowed).toBe(true);
+  expect(decideAccess(all, strict, ask())).toEqual({ allowed: false, by: "acl", acl: denied });
+  expect(decideAccess(all, strict, ask({ resource: "others" })).allowed).toBe(true);
 });
 
 test("reading, writing, deleting and altering include describing; denying them does not deny describing", () => {
   for (const operation of [read, write, remove, alter])
-    expect(decide(acls(rule({ operation })), strict, ask({ operation: describe })).allowed, String(operation)).toBe(true);
-  expect(decide(acls(rule({ operation: create })), strict, ask({ operation: describe })).allowed).toBe(false);
-  expect(decide(acls(rule({ operation: alterConfigs })), strict, ask({ operation: describeConfigs })).allowed).toBe(true);
+    expect(decideAccess(acls(rule({ operation })), strict, ask({ operation: describe })).allowed, String(operation)).toBe(true);
+  expect(decideAccess(acls(rule({ operation: create })), strict, ask({ operation: describe })).allowed).toBe(false);
+  expect(decideAccess(acls(rule({ operation: alterConfigs })), strict, ask({ operation: describeConfigs })).allowed).toBe(true);
   const readDenied = acls(rule({ operation: ALL_OPERATIONS }), rule({ operation: read, deny: true }));
-  expect(decide(readDenied, strict, ask({ operation: describe })).allowed).toBe(true);
-  expect(decide(readDenied, strict, ask({ operation: read })).allowed).toBe(false);
+  expect(decideAccess(readDenied, strict, ask({ operation: describe })).allowed).toBe(true);
+  expect(decideAccess(readDenied, strict, ask({ operation: read })).allowed).toBe(false);
 });
 
 test.each([
@@ -64,16 +64,16 @@ test.each([
   ["0.0.0.0/0", "::1", false],
   ["example.org", "10.1.2.3", false],
 ])("a rule for the host %s decides about a client at %s: %s", (host, client, expected) => {
-  expect(decide(acls(rule({ host })), strict, ask({ host: client })).allowed).toBe(expected);
+  expect(decideAccess(acls(rule({ host })), strict, ask({ host: client })).allowed).toBe(expected);
 });
 
 test("a resource that no rule speaks of is open to everybody if the settings say so", () => {
   const open = { ...strict, allowWithoutAcl: true };
   const all = acls(rule({ principal: "User:bob" }));
-  expect(decide(all, open, ask({ resource: "others" })).allowed).toBe(true);
-  expect(decide(all, open, ask())).toEqual({ allowed: false, by: "noAclForClient", acl: null });
+  expect(decideAccess(all, open, ask({ resource: "others" })).allowed).toBe(true);
+  expect(decideAccess(all, open, ask())).toEqual({ allowed: false, by: "noAclForClient", acl: null });
   all.delete(rule({ principal: "User:bob" }));
-  expect(decide(all, open, ask()).allowed).toBe(true);
+  expect(decideAccess(all, open, ask()).allowed).toBe(true);
 });
 
 test("a client may write to any topic at all only if some allowed name is not denied by another rule", () => {
@@ -138,7 +138,8 @@ test("rules are found as by a loop over all of them, also after changes", () => 
       for (const { acl } of steps) indexed.set(acl);
       for (const { acl, removed } of steps) if (removed) indexed.delete(acl);
       const policy = { ...strict, allowWithoutAcl };
-      for (const each of questions) expect(decide(indexed, policy, each).allowed).toBe(decideByLoop([...indexed.all()], policy, each));
+      for (const each of questions)
+        expect(decideAccess(indexed, policy, each).allowed).toBe(decideByLoop([...indexed.all()], policy, each));
     }),
     { seed: 17, numRuns: 500 },
   );

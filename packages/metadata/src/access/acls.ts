@@ -1,7 +1,7 @@
-import { ALL_OPERATIONS, accessOperations, EVERYBODY, WILDCARD, type pb } from "@ottla/protocol";
+import { ALL_OPERATIONS, accessOperations, WILDCARD_PRINCIPAL, WILDCARD, type pb } from "@ottla/protocol";
 import { contains, parseAddress, parseNetwork, type Network } from "./hosts.ts";
 import { exactAcl, matchesFilter } from "./filter.ts";
-import { Patterns } from "./patterns.ts";
+import { ResourcePatternMap } from "./patterns.ts";
 
 /** A principal that wants to perform an operation on a resource. The operation and the type of the resource are numbers, as in {@link pb.Acl}. */
 export interface AuthorizationRequest {
@@ -33,7 +33,7 @@ const impliedBy: ReadonlyMap<number, readonly number[]> = new Map([
 export class Acls {
   readonly #rules = new Map<string, pb.Acl>();
   /** The rules by resource type, then by resource name pattern, then by principal. */
-  readonly #index = new Map<number, Patterns<Map<string, Rule[]>>>();
+  readonly #index = new Map<number, ResourcePatternMap<Map<string, Rule[]>>>();
   /** How many rules name each principal. */
   readonly #counts = new Map<string, number>();
   #version = 0;
@@ -43,7 +43,7 @@ export class Acls {
     this.delete(acl);
     this.#rules.set(aclKey(acl), acl);
     this.#counts.set(acl.principal, (this.#counts.get(acl.principal) ?? 0) + 1);
-    const patterns = this.#index.get(acl.resourceType) ?? new Patterns<Map<string, Rule[]>>();
+    const patterns = this.#index.get(acl.resourceType) ?? new ResourcePatternMap<Map<string, Rule[]>>();
     this.#index.set(acl.resourceType, patterns);
     const byPrincipal = patterns.get(acl.resource, acl.prefixed) ?? new Map<string, Rule[]>();
     patterns.set(acl.resource, acl.prefixed, byPrincipal);
@@ -125,8 +125,8 @@ export class Acls {
 
 /** The principals whose rules apply to the client: its own names and the wildcard principal. */
 export function principalsOf({ principal, alias }: Pick<AuthorizationRequest, "principal" | "alias">): readonly string[] {
-  if (principal === EVERYBODY) return [EVERYBODY];
-  return alias === undefined ? [principal, EVERYBODY] : [principal, alias, EVERYBODY];
+  if (principal === WILDCARD_PRINCIPAL) return [WILDCARD_PRINCIPAL];
+  return alias === undefined ? [principal, WILDCARD_PRINCIPAL] : [principal, alias, WILDCARD_PRINCIPAL];
 }
 
 /** Whether the rule applies to the operation: it names the operation or ALL, or it allows an operation that implies it. */

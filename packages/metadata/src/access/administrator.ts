@@ -1,4 +1,4 @@
-import { accessOperations, CLUSTER_RESOURCE, EVERYBODY, patternTypes, resourceTypes, type pb } from "@ottla/protocol";
+import { accessOperations, CLUSTER_RESOURCE, WILDCARD_PRINCIPAL, patternTypes, resourceTypes, type pb } from "@ottla/protocol";
 import { coversOperation, type Acls } from "./acls.ts";
 import type { AccessPolicy } from "./decide.ts";
 import { coversHost } from "./hosts.ts";
@@ -28,5 +28,5 @@ export function hasAdministrator(acls: Acls, { superUsers, allowWithoutAcl }: Ac
 
 /** Whether the wide rule applies to every client that the narrow rule applies to. */
 function covers(wide: pb.Acl, narrow: pb.Acl): boolean {
-  return (wide.principal === EVERYBODY || wide.principal === narrow.principal) && coversHost(wide.host, narrow.host);
+  return (wide.principal === WILDCARD_PRINCIPAL || wide.principal === narrow.principal) && coversHost(wide.host, narrow.host);
 }

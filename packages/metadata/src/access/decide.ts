@@ -21,7 +21,7 @@ export interface Verdict {
 }
 
 /** Authorizes an operation on a resource, by the same rules as Kafka's StandardAuthorizer. */
-export function decide(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, request: AuthorizationRequest): Verdict {
+export function decideAccess(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, request: AuthorizationRequest): Verdict {
   if (isSuperUser(superUsers, request)) return { allowed: true, by: "superUsers", acl: null };
   const acl = acls.find(request);
   // null: the resource has no ACL at all. undefined: it has ACLs, but none matches this client and operation.
@@ -42,7 +42,7 @@ export function isSuperUser(
 export function decideAny(acls: Acls, policy: AccessPolicy, request: Omit<AuthorizationRequest, "resource">): boolean {
   const { operation, resourceType } = request;
   const principals = principalsOf(request);
-  const allows = (resource: string): boolean => decide(acls, policy, { ...request, resource }).allowed;
+  const allows = (resource: string): boolean => decideAccess(acls, policy, { ...request, resource }).allowed;
   // Only wildcard rules match the empty name, so this tests them.
   if (allows("")) return true;
   for (const acl of acls.all()) {

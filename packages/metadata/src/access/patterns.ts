@@ -2,7 +2,7 @@ import { WILDCARD } from "@ottla/protocol";
 
 /** A map keyed by resource name patterns: a literal name, a prefix, or the wildcard. Finding the values that match a name takes one lookup for each
  * distinct prefix length, however many values there are. */
-export class Patterns<T> {
+export class ResourcePatternMap<T> {
   readonly #literal = new Map<string, T>();
   readonly #prefixed = new Map<string, T>();
   /** How many prefixes have each length. */

@@ -5,7 +5,7 @@ test("a quota for the second name of a client counts before those for everybody,
   const quotas = new Quotas();
   const set = (name: string | undefined, value: string): void =>
     quotas.set({ entity: [{ type: "user", name }], values: [{ key: "producer_byte_rate", value }] });
-  const limit = (): number | undefined => quotas.ofClient("producer_byte_rate", "CN=a", "loader", "CN=b")?.perSecond;
+  const limit = (): number | undefined => quotas.limitForClient("producer_byte_rate", "CN=a", "loader", "CN=b")?.perSecond;
   set(undefined, "1");
   expect(limit()).toBe(1);
   set("CN=b", "2");

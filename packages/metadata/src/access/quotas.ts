@@ -3,8 +3,8 @@ import type { pb, QuotaKind } from "@ottla/protocol";
 /** The limit that applies to a client. */
 export interface QuotaLimit {
   readonly perSecond: number;
-  /** Identifies the limit. Clients with the same `sharedBy` share one allowance. */
-  readonly sharedBy: string;
+  /** Identifies the limit. Clients with the same `allowanceKey` share one allowance. */
+  readonly allowanceKey: string;
 }
 
 /** Entity names by entity type: "user", "client-id" or "ip". */
@@ -20,7 +20,7 @@ export class Quotas {
   }
 
   /** A counter that increases with every change, so that callers know when their cached limits are stale. */
-  get changes(): number {
+  get revision(): number {
     return this.#changes;
   }
 
@@ -45,7 +45,7 @@ export class Quotas {
   /** The limit for a client. As in Kafka the most specific quota applies: that of this user with this client id, then of the user, then of the client id.
    * Where a name has no quota of its own, the default for its entity type is tried.
    * @param alias a second name of the user, whose quotas apply if `user` has none */
-  ofClient(kind: QuotaKind, user: string, clientId: string, alias?: string): QuotaLimit | null {
+  limitForClient(kind: QuotaKind, user: string, clientId: string, alias?: string): QuotaLimit | null {
     const [both, userAlone, clientAlone] = [{ user, "client-id": clientId }, { user }, { "client-id": clientId }];
     return (
       this.#ofUser(kind, user, clientId) ??
@@ -72,7 +72,7 @@ export class Quotas {
   #find(kind: QuotaKind, names: Names, defaults: readonly string[]): QuotaLimit | null {
     const entity = Object.entries(names).map(([type, name]) => ({ type, name: defaults.includes(type) ? undefined : name }));
     const value = this.get(entity)?.values.find(({ key }) => key === kind)?.value;
-    return value === undefined ? null : { perSecond: Number(value), sharedBy: `${kind} ${JSON.stringify(names)}` };
+    return value === undefined ? null : { perSecond: Number(value), allowanceKey: `${kind} ${JSON.stringify(names)}` };
   }
 }
 

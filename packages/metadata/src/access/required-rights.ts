@@ -8,7 +8,7 @@ export interface Requirement extends Readonly<Partial<Record<ResourceType, Acces
   /** The quota that the operation counts against, besides request_percentage, which applies to every request. */
   readonly quota?: QuotaKind;
   /** A permission on the cluster resource that is sufficient by itself, instead of the other permissions. */
-  readonly instead?: AccessOperation;
+  readonly clusterAlternative?: AccessOperation;
   /** The Kafka APIs that correspond to the operation. */
   readonly apis?: readonly string[];
 }
@@ -19,13 +19,13 @@ export const requiredRights = {
   produce: { topic: "write", transactionalId: "write", quota: "producer_byte_rate", apis: ["Produce"] },
   fetch: { topic: "read", quota: "consumer_byte_rate", apis: ["Fetch"] },
   listOffsets: { topic: "describe", apis: ["ListOffsets"] },
-  epochEnd: { topic: "describe", instead: "clusterAction", apis: ["OffsetForLeaderEpoch"] },
+  epochEnd: { topic: "describe", clusterAlternative: "clusterAction", apis: ["OffsetForLeaderEpoch"] },
   describeProducers: { topic: "read", apis: ["DescribeProducers"] },
   deleteRecords: { topic: "delete", apis: ["DeleteRecords"] },
 
   metadata: { topic: "describe", apis: ["Metadata", "DescribeTopicPartitions"] },
-  createTopics: { topic: "create", instead: "create", quota: "controller_mutation_rate", apis: ["CreateTopics"] },
-  deleteTopics: { topic: "delete", instead: "delete", quota: "controller_mutation_rate", apis: ["DeleteTopics"] },
+  createTopics: { topic: "create", clusterAlternative: "create", quota: "controller_mutation_rate", apis: ["CreateTopics"] },
+  deleteTopics: { topic: "delete", clusterAlternative: "delete", quota: "controller_mutation_rate", apis: ["DeleteTopics"] },
   createPartitions: { topic: "alter", quota: "controller_mutation_rate", apis: ["CreatePartitions"] },
   describeConfigs: { topic: "describeConfigs", apis: ["DescribeConfigs"] },
   describeBrokerConfigs: { cluster: "describeConfigs", apis: ["DescribeConfigs"] },
@@ -41,7 +41,7 @@ export const requiredRights = {
   commitOffsets: { transactionalId: "write", group: "read", topic: "read", apis: ["OffsetCommit", "TxnOffsetCommit"] },
   fetchOffsets: { group: "describe", topic: "describe", apis: ["OffsetFetch"] },
   deleteOffsets: { group: "delete", topic: "read", apis: ["OffsetDelete"] },
-  listGroups: { group: "describe", instead: "describe", apis: ["ListGroups"] },
+  listGroups: { group: "describe", clusterAlternative: "describe", apis: ["ListGroups"] },
   describeGroups: { group: "describe", topic: "describe", apis: ["DescribeGroups", "ConsumerGroupDescribe", "ShareGroupDescribe"] },
   groupHistory: { group: "describe" },
   deleteGroups: { group: "delete", apis: ["DeleteGroups"] },
@@ -59,7 +59,7 @@ export const requiredRights = {
   joinTransaction: { transactionalId: "write", group: "read", topic: "write", apis: ["AddPartitionsToTxn", "AddOffsetsToTxn"] },
   endTransaction: { transactionalId: "write", apis: ["EndTxn"] },
   describeTransactions: { transactionalId: "describe", topic: "describe", apis: ["DescribeTransactions", "ListTransactions"] },
-  abortTransaction: { cluster: "alter", instead: "clusterAction", apis: ["WriteTxnMarkers"] },
+  abortTransaction: { cluster: "alter", clusterAlternative: "clusterAction", apis: ["WriteTxnMarkers"] },
 
   connect: { apis: ["ApiVersions", "SaslHandshake", "SaslAuthenticate"] },
   describeCluster: { apis: ["DescribeCluster"] },

@@ -1,7 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
 import { configKey } from "./configs.ts";
-import { type FactKey, type FactHandlers, put } from "./facts.ts";
+import { type FactKey, type FactHandlers, setOrDelete } from "./facts.ts";
 
 /** Every broker that has registered, by node id. */
 export class Brokers extends Map<number, pb.BrokerRecord> {
@@ -34,8 +34,8 @@ const brokerKey = (nodeId: number): FactKey => `2/broker/${nodeId}`;
 export const brokerFacts: FactHandlers<ClusterTables, "broker" | "removeBroker"> = {
   broker: {
     key: ({ nodeId }) => brokerKey(nodeId),
-    // `after` is the new record, or null if the broker was removed; `put` then deletes its entry.
-    updateTables: ({ value: { nodeId }, after }, { brokers }) => put(brokers, nodeId, after),
+    // `after` is the new record, or null if the broker was removed; `setOrDelete` then deletes its entry.
+    updateTables: ({ value: { nodeId }, after }, { brokers }) => setOrDelete(brokers, nodeId, after),
   },
   *removeBroker({ nodeId }, { brokerConfigs }) {
     const resource = String(nodeId);

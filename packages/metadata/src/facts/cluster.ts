@@ -1,14 +1,14 @@
 import type { ClusterTables } from "../cluster-tables.ts";
-import { type FactHandlers, put } from "./facts.ts";
+import { type FactHandlers, setOrDelete } from "./facts.ts";
 
 /** How the cluster-wide records (cluster id, voters, feature levels) are keyed and applied to the metadata tables. A fact is the record that is stored
- * under a key. The digit in a key sets the sort order. `after` is the new record, or null if it was removed. `changedVoters` is null while the cluster has
+ * under a key. The digit in a key sets the sort order. `after` is the new record, or null if it was removed. `lastVoterChange` is null while the cluster has
  * its initial voters. */
 export const wholeClusterFacts: FactHandlers<ClusterTables, "cluster" | "voters" | "feature"> = {
   cluster: { key: () => "0/cluster", updateTables: ({ after }, tables) => void (tables.cluster = after) },
-  voters: { key: () => "0/voters", updateTables: ({ after }, tables) => void (tables.changedVoters = after) },
+  voters: { key: () => "0/voters", updateTables: ({ after }, tables) => void (tables.lastVoterChange = after) },
   feature: {
     key: ({ name }) => `1/feature/${name}`,
-    updateTables: ({ value: { name }, after }, { features }) => put(features, name, after?.level),
+    updateTables: ({ value: { name }, after }, { features }) => setOrDelete(features, name, after?.level),
   },
 };

@@ -96,7 +96,7 @@ export class Facts<Tables extends { readonly topics: Topics }> {
 }
 
 /** Sets an entry of a table, or removes it when there is no value any more. */
-export function put<Key, Value>(table: Map<Key, Value>, key: Key, value: Value | null | undefined): void {
+export function setOrDelete<Key, Value>(table: Map<Key, Value>, key: Key, value: Value | null | undefined): void {
   if (value === null || value === undefined) table.delete(key);
   else table.set(key, value);
 }
@@ -108,7 +108,7 @@ function detachedCopy<Value extends object>(value: Value, topics: Topics): Value
   for (const name in copy) {
     const field = copy[name];
     if (typeof field !== "object" || field === null) continue;
-    if (field instanceof Uint8Array) copy[name] = (name === "topicId" && topics.sharedId(field)) || field.slice();
+    if (field instanceof Uint8Array) copy[name] = (name === "topicId" && topics.sharedIdBytes(field)) || field.slice();
     else if (!Array.isArray(field)) copy[name] = detachedCopy(field, topics);
     else if (typeof field[0] === "object") copy[name] = field.map((each: object) => detachedCopy(each, topics));
   }
@@ -116,6 +116,6 @@ function detachedCopy<Value extends object>(value: Value, topics: Topics): Value
 }
 
 /** Formats a number for a key, so that the keys sort in numeric order. */
-export function sortable(number: number): string {
+export function sortableNumber(number: number): string {
   return number.toString(16).padStart(8, "0");
 }

@@ -1,7 +1,7 @@
 import { assert, pb, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
 import { configKey } from "./configs.ts";
-import { type FactChange, type FactKey, type FactHandlers, put, sortable } from "./facts.ts";
+import { type FactChange, type FactKey, type FactHandlers, setOrDelete, sortableNumber } from "./facts.ts";
 
 export interface Topic {
   readonly id: Uuid;
@@ -57,7 +57,7 @@ export class Topics {
   }
 
   /** A counter that rises whenever a topic or a partition is added or removed. */
-  get changes(): number {
+  get revision(): number {
     return this.#changes;
   }
 
@@ -77,7 +77,7 @@ export class Topics {
   }
 
   /** The copy of a topic's id that all facts about the topic share; undefined if there is no such topic. */
-  sharedId(id: Uint8Array): Uint8Array | undefined {
+  sharedIdBytes(id: Uint8Array): Uint8Array | undefined {
     return id.length === 0 ? undefined : this.#byId.get(uuidFromBytes(id))?.idBytes;
   }
 
@@ -147,7 +147,7 @@ function metricName(name: string): string {
 
 // The first character of a key sorts the facts, so that a topic comes before its partitions (see FactKey).
 const topicKey = (id: Uuid): FactKey => `3/topic/${id}`;
-const partitionKey = (id: Uuid, partition: number): FactKey => `4/partition/${id}/${sortable(partition)}`;
+const partitionKey = (id: Uuid, partition: number): FactKey => `4/partition/${id}/${sortableNumber(partition)}`;
 const deletedTopicKey = (topicId: Uint8Array): FactKey => `6/deleted-topic/${uuidFromBytes(topicId)}`;
 
 /** How the records of topics and partitions are keyed and applied to the tables. `removeTopic` and `forgetDeletedTopic` return the keys to delete. */
@@ -176,7 +176,7 @@ export const topicFacts: FactHandlers<ClusterTables, "topic" | "partition" | "re
   // A deleted topic is remembered as long as brokers may still have its logs.
   deletedTopic: {
     key: ({ topicId }) => deletedTopicKey(topicId),
-    updateTables: ({ value: { topicId }, after }, { deletedTopics }) => put(deletedTopics, uuidFromBytes(topicId), after),
+    updateTables: ({ value: { topicId }, after }, { deletedTopics }) => setOrDelete(deletedTopics, uuidFromBytes(topicId), after),
   },
   forgetDeletedTopic: ({ topicId }) => [deletedTopicKey(topicId)],
 };

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { exposition } from "./exposition.ts";
+import { prometheusText } from "./exposition.ts";
 
 test("metrics of one name from two parts share one header and keep their labels", () => {
-  const text = exposition([
+  const text = prometheusText([
     { type: "gauge", name: "ottla_up", help: "Whether it runs.", values: [{ labels: { part: 'a"b\\c' }, value: 1 }] },
     { type: "gauge", name: "ottla_up", help: "Whether it runs.", values: [{ labels: {}, value: 0 }] },
   ]);
@@ -10,12 +10,12 @@ test("metrics of one name from two parts share one header and keep their labels"
 });
 
 test("a name that ends as the part of a histogram does has no type, because Prometheus reserves the ending", () => {
-  const text = exposition([{ type: "gauge", name: "lag_sum", help: "Lag.", values: [{ labels: {}, value: 7 }] }]);
+  const text = prometheusText([{ type: "gauge", name: "lag_sum", help: "Lag.", values: [{ labels: {}, value: 7 }] }]);
   expect(text).toBe("# HELP lag_sum Lag.\n# TYPE lag_sum untyped\nlag_sum 7\n");
 });
 
 test("a histogram ends with its infinite bucket, sum and count", () => {
-  const text = exposition([
+  const text = prometheusText([
     {
       type: "histogram",
       name: "t_seconds",

@@ -1,7 +1,7 @@
 import type { Labels, Metric } from "@ottla/host";
 
 /** Renders metrics in the Prometheus text format, version 0.0.4. Metrics of one name from several parts of the node share one header. */
-export function exposition(metrics: Iterable<Metric>): string {
+export function prometheusText(metrics: Iterable<Metric>): string {
   const byName = new Map<string, { header: string; lines: string[] }>();
   for (const metric of metrics) {
     let family = byName.get(metric.name);

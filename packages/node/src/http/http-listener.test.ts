@@ -5,12 +5,12 @@ import { expect, test } from "vitest";
 import { type HttpClient, HttpListener, type HttpListenerContext } from "./http-listener.ts";
 
 const observed: HttpListenerContext = {
-  names: ["node-1.example"],
+  hostNames: ["node-1.example"],
   origins: [],
   refusal: () => Promise.resolve(null),
   health: () => ({ live: true, serving: true, ready: true, reasons: [] }),
   samples: () => [],
-  failed: () => {},
+  onError: () => {},
   api: { refusal: () => "off", handle: () => Promise.resolve() },
 };
 
@@ -133,7 +133,7 @@ test("an unexpected error fails only the request that caused it", async () => {
   const refusal = (): Promise<null> => Promise.reject(odd);
   const listener = await HttpListener.open(
     { host: "127.0.0.1", port: 0 },
-    { ...observed, refusal, failed: (error) => failures.push(error) },
+    { ...observed, refusal, onError: (error) => failures.push(error) },
     undefined,
   );
   expect(await ask(listener.address.port, "GET /metrics HTTP/1.1")).toBe(500);

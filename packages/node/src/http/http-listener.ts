@@ -12,8 +12,8 @@ import {
   secureServer,
 } from "@ottla/host";
 import { isLoopback, type pb } from "@ottla/protocol";
-import { reachable } from "../listeners/addresses.ts";
-import { exposition } from "./exposition.ts";
+import { reachableAddress } from "../listeners/addresses.ts";
+import { prometheusText } from "./exposition.ts";
 import type { HttpApi } from "./http-api.ts";
 import { refuseMalformed } from "./malformed.ts";
 import { processMetrics } from "./process-metrics.ts";
@@ -50,7 +50,7 @@ export interface Refusal {
 /** What the HTTP listener needs from its node. */
 export interface HttpListenerContext {
   /** The host names under which the node is known, in lower case. */
-  readonly names: readonly string[];
+  readonly hostNames: readonly string[];
   /** The origins of the web pages that may use the API, from `http.api.origins`. */
   readonly origins: readonly string[];
   /** Why the client may not read metrics; null if it may. */
@@ -59,7 +59,7 @@ export interface HttpListenerContext {
   /** The node's metrics with their current values. */
   samples(): Iterable<Metric>;
   /** Called with an unexpected error of one request. */
-  failed(error: unknown): void;
+  onError(error: unknown): void;
   /** Answers requests below /api. Its `refusal` says why `http.api.enable` forbids a request, or is null. */
   readonly api: Pick<HttpApi, "refusal" | "handle">;
 }
@@ -106,7 +106,7 @@ export class HttpListener {
         // Against DNS rebinding, the Host header is checked for every API request. For probes and metrics it is checked only on a loopback listener,
         // which is meant for this machine alone.
         const isHostAllowed =
-          isAddressedHere(request.headers.host, node.names) || (isApi && isForPermittedOrigin(request.headers, node.origins));
+          isAddressedHere(request.headers.host, node.hostNames) || (isApi && isForPermittedOrigin(request.headers, node.origins));
         if ((isApi || isLoopback(at.host)) && !isHostAllowed) return reply(response, 421, isApi ? MISDIRECTED_API : MISDIRECTED);
         const { remoteAddress = "", remotePort = 0 } = request.socket;
         const client = {
@@ -121,7 +121,7 @@ export class HttpListener {
           ? answerApi(request, response, url, node, client)
           : answer(request.method ?? "", url, response, node, client);
         answered.catch((error: unknown) => {
-          node.failed(error);
+          node.onError(error);
           if (response.headersSent) response.destroy();
           else reply(response, 500, "The request failed unexpectedly; see the log of this node for details\n");
         });
@@ -140,7 +140,7 @@ export class HttpListener {
   /** The endpoint that the node registers with the controllers.
    * @param hostName used as the host if the listener is bound to all interfaces */
   endpoint(hostName: string): pb.Endpoint {
-    return { listener: "HTTP", ...reachable(this.address, hostName) };
+    return { listener: "HTTP", ...reachableAddress(this.address, hostName) };
   }
 
   async close(): Promise<void> {
@@ -196,7 +196,7 @@ async function answer(
       if (refusal?.status === 401) response.setHeader("www-authenticate", 'Basic realm="ottla", charset="UTF-8"');
       if (refusal !== null) return reply(response, refusal.status, `${refusal.text}\n`);
       // `exposition` renders the Prometheus text format.
-      return reply(response, 200, exposition([...node.samples(), ...(await processMetrics())]));
+      return reply(response, 200, prometheusText([...node.samples(), ...(await processMetrics())]));
     }
     default:
       return reply(

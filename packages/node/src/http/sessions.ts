@@ -1,4 +1,4 @@
-import type { Identity, Proof } from "@ottla/broker";
+import type { Identity, AuthenticationResult } from "@ottla/broker";
 import { type Clock, coalescedTimer, hashOf, type Random, type Timer } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
@@ -17,8 +17,8 @@ export interface HttpSession {
   readonly signal: AbortSignal;
 }
 
-/** A stored session. `Proof` gives the user's identity, and `hasEnded`, which tells whether the credentials of the login are no longer valid. */
-interface Entry extends Proof {
+/** A stored session. `AuthenticationResult` gives the user's identity, and `hasEnded`, which tells whether the credentials of the login are no longer valid. */
+interface Entry extends AuthenticationResult {
   readonly expiresMs: number;
   readonly ended: AbortController;
 }
@@ -43,7 +43,7 @@ export class Sessions {
 
   /** Starts a session.
    * @returns the session token, for the cookie */
-  begin(proof: Proof): string {
+  begin(proof: AuthenticationResult): string {
     const { principal } = proof.identity;
     const ofUser = this.#keysByUser.get(principal) ?? new Set<string>();
     // The session to evict: the user's oldest at the limit per user, else the oldest of all at the total limit, else none.

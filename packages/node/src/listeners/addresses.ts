@@ -2,12 +2,12 @@ import type { Address } from "@ottla/host";
 import { formatAddress } from "@ottla/protocol";
 
 /** The address under which other machines reach a listener: with the machine's name if it listens on every interface. */
-export function reachable({ host, port }: Address, hostName: string): Address {
+export function reachableAddress({ host, port }: Address, hostName: string): Address {
   return { host: isWildcard(host) ? hostName : host, port };
 }
 
 /** The address under which programs on this machine reach a listener. */
-export function local({ host, port }: Address): string {
+export function localDialAddress({ host, port }: Address): string {
   return formatAddress({ host: isWildcard(host) ? "127.0.0.1" : host, port });
 }
 

@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import type { Host, Listener, ListenOptions, ListenTls, Network, Service } from "@ottla/host";
 import { type NodeConfig, type pb, services } from "@ottla/protocol";
-import { local, reachable } from "./addresses.ts";
+import { localDialAddress, reachableAddress } from "./addresses.ts";
 import { HealthService } from "./health-service.ts";
 import { LateServices, rejectMisdirected } from "./late-services.ts";
 import { openListeners } from "./open-listeners.ts";
@@ -68,7 +68,7 @@ export class GrpcListeners {
 
   /** The addresses for clients on this machine. */
   get bootstrap(): string[] {
-    return this.#listeners.map(({ address }) => local(address));
+    return this.#listeners.map(({ address }) => localDialAddress(address));
   }
 
   /** The endpoints that the node registers: the advertised addresses, else the first listener's, with the machine's name in place of a wildcard host. */
@@ -76,7 +76,7 @@ export class GrpcListeners {
     const first = this.#listeners[0];
     assert(first, "the gRPC listeners must be open before the node registers");
     const { grpcAdvertisedListeners: advertised } = this.#config;
-    const addresses = advertised.length > 0 ? advertised : [reachable(first.address, this.#network.hostName)];
+    const addresses = advertised.length > 0 ? advertised : [reachableAddress(first.address, this.#network.hostName)];
     return addresses.map((address) => ({ listener: "GRPC", ...address }));
   }
 

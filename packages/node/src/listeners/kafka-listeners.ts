@@ -2,7 +2,7 @@ import { strict as assert } from "node:assert";
 import { KafkaAcceptor } from "@ottla/broker";
 import type { FramedConnection, FramedListenOptions, Host, Listener, ListenTls, Logger } from "@ottla/host";
 import type { NamedListener, NodeConfig, pb } from "@ottla/protocol";
-import { inOpeningOrder, local, reachable } from "./addresses.ts";
+import { inOpeningOrder, localDialAddress, reachableAddress } from "./addresses.ts";
 import { cannotListen } from "./open-listeners.ts";
 
 /** The listeners for Kafka clients (`listeners`). They open before the broker exists, so that its registration can name their ports. Connections that
@@ -36,7 +36,7 @@ export class KafkaListeners {
 
   /** The addresses for clients on this machine. */
   get bootstrap(): string[] {
-    return this.#open.map(({ listener }) => local(listener.address));
+    return this.#open.map(({ listener }) => localDialAddress(listener.address));
   }
 
   /** The endpoints that the node registers: for each listener its advertised address, else the address that it listens on. */
@@ -44,7 +44,7 @@ export class KafkaListeners {
     assert(this.#open.length > 0, "the Kafka listeners must be open before the node registers");
     return this.#open.map(({ name, listener }) => {
       const advertised = this.#config.advertisedListeners.find((each: NamedListener) => each.name === name);
-      const { host, port } = advertised ?? reachable(listener.address, this.#host.network.hostName);
+      const { host, port } = advertised ?? reachableAddress(listener.address, this.#host.network.hostName);
       return { listener: name, host, port };
     });
   }

@@ -12,7 +12,7 @@ import {
 import { formatAddress, isLoopback, type NodeConfig, type pb, services } from "@ottla/protocol";
 import { checkHandshake } from "../cluster/handshake.ts";
 import { checkNodeCertificate } from "../cluster/node-certificate.ts";
-import { reachable } from "./addresses.ts";
+import { reachableAddress } from "./addresses.ts";
 import { LateServices, rejectMisdirected } from "./late-services.ts";
 import { openListeners } from "./open-listeners.ts";
 
@@ -96,11 +96,11 @@ export class NodeListeners {
     if (advertised) return advertised;
     // The voter list of a single-node cluster says localhost even if the node listens elsewhere. So use a loopback entry only if the listener is on loopback.
     if (voterAddress && (!isLoopback(voterAddress.host) || (configured && isLoopback(configured.host)))) return voterAddress;
-    // `reachable` replaces a wildcard host with the machine's name. Port 0 means any free port, which only the open listener knows.
-    if (configured && configured.port !== 0) return reachable(configured, hostName);
+    // `reachableAddress` replaces a wildcard host with the machine's name. Port 0 means any free port, which only the open listener knows.
+    if (configured && configured.port !== 0) return reachableAddress(configured, hostName);
     const first = this.#listeners[0];
     assert(first, "the node listeners must be open before their address is asked for");
-    return reachable(first.address, hostName);
+    return reachableAddress(first.address, hostName);
   }
 
   /** The address, for messages. */

@@ -1,7 +1,7 @@
 import { type Clock, coalescedTimer, type Disk, type Logger, messageOf, type Metric, type RevocationList, type Timer } from "@ottla/host";
 import { configOfListener, type NodeConfig } from "@ottla/protocol";
 import { Keystore } from "./keystore.ts";
-import { type AdvertisedHost, whyRefused } from "./why-refused.ts";
+import { type AdvertisedHost, certificateWarnings } from "./why-refused.ts";
 
 /** How often the files are read again. */
 const REFRESH_MS = 20_000;
@@ -77,7 +77,7 @@ export class Certificates {
   }
 
   /** The earliest expiry of the certificates, in milliseconds since the Unix epoch; null without certificates. */
-  get endsMs(): number | null {
+  get earliestExpiryMs(): number | null {
     const ends = [...this.#keystores.values()].map(({ certificate }) => certificate.endsMs);
     return ends.length === 0 ? null : Math.min(...ends);
   }
@@ -145,7 +145,7 @@ export class Certificates {
   /** Logs each reason why clients or other nodes will refuse the keystore's certificate. */
   #warnOfRefusals(keystore: Keystore): void {
     const advertised = this.#advertised.filter(({ listener }) => this.#keystores.get(listener) === keystore);
-    for (const text of whyRefused(keystore.certificate, advertised, this.#clock.wallMs()))
+    for (const text of certificateWarnings(keystore.certificate, advertised, this.#clock.wallMs()))
       this.#logger.warn({ subject: keystore.certificate.subject }, text);
   }
 

@@ -59,7 +59,7 @@ export class ListenerSecurity {
   }
 
   /** The TLS options for dialling other nodes; null if this node dials them in plaintext. */
-  get betweenNodes(): NodeTls | null {
+  get nodeTls(): NodeTls | null {
     const keystore = this.#certificates.of("node");
     // `ca` is the truststore. Without one, this node cannot verify the certificates of other nodes.
     if (keystore === null || keystore.keys.ca === undefined) return null;

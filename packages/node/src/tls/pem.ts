@@ -2,7 +2,7 @@ import { withPemLines } from "@ottla/host";
 import { keyConversionCommands } from "@ottla/protocol";
 
 /** Decodes a PEM file, whichever tool wrote it: editors on Windows add a byte-order mark, and PowerShell joins files as UTF-16. */
-export function pemOf(bytes: Uint8Array): string {
+export function decodePem(bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
   // `withPemLines` adds missing line breaks, which OpenSSL needs.
   return withPemLines(new TextDecoder(encoding).decode(bytes));
@@ -29,5 +29,5 @@ export function whyNoCertificate(store: "keystore" | "truststore", bytes: Uint8A
   if (begins(0x30, 0x82, null, null, 0x02, 0x01, 0x03))
     return `it is a PKCS12 file; ${store === "keystore" ? "set ssl.keystore.type=PKCS12" : `export its certificates to a PEM file with ${pkcs12ToPem}`}`;
   if (begins(0x30, 0x82)) return `it is in DER format; convert it with ${derToPem}`;
-  return holdsKey(pemOf(bytes)) ? "it contains a private key but no certificate" : "it contains no PEM certificate";
+  return holdsKey(decodePem(bytes)) ? "it contains a private key but no certificate" : "it contains no PEM certificate";
 }

@@ -1,4 +1,4 @@
-import { patternOf } from "@ottla/broker";
+import { compileRulePattern } from "@ottla/broker";
 import type { Logger } from "@ottla/host";
 import { ConfigError, type ConfigProblem, type LoadedConfig, type PrincipalRule } from "@ottla/protocol";
 
@@ -15,7 +15,7 @@ export function checkPrincipalRules({ config, entries }: LoadedConfig, isNew: bo
   const problems: ConfigProblem[] = [];
   for (const [name, rules = []] of rulesBySetting) {
     for (const rule of rules) {
-      const compiled = patternOf(rule);
+      const compiled = compileRulePattern(rule);
       if (!("problem" in compiled)) continue;
       const { value = "", where = "" } = entries.get(name) ?? {};
       // The text continues a sentence that begins with the name and value of the setting.

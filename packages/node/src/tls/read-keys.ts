@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { type Disk, messageOf, readWhole, splitRevocationLists, type TlsKeys, withPemLines } from "@ottla/host";
 import { type NodeConfig, openSslCiphers } from "@ottla/protocol";
-import { holdsCertificate, holdsKey, pemOf, whyNoCertificate } from "./pem.ts";
+import { holdsCertificate, holdsKey, decodePem, whyNoCertificate } from "./pem.ts";
 
 /** Reads the key, certificates and revocation lists that the `ssl.…` settings name.
  * @param config the effective settings of the listener
@@ -37,7 +37,7 @@ async function readKeystore(disk: Disk, config: NodeConfig): Promise<Pick<TlsKey
 async function readKey(disk: Disk, config: NodeConfig, cert: string): Promise<string> {
   const { sslKeystoreLocation: location, sslKeyLocation: ownFile, sslKeystoreKey: inline } = config;
   if (holdsKey(cert)) return cert;
-  const key = ownFile === "" ? withPemLines(inline.reveal()) : pemOf(await read(disk, "ssl.key.location", ownFile));
+  const key = ownFile === "" ? withPemLines(inline.reveal()) : decodePem(await read(disk, "ssl.key.location", ownFile));
   if (holdsKey(key)) return key;
   if (ownFile !== "") throw new Error(`ssl.key.location=${ownFile} contains no PEM private key`);
   throw new Error(
@@ -57,7 +57,7 @@ async function readPem(disk: Disk, store: "keystore" | "truststore", location: s
     );
   }
   const bytes = await read(disk, `ssl.${store}.location`, location);
-  const pem = pemOf(bytes);
+  const pem = decodePem(bytes);
   if (holdsCertificate(pem)) return pem;
   throw new Error(`ssl.${store}.location=${location} cannot be used: ${whyNoCertificate(store, bytes)}`);
 }
@@ -65,7 +65,7 @@ async function readPem(disk: Disk, store: "keystore" | "truststore", location: s
 /** Reads the lists of revoked certificates. */
 async function readCrls(disk: Disk, { sslCrlLocation: location }: NodeConfig): Promise<readonly string[] | null> {
   if (location === "") return null;
-  const lists = splitRevocationLists(pemOf(await read(disk, "ssl.crl.location", location)));
+  const lists = splitRevocationLists(decodePem(await read(disk, "ssl.crl.location", location)));
   if (lists !== null) return lists;
   throw new Error(
     `ssl.crl.location=${location} contains no certificate revocation list in PEM format; convert a DER file with openssl crl -inform DER -in FILE -out FILE.pem`,

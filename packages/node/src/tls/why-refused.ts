@@ -10,7 +10,7 @@ export interface AdvertisedHost {
 /** Says why clients and other nodes will refuse a certificate, and how to fix that.
  * @param advertised the hosts of the listeners that use it
  * @param nowMs the current time by the clock of this machine */
-export function whyRefused(certificate: OwnCertificate, advertised: readonly AdvertisedHost[], nowMs: number): string[] {
+export function certificateWarnings(certificate: OwnCertificate, advertised: readonly AdvertisedHost[], nowMs: number): string[] {
   const { subject, beginsMs, missingAuthority, isFor } = certificate;
   const names = (some: readonly AdvertisedHost[]): string => [...new Set(some.map(({ listener }) => listener))].join(", ");
   const untrustedIssuer =

@@ -33,7 +33,7 @@ export const CLUSTER_RESOURCE = "kafka-cluster";
 export const WILDCARD = "*";
 
 /** The wildcard principal: an ACL with it applies to every client. */
-export const EVERYBODY = "User:*";
+export const WILDCARD_PRINCIPAL = "User:*";
 
 /** The principal of clients that have not authenticated. */
 export const ANONYMOUS = "User:ANONYMOUS";

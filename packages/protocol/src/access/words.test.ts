@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { principalWord } from "./words.ts";
+import { formatPrincipal } from "./words.ts";
 
 test.each(["User:everybody", "User:Everyone", "User:anybody"])(
   "%s keeps its prefix, because the name alone stands for all users",
   (principal) => {
-    expect(principalWord(principal)).toBe(principal);
+    expect(formatPrincipal(principal)).toBe(principal);
   },
 );

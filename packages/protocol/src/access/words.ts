@@ -1,5 +1,5 @@
 import type { Acl } from "../grpc/generated/client.ts";
-import { accessOperations, ALL_OPERATIONS, CLUSTER_RESOURCE, EVERYBODY, resourceTypes, WILDCARD } from "./names.ts";
+import { accessOperations, ALL_OPERATIONS, CLUSTER_RESOURCE, WILDCARD_PRINCIPAL, resourceTypes, WILDCARD } from "./names.ts";
 
 const typeWords: ReadonlyMap<number, string> = new Map([
   [resourceTypes.topic, "topic"],
@@ -21,12 +21,12 @@ export function resourceTypeWord(type: number): string {
 }
 
 /** The name of an operation as people write it, such as describe-configs. */
-export function operationWord(operation: number): string {
+export function formatOperation(operation: number): string {
   return operationWords.get(operation) ?? `operation-${operation}`;
 }
 
 /** A resource in the syntax of the `ottla acl` commands: topic:orders, topic:orders-* for a prefix, or cluster. */
-export function resourceWord({ resourceType, resource, prefixed }: Pick<Acl, "resourceType" | "resource" | "prefixed">): string {
+export function formatResource({ resourceType, resource, prefixed }: Pick<Acl, "resourceType" | "resource" | "prefixed">): string {
   if (resourceType === resourceTypes.cluster && resource === CLUSTER_RESOURCE && !prefixed) return "cluster";
   // A literal name that ends in * gets a backslash, so that it is not read as a prefix.
   const literal = resource === WILDCARD ? resource : resource.replace(/\*$/, "\\*");
@@ -34,8 +34,8 @@ export function resourceWord({ resourceType, resource, prefixed }: Pick<Acl, "re
 }
 
 /** The principal as it is written in the commands of `ottla acl`: alice for User:alice. */
-export function principalWord(principal: string): string {
-  if (principal === EVERYBODY) return "everybody";
+export function formatPrincipal(principal: string): string {
+  if (principal === WILDCARD_PRINCIPAL) return "everybody";
   const name = principal.replace(/^User:/, "");
   // Without its prefix, such a name would be read as all users, or as another word of the command.
   const isKeyword = /^(every(body|one)|anybody|allow|deny|cluster)$/i.test(name) || [...operationWords.values()].includes(name);
@@ -44,7 +44,7 @@ export function principalWord(principal: string): string {
 
 /** An ACL as arguments of `ottla acl`, ready to be copied into a shell: deny alice write topic:orders --from 10.0.0.0/8. */
 export function aclAsCommandArguments(acl: Acl): string {
-  const words = [acl.deny ? "deny" : "allow", principalWord(acl.principal), operationWord(acl.operation), resourceWord(acl)];
+  const words = [acl.deny ? "deny" : "allow", formatPrincipal(acl.principal), formatOperation(acl.operation), formatResource(acl)];
   if (acl.host !== WILDCARD) words.push("--from", acl.host);
   return words.map(shellQuote).join(" ");
 }

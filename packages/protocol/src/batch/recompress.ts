@@ -6,7 +6,7 @@ import { withRecords } from "./encode.ts";
 import { readBatchHeader } from "./header.ts";
 import { BATCH_HEADER_BYTES } from "./layout.ts";
 import { recordTimes } from "./record-times.ts";
-import { recordsWhere } from "./records-where.ts";
+import { findRecordIndexes } from "./records-where.ts";
 
 export interface Compression {
   readonly codec: CodecName | "none";
@@ -34,7 +34,7 @@ export async function keylessRecords(batch: Uint8Array, codecs: Codecs): Promise
   const plain = await recompress(batch, { codec: "none" }, codecs);
   try {
     // `recordTimes` is a fast scan of the records that also tells whether any of them has no key.
-    return recordTimes(plain, readBatchHeader(plain)).keyless ? recordsWhere(plain, ({ keyLength }) => keyLength < 0) : [];
+    return recordTimes(plain, readBatchHeader(plain)).keyless ? findRecordIndexes(plain, ({ keyLength }) => keyLength < 0) : [];
   } catch (error) {
     return asInvalidRecord(error);
   }

@@ -8,7 +8,7 @@ const MAX_FOUND = 1000;
 /** Finds the records that cause a produced batch to be rejected.
  * @param batch must have valid records; in a compressed batch none are found
  * @returns the zero-based indexes in the batch of the first thousand records for which `isWrong` is true */
-export function recordsWhere(batch: Uint8Array, isWrong: (record: RecordScanner) => boolean): number[] {
+export function findRecordIndexes(batch: Uint8Array, isWrong: (record: RecordScanner) => boolean): number[] {
   const header = readBatchHeader(batch);
   if (header.codec !== "none") return [];
   const record = new RecordScanner(header, batch, BATCH_HEADER_BYTES, header.sizeBytes);

@@ -12,7 +12,7 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
     // A value may be a reference, `${file:…}` or `${env:…}`. Each file that holds a secret is noted in `collected.secretFiles`: either the file that
     // the reference names, or this file if the secret is written in it.
     const { value, problem } = readValue(property, (text) => resolveReferences(text, env, trackSecretFiles(name, readFile, collected)));
-    if (isSecret(name) && !/\$\{(file|env):/.test(property.written)) collected.secretFiles.add(file.path);
+    if (isSecret(name) && !/\$\{(file|env):/.test(property.rawValue)) collected.secretFiles.add(file.path);
     const where = `${file.path} line ${line}`;
     const earlierLine = lines.get(name);
     if (earlierLine !== undefined)
@@ -24,18 +24,18 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
 }
 
 /** Reads the value of a property. Values of unknown settings and of ignored Kafka settings are not checked.
- * `written` is the value as it is in the file, with its escapes. */
-function readValue({ name, value, written, problem }: Property, resolve: (text: string) => string): { value: string; problem?: string } {
+ * `rawValue` is the value as it is in the file, with its escapes. */
+function readValue({ name, value, rawValue, problem }: Property, resolve: (text: string) => string): { value: string; problem?: string } {
   if (problem !== undefined) return { value, problem };
   if (!isSetting(name)) return { value };
-  const read = readWrittenValue(written);
+  const read = readWrittenValue(rawValue);
   // The description of the problem quotes part of the value, so a secret gets a generic description. `shownValue` returns HIDDEN for a secret.
   if ("problem" in read)
-    return { value: written, problem: shownValue({ name, value: read.problem }) === HIDDEN ? HIDDEN_PROBLEM : read.problem };
+    return { value: rawValue, problem: shownValue({ name, value: read.problem }) === HIDDEN ? HIDDEN_PROBLEM : read.problem };
   try {
     return { value: resolve(unescape(read.text)) };
   } catch (error) {
-    if (error instanceof ValueNotFound) return { value: written, problem: error.message };
+    if (error instanceof ValueNotFound) return { value: rawValue, problem: error.message };
     throw error;
   }
 }

@@ -2,7 +2,7 @@ export interface Property {
   readonly name: string;
   readonly value: string;
   /** The value as it is in the file, with its escapes. */
-  readonly written: string;
+  readonly rawValue: string;
   /** The number of the line on which the property begins, from 1. */
   readonly line: number;
   /** What is wrong with an escape in the property, if there is an invalid one. */
@@ -50,7 +50,7 @@ function parseLine(logical: string, line: number): Property {
     badEscape === undefined
       ? {}
       : { problem: `has the escape ${badEscape}; \\u must be followed by four hexadecimal digits, and a backslash itself is written \\\\` };
-  return { name: unescape(logical.slice(0, end)), value: unescape(rawValue), written: rawValue, line, ...problem };
+  return { name: unescape(logical.slice(0, end)), value: unescape(rawValue), rawValue: rawValue, line, ...problem };
 }
 
 const escapes = new Map([

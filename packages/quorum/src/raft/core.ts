@@ -2,7 +2,7 @@ import { assert } from "./assert.ts";
 import type { Entries } from "./entries.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
-import type { Limits, Message, NodeId, Restored, Role, Suspension, Voter, Voters } from "./types.ts";
+import type { Limits, Message, NodeId, RestoredRaftState, Role, Suspension, Voter, Voters } from "./types.ts";
 import { includes } from "./voter-sets.ts";
 
 /** The source of randomness. */
@@ -15,7 +15,7 @@ export interface RaftOptions {
   readonly self: Voter;
   readonly limits: Limits;
   readonly random: Randomness;
-  readonly restored: Restored;
+  readonly restored: RestoredRaftState;
 }
 
 /** State that only a leader has. It is created when the node becomes leader. */
@@ -25,7 +25,7 @@ export interface Leadership {
   readonly followers: Map<NodeId, Progress>;
   /** The index of this term's first entry. Until that is committed, the leader may neither propose changes of the voters nor answer reads. */
   readonly firstIndex: number;
-  /** Whether this leadership was reported to the caller, in the field `leading` of a step's result. */
+  /** Whether this leadership was reported to the caller, in the field `leadingTerm` of a step's result. */
   announced: boolean;
   ticksToHeartbeat: number;
   /** The number of heartbeat rounds started in this term to confirm the leadership (ReadIndex). */
@@ -43,7 +43,7 @@ export interface Transfer {
   /** Ticks since the transfer began. */
   ticks: number;
   /** Whether the successor was asked to campaign. */
-  asked: boolean;
+  campaignRequested: boolean;
 }
 
 /** The state of one Raft node. Each file in this folder changes a part of it. The caller sees changes only between two steps of {@link Raft}. */

@@ -11,7 +11,7 @@ import { isSameVoter } from "./voter-sets.ts";
  * is its position after the leader in the ring of node ids, starting at 1. */
 const LOST_LEADER_TICKS = 5;
 const LOST_LEADER_TICKS_PER_RANK = 10;
-/** After {@link reachedPeer}, a pre-vote waits at least this long, so that the peer has time to open its own connections. */
+/** After {@link onPeerConnected}, a pre-vote waits at least this long, so that the peer has time to open its own connections. */
 const REACHED_TICKS = 2;
 /** Added to that wait for each voter with a lower node id, so that those voters go first. */
 const REACHED_TICKS_PER_LOWER_ID = 5;
@@ -50,7 +50,7 @@ export function becomeFollower(core: Core, term: number, leader: NodeId | null):
 
 /** Called when the connection to `peer` is lost, or when its messages show that it no longer leads. If it was the leader, the other voters campaign
  * one after the other, in the order of node ids after the leader's, which rarely splits the vote. */
-export function lostPeer(core: Core, peer: NodeId): void {
+export function onPeerUnreachable(core: Core, peer: NodeId): void {
   if (core.leader !== peer) return;
   core.leader = null;
   core.leaderSilentTicks = null;
@@ -61,7 +61,7 @@ export function lostPeer(core: Core, peer: NodeId): void {
 /** Called when a connection to `peer` is made. The cluster may have no leader then, because it has just started or has lacked a majority. So a voter
  * that knows no leader starts a pre-vote soon, instead of waiting for its election timeout. If a leader does exist, its heartbeat arrives first or the
  * pre-vote is refused. Voters take turns by node id, which rarely splits the vote. */
-export function reachedPeer(core: Core, peer: NodeId): void {
+export function onPeerConnected(core: Core, peer: NodeId): void {
   const ids = votersOf(core).map((voter) => voter.nodeId);
   if (!ids.includes(peer)) return;
   const lowerIdCount = Math.max(0, ids.indexOf(core.self.nodeId));
@@ -78,8 +78,8 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
   const upToDate = !isBefore(request.last, core.entries.last);
   if (request.preVote) {
     // If the sender is this node's leader, its pre-vote for a later term shows that it no longer leads: it may have restarted before the others noticed.
-    // `lostPeer` then forgets that leader, and does nothing for any other sender.
-    if (request.term > core.term && isVoter(core, from)) lostPeer(core, from.nodeId);
+    // `onPeerUnreachable` then forgets that leader, and does nothing for any other sender.
+    if (request.term > core.term && isVoter(core, from)) onPeerUnreachable(core, from.nodeId);
     // This voter refuses a sender whose log is behind its own. If it knows no leader either, it starts its own pre-vote at the next tick.
     if (!upToDate) preVoteWithin(core, 1);
     const granted = request.term > core.term && upToDate && !hasLiveLeader(core);

@@ -1,5 +1,5 @@
 import { assert } from "./assert.ts";
-import type { Entry, LogPosition, Restored } from "./types.ts";
+import type { Entry, LogPosition, RestoredRaftState } from "./types.ts";
 import { VoterSets } from "./voter-sets.ts";
 
 /** The size of an entry in all limits on bytes: its data and about 32 bytes for the rest. */
@@ -23,7 +23,7 @@ export class Entries {
   #tailBytes = 0;
   readonly #maxTailBytes: number;
 
-  constructor(restored: Restored, maxTailBytes: number) {
+  constructor(restored: RestoredRaftState, maxTailBytes: number) {
     this.voterSets = new VoterSets(restored.voterSets);
     this.#base = restored.base;
     this.#firstIndex = restored.firstIndex;
@@ -113,7 +113,7 @@ export class Entries {
   }
 
   /** Called when the entries up to `index` are on disk. */
-  persisted(index: number): void {
+  onPersisted(index: number): void {
     assert(index <= this.#lastIndex, () => `entry ${index} persisted beyond the end ${this.#lastIndex}`);
     this.#durableIndex = Math.max(this.#durableIndex, index);
     this.#shrink();
@@ -135,7 +135,7 @@ export class Entries {
   }
 
   /** Called after the caller has removed the entries before `index`. */
-  trimmed(index: number): void {
+  onTrimmed(index: number): void {
     if (index <= this.#firstIndex) return;
     assert(
       index <= this.#durableIndex,

@@ -8,10 +8,10 @@ export type {
   Envelope, // a message with its receiver
   Input,
   Limits, // timeouts and byte limits
-  Load, // asks the caller to read entries that are no longer in memory, for a slow follower
+  LoadRequest, // asks the caller to read entries that are no longer in memory, for a slow follower
   LogPosition,
   Message,
-  Persist, // asks the caller for one write to disk
+  PersistRequest, // asks the caller for one write to disk
   Proposal, // the content of an entry that the leader is asked to append
   Suspension, // the state of a voter that lacks entries it had acknowledged, because an old copy of its directory was restored
   Voter,

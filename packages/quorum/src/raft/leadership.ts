@@ -86,9 +86,9 @@ export function updateFollowers(core: Core, silentTicks: number): void {
 export function stepDown(core: Core): void {
   const { announced, reads } = leadershipOf(core);
   // `index: null` refuses a pending read.
-  for (const read of reads) core.outbox.answer({ id: read.id, index: null });
+  for (const read of reads) core.outbox.answerRead({ id: read.id, index: null });
   // Report the loss of the leadership only if its beginning was reported.
-  if (announced) core.outbox.lost(core.term);
+  if (announced) core.outbox.reportLeadershipLost(core.term);
   core.leadership = null;
   core.elapsedTicks = 0;
 }

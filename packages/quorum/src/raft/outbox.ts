@@ -1,5 +1,5 @@
 import { assert } from "./assert.ts";
-import type { Effects, Entry, Envelope, Load, Message, ReadAnswer, Suspension, Voter } from "./types.ts";
+import type { Effects, Entry, Envelope, LoadRequest, Message, ReadAnswer, Suspension, Voter } from "./types.ts";
 
 /** Collects the effects of one step of Raft: what the caller must write, send and report after one input. It also remembers which writes of earlier steps
  * are not on disk yet. */
@@ -14,7 +14,7 @@ export class Outbox {
   #entries: Entry[] = [];
   #messages: Envelope[] = [];
   #messagesAfterPersist: Envelope[] = [];
-  #loads: Load[] = [];
+  #loads: LoadRequest[] = [];
   #snapshots: Voter[] = [];
   #reads: ReadAnswer[] = [];
   #transferFailed = false;
@@ -37,7 +37,7 @@ export class Outbox {
   truncateFrom(index: number): void {
     assert(this.#entries.length === 0 && this.#truncateFrom === null, () => `second truncation in one step, at ${index}`);
     this.#truncateFrom = index;
-    // Pending writes may contain truncated entries. `persisted` must not report those as on disk, because other entries will take their indexes.
+    // Pending writes may contain truncated entries. `onPersisted` must not report those as on disk, because other entries will take their indexes.
     for (const write of this.#writing) write.lastIndex = Math.min(write.lastIndex, index - 1);
   }
 
@@ -51,38 +51,38 @@ export class Outbox {
   }
 
   /** Asks the caller to read entries from disk that a follower needs and that are no longer in memory. */
-  load(load: Load): void {
+  requestLoad(load: LoadRequest): void {
     this.#loads.push(load);
   }
 
   /** Asks the caller to send a snapshot to a follower. */
-  snapshot(peer: Voter): void {
+  requestSnapshot(peer: Voter): void {
     this.#snapshots.push(peer);
   }
 
   /** Reports that a leadership transfer has failed, so that this node accepts proposals again. */
-  transferFailed(): void {
+  reportTransferFailed(): void {
     this.#transferFailed = true;
   }
 
   /** Reports a voter that no longer counts, because it lacks entries that it had acknowledged. */
-  suspended(suspension: Suspension): void {
+  reportSuspension(suspension: Suspension): void {
     this.#suspended = suspension;
   }
 
   /** Answers a request for a read index. */
-  answer(read: ReadAnswer): void {
+  answerRead(read: ReadAnswer): void {
     this.#reads.push(read);
   }
 
   /** Reports that this node has lost the leadership that it had in `term`. */
-  lost(term: number): void {
+  reportLeadershipLost(term: number): void {
     this.#lostLeadershipTerm = term;
   }
 
   /** Called when the write with this id and all before it are on disk.
    * @returns the index of the last entry that they wrote, 0 if they wrote none */
-  persisted(id: number): number {
+  onPersisted(id: number): number {
     let lastIndex = 0;
     for (let write = this.#writing[0]; write !== undefined && write.id <= id; write = this.#writing[0]) {
       lastIndex = Math.max(lastIndex, write.lastIndex);
@@ -94,7 +94,7 @@ export class Outbox {
   /** Returns the effects and starts the next step with none.
    * @param committed the range of newly committed entries, or null
    * @param leading the term in which this node has just become ready to lead, or null */
-  take(committed: Effects["committed"], leading: Effects["leading"]): Effects {
+  take(committed: Effects["committed"], leading: Effects["leadingTerm"]): Effects {
     // If all writes are on disk already, the messages that would wait for them are sent at once.
     const hasPendingWrites = this.#stepNeedsWrite || this.#writing.length > 0;
     const effects: Effects = {
@@ -110,9 +110,9 @@ export class Outbox {
       messagesAfterPersist: hasPendingWrites ? this.#messagesAfterPersist : [],
       loads: this.#loads,
       snapshots: this.#snapshots,
-      lost: this.#lostLeadershipTerm,
+      lostTerm: this.#lostLeadershipTerm,
       committed,
-      leading,
+      leadingTerm: leading,
       reads: this.#reads,
       transferFailed: this.#transferFailed,
       suspended: this.#suspended,

@@ -29,7 +29,7 @@ export interface Progress {
   /** Set when the follower seems to lack entries that it had acknowledged. `matchIndex` is what it had acknowledged by then, and `round` is the
    * heartbeat round that was started to check. A reply to an earlier round may just be delayed, so only a reply to this round or a later one
    * confirms the loss. */
-  doubt: { readonly round: number; readonly matchIndex: number } | null;
+  suspectedLoss: { readonly round: number; readonly matchIndex: number } | null;
   /** The highest commit index that the follower can know from the messages sent to it. */
   commitSent: number;
 }
@@ -48,7 +48,7 @@ export function newProgress(peer: Voter, nextIndex: number, silentTicks: number)
     silentTicks,
     stalledTicks: 0,
     round: 0,
-    doubt: null,
+    suspectedLoss: null,
     commitSent: 0,
   };
 }

@@ -1,7 +1,7 @@
 import { advanceCommit } from "./commit.ts";
 import { mayCampaign, type Core, type RaftOptions } from "./core.ts";
 import { assert } from "./assert.ts";
-import { electionTick, becomeFollower, lostPeer, reachedPeer } from "./election.ts";
+import { electionTick, becomeFollower, onPeerUnreachable, onPeerConnected } from "./election.ts";
 import { startFounding } from "./founding.ts";
 import { proposeEntries, hasQuorum, isRemoved, updateFollowers } from "./leadership.ts";
 import { onRead, answerConfirmedReads } from "./read-index.ts";
@@ -9,7 +9,7 @@ import { receive } from "./receive.ts";
 import { onConnectionBroken, onEntriesLoaded, onFollowerConnected, replicationTick } from "./replication.ts";
 import { restore } from "./restore.ts";
 import { sendCommitIndex } from "./sending.ts";
-import { needsSnapshot, snapshotEnded } from "./snapshot.ts";
+import { needsSnapshot, onSnapshotEnded } from "./snapshot.ts";
 import { beginTransfer, requestSuccessor } from "./transfer.ts";
 import type { Effects, Entry, FollowerStatus, Input, LogPosition, NodeId, Role, Suspension, Voter, Voters, VoterSet } from "./types.ts";
 import { voterChangeProblem } from "./voter-change.ts";
@@ -66,7 +66,7 @@ export class Raft {
       peer,
       matchIndex,
       silentTicks,
-      snapshot: state === "snapshot",
+      awaitsSnapshot: state === "snapshot",
     }));
   }
 
@@ -124,12 +124,12 @@ export class Raft {
 
   /** Must be called when the caller removes the entries before `index` from its log. The last entry that was delivered (returned to the caller
    * as committed) must stay. */
-  trimmed(index: number): void {
+  onTrimmed(index: number): void {
     assert(
       index <= this.#core.deliveredIndex,
       () => `entries before ${index} were trimmed, but delivered only up to ${this.#core.deliveredIndex}`,
     );
-    this.#core.entries.trimmed(index);
+    this.#core.entries.onTrimmed(index);
   }
 
   step(input: Input): Effects {
@@ -154,10 +154,10 @@ export class Raft {
         return onConnectionBroken(core, input.peer);
       // The connection broke, and the first attempt to reconnect failed too.
       case "lost":
-        return lostPeer(core, input.peer);
+        return onPeerUnreachable(core, input.peer);
       // A connection to the peer works, for the first time or again.
       case "reached":
-        return core.role === "leader" ? onFollowerConnected(core, input.peer) : reachedPeer(core, input.peer);
+        return core.role === "leader" ? onFollowerConnected(core, input.peer) : onPeerConnected(core, input.peer);
       // The caller has read entries from disk that a slow follower needs and that were no longer in memory.
       case "loaded":
         return onEntriesLoaded(core, input.peer, input.entries);
@@ -173,7 +173,7 @@ export class Raft {
       case "transfer":
         return beginTransfer(core, input.to);
       case "snapshotEnded":
-        return snapshotEnded(core, input.peer);
+        return onSnapshotEnded(core, input.peer);
     }
   }
 
@@ -186,7 +186,7 @@ export class Raft {
 
   #persisted(id: number): void {
     const core = this.#core;
-    core.entries.persisted(core.outbox.persisted(id));
+    core.entries.onPersisted(core.outbox.onPersisted(id));
     if (!advanceCommit(core)) return;
     for (const progress of core.leadership?.followers.values() ?? []) sendCommitIndex(core, progress);
     answerConfirmedReads(core);

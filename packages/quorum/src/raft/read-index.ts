@@ -7,7 +7,7 @@ import { heartbeat } from "./sending.ts";
 export function onRead(core: Core, id: number): void {
   const { leadership } = core;
   // A null index refuses the read: this node does not lead, or is handing its leadership over.
-  if (leadership === null || leadership.transfer !== null) return core.outbox.answer({ id, index: null });
+  if (leadership === null || leadership.transfer !== null) return core.outbox.answerRead({ id, index: null });
   leadership.round++;
   // Earlier leaders may have committed entries that this one does not know to be committed. The first entry of its own term comes after all of them.
   leadership.reads.push({ id, round: leadership.round, index: Math.max(core.commitIndex, leadership.firstIndex) });
@@ -21,7 +21,7 @@ export function answerConfirmedReads(core: Core): void {
   if (leadership === null || leadership.reads.length === 0 || core.commitIndex < leadership.firstIndex) return;
   const confirmedRound = reachedByMajority(core, leadership.round, (progress) => progress.round);
   for (let read = leadership.reads[0]; read !== undefined && read.round <= confirmedRound; read = leadership.reads[0]) {
-    core.outbox.answer({ id: read.id, index: read.index });
+    core.outbox.answerRead({ id: read.id, index: read.index });
     leadership.reads.shift();
   }
 }

@@ -91,7 +91,7 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
   else if (answer.matchIndex >= progress.matchIndex && progress.state !== "snapshot") {
     if (answer.matchIndex + 1 < core.entries.firstSendableIndex) {
       awaitSnapshot(progress);
-      core.outbox.snapshot(progress.peer);
+      core.outbox.requestSnapshot(progress.peer);
     } else onAppendRefused(progress, answer.matchIndex, core.entries.firstSendableIndex);
   }
   replicate(core, progress);

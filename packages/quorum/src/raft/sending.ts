@@ -21,7 +21,7 @@ export function replicate(core: Core, progress: Progress): void {
       // The entries are no longer in memory, where the log begins at `tailFrom`. The outbox asks the code that drives this node to read them from disk.
       progress.loading = true;
       const until = Math.min(entries.tailFrom, entries.lastIndex + 1);
-      return core.outbox.load({ peer: progress.peer.nodeId, from: progress.nextIndex, until, maxBytes: limits.maxMessageBytes });
+      return core.outbox.requestLoad({ peer: progress.peer.nodeId, from: progress.nextIndex, until, maxBytes: limits.maxMessageBytes });
     }
     sendEntries(core, progress, previous, newEntries);
   }

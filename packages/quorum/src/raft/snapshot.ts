@@ -10,7 +10,7 @@ export function needsSnapshot({ role, commitIndex }: Core, last: LogPosition): b
 }
 
 /** Called when the transfer of a snapshot has ended, whether it succeeded or not. The leader then asks the follower what it has. */
-export function snapshotEnded(core: Core, peer: NodeId): void {
+export function onSnapshotEnded(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress?.state !== "snapshot") return;
   startProbing(progress, core.entries.firstSendableIndex);

@@ -12,23 +12,23 @@ import { includes } from "./voter-sets.ts";
  * @returns whether the follower was suspended by this call */
 export function suspendIfEntriesLost(core: Core, progress: Progress, { matchIndex, round }: AppendReply): boolean {
   const leadership = leadershipOf(core);
-  // `doubt` is the check in progress: the heartbeat round that was started for it, and the index that the follower had acknowledged at that time.
-  const { doubt, peer } = progress;
+  // `suspectedLoss` is the check in progress: the heartbeat round that was started for it, and the index that the follower had acknowledged at that time.
+  const { suspectedLoss, peer } = progress;
   if (matchIndex >= progress.matchIndex) return false;
   // Start a check, or restart it if the earlier check covered fewer entries than the follower has acknowledged by now.
-  if (doubt === null || matchIndex >= doubt.matchIndex) {
-    progress.doubt = { round: ++leadership.round, matchIndex: progress.matchIndex };
+  if (suspectedLoss === null || matchIndex >= suspectedLoss.matchIndex) {
+    progress.suspectedLoss = { round: ++leadership.round, matchIndex: progress.matchIndex };
     heartbeat(core, progress);
     return false;
   }
   // A reply echoes the leader's heartbeat round. One from before the check began proves nothing.
-  if (round < doubt.round) return false;
-  // `holds` is the last entry that the follower may still have.
-  const suspension = { voter: peer, acknowledged: progress.matchIndex, holds: matchIndex };
+  if (round < suspectedLoss.round) return false;
+  // `heldIndex` is the last entry that the follower may still have.
+  const suspension = { voter: peer, acknowledgedIndex: progress.matchIndex, heldIndex: matchIndex };
   leadership.suspended.set(peer.directoryId, suspension);
   // Stops replicating to the suspended voter. A follower that is added in its place starts as if it had been silent for an election timeout.
   updateFollowers(core, core.limits.electionTicks);
-  core.outbox.suspended(suspension);
+  core.outbox.reportSuspension(suspension);
   return true;
 }
 
@@ -37,9 +37,9 @@ export function suspendIfEntriesLost(core: Core, progress: Progress, { matchInde
 export function notifySuspended(core: Core): void {
   const { suspended } = leadershipOf(core);
   if (suspended.size === 0 || !hasQuorum(core)) return;
-  for (const { voter, acknowledged } of suspended.values())
+  for (const { voter, acknowledgedIndex } of suspended.values())
     if (isVoter(core, voter) || includes(core.learners, voter))
-      sendWithTerm(core, voter, { kind: "suspended", term: core.term, matchIndex: acknowledged });
+      sendWithTerm(core, voter, { kind: "suspended", term: core.term, matchIndex: acknowledgedIndex });
 }
 
 /** Handles the leader's message that this node is suspended: the node stops voting and acknowledging.
@@ -47,5 +47,5 @@ export function notifySuspended(core: Core): void {
 export function onSuspended(core: Core, { matchIndex }: Suspended): void {
   const { self, entries } = core;
   core.suspended = true;
-  core.outbox.suspended({ voter: self, acknowledged: matchIndex, holds: entries.lastIndex });
+  core.outbox.reportSuspension({ voter: self, acknowledgedIndex: matchIndex, heldIndex: entries.lastIndex });
 }

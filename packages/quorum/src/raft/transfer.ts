@@ -11,8 +11,8 @@ export function beginTransfer(core: Core, to: NodeId | null): void {
   const { leadership } = core;
   if (leadership === null || leadership.transfer !== null) return;
   const successor = chooseSuccessor(core, to);
-  if (successor === null) return core.outbox.transferFailed();
-  leadership.transfer = { to: successor.peer.nodeId, ticks: 0, asked: false };
+  if (successor === null) return core.outbox.reportTransferFailed();
+  leadership.transfer = { to: successor.peer.nodeId, ticks: 0, campaignRequested: false };
   continueTransfer(core, successor);
 }
 
@@ -24,10 +24,10 @@ export function transferTick(core: Core): void {
   const successor = leadership.followers.get(transfer.to);
   if (successor === undefined || transfer.ticks >= core.limits.electionTicks) {
     leadership.transfer = null;
-    core.outbox.transferFailed();
+    core.outbox.reportTransferFailed();
   } else if (leadership.ticksToHeartbeat === core.limits.heartbeatTicks) {
     // A heartbeat was sent in this tick. The request to campaign is repeated with each one, because it may have been lost.
-    transfer.asked = false;
+    transfer.campaignRequested = false;
     continueTransfer(core, successor);
   }
 }
@@ -35,8 +35,8 @@ export function transferTick(core: Core): void {
 /** Asks the successor to campaign once it has the whole log. Called whenever a follower has acknowledged entries. */
 export function continueTransfer(core: Core, progress: Progress): void {
   const { transfer } = leadershipOf(core);
-  if (transfer?.to !== progress.peer.nodeId || transfer.asked || progress.matchIndex < core.entries.lastIndex) return;
-  transfer.asked = true;
+  if (transfer?.to !== progress.peer.nodeId || transfer.campaignRequested || progress.matchIndex < core.entries.lastIndex) return;
+  transfer.campaignRequested = true;
   askToCampaign(core, progress);
 }
 

@@ -95,7 +95,7 @@ export type Input =
   | { readonly kind: "lost"; readonly peer: NodeId }
   /** A connection to the peer works in both directions, for the first time or again. */
   | { readonly kind: "reached"; readonly peer: NodeId }
-  /** The entries that a {@link Load} asked for; empty when the log no longer has them. */
+  /** The entries that a {@link LoadRequest} asked for; empty when the log no longer has them. */
   | { readonly kind: "loaded"; readonly peer: NodeId; readonly entries: readonly Entry[] }
   /** Starts a linearizable read. A {@link ReadAnswer} with the same id tells its index. */
   | { readonly kind: "read"; readonly id: number }
@@ -111,7 +111,7 @@ export type Input =
   | { readonly kind: "snapshotEnded"; readonly peer: NodeId };
 
 /** One write to disk. Votes must be written in the order of `id`, and so must entries. A vote and entries may be written concurrently. */
-export interface Persist {
+export interface PersistRequest {
   /** Increases by one with each write. */
   readonly id: number;
   readonly vote: { readonly term: number; readonly votedFor: Voter | null } | null;
@@ -121,7 +121,7 @@ export interface Persist {
 }
 
 /** Asks the caller to read entries for a slow follower that are no longer in memory, and to pass them on with the input `loaded`. */
-export interface Load {
+export interface LoadRequest {
   readonly peer: NodeId;
   readonly from: number;
   /** The index after the last wanted entry. */
@@ -138,9 +138,9 @@ export type SnapshotRequest = Voter;
 export interface Suspension {
   readonly voter: Voter;
   /** The last entry that it had acknowledged. */
-  readonly acknowledged: number;
+  readonly acknowledgedIndex: number;
   /** The last entry that it may still have. */
-  readonly holds: number;
+  readonly heldIndex: number;
 }
 
 /** The answer to a read. `index` is null if leadership was lost before a majority confirmed it. */
@@ -151,20 +151,20 @@ export interface ReadAnswer {
 
 /** What the caller has to do after a step, in this order. */
 export interface Effects {
-  readonly persist: Persist | null;
+  readonly persist: PersistRequest | null;
   /** Messages to be sent at once. */
   readonly messages: readonly Envelope[];
   /** Messages to be sent only when the writes of this step and of all steps before are on disk, because these messages, such as votes and acknowledgements,
    * promise that the writes are durable. */
   readonly messagesAfterPersist: readonly Envelope[];
-  readonly loads: readonly Load[];
+  readonly loads: readonly LoadRequest[];
   readonly snapshots: readonly SnapshotRequest[];
-  /** Set when this node has lost leadership: the term in which it led. Only for a term that was reported as `leading` before. */
-  readonly lost: number | null;
+  /** Set when this node has lost leadership: the term in which it led. Only for a term that was reported as `leadingTerm` before. */
+  readonly lostTerm: number | null;
   /** The newly committed entries, including both ends. */
   readonly committed: { readonly from: number; readonly to: number } | null;
   /** The term in which this node now leads. Its first entry is committed, so the caller may propose. */
-  readonly leading: number | null;
+  readonly leadingTerm: number | null;
   readonly reads: readonly ReadAnswer[];
   /** Whether handing over leadership has failed. This node still leads and accepts proposals again. */
   readonly transferFailed: boolean;
@@ -181,7 +181,7 @@ export interface FollowerStatus {
   /** Ticks since the follower last answered. */
   readonly silentTicks: number;
   /** Whether the follower waits for a snapshot. */
-  readonly snapshot: boolean;
+  readonly awaitsSnapshot: boolean;
 }
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
@@ -200,7 +200,7 @@ export interface Limits {
 }
 
 /** The state that is read from disk when the process starts. */
-export interface Restored {
+export interface RestoredRaftState {
   readonly term: number;
   readonly votedFor: Voter | null;
   /** The first entry in the log; `lastIndex + 1` when it is empty. */

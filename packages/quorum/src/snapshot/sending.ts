@@ -47,7 +47,7 @@ export class SnapshotSender {
   }
 
   /** Handles the receiver's reply to a chunk: sends the next chunk, or ends the transfer. */
-  acknowledged({ lastIndex, received, done, refused }: pb.SnapshotReply): void {
+  onReply({ lastIndex, received, done, refused }: pb.SnapshotReply): void {
     // A reply with another `lastIndex` is about another snapshot.
     if (this.#ended || lastIndex !== this.lastIndex) return;
     // `refused` is the receiver's error message, and empty if it has stored the chunk.

@@ -115,7 +115,7 @@ test("a broken connection or the loss of leadership ends the transfer, and chunk
   const { clock, leader, follower, o } = pair();
   o.meddle = () => null;
   leader.send(two);
-  leader.connectionBroke(2);
+  leader.onConnectionBroken(2);
   await clock.runUntil(() => o.ended === 1, 5000);
   leader.send(two);
   leader.onLeadershipLost();

@@ -103,12 +103,12 @@ export class Snapshots {
   receive(from: Voter, message: pb.RaftMessage["message"], fromLeader: boolean): void {
     if (message.case === "snapshotReply") {
       const sending = this.#sending.get(from.nodeId);
-      if (sending?.peer.directoryId === from.directoryId) sending.acknowledged(message.value);
+      if (sending?.peer.directoryId === from.directoryId) sending.onReply(message.value);
     } else if (message.case === "snapshotChunk" && fromLeader) this.#receiving.receive(from, message.value);
   }
 
   /** Ends the transfer to a controller whose connection broke. */
-  connectionBroke(nodeId: number): void {
+  onConnectionBroken(nodeId: number): void {
     this.#sending.get(nodeId)?.end("the connection broke");
   }
 

@@ -1,13 +1,13 @@
 import { Ottla } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost } from "@ottla/host";
-import { Decisions } from "../invariants/decisions.ts";
+import { CommittedMetadata } from "../invariants/decisions.ts";
 import { Trace } from "../trace.ts";
 import { Cluster } from "./cluster.ts";
 
 /** A cluster that serves, with one client machine, and what its controllers have decided. */
 export class TestCluster implements AsyncDisposable {
   readonly cluster: Cluster;
-  readonly decisions = new Decisions(() => {});
+  readonly decisions = new CommittedMetadata(() => {});
   readonly driver: MemoryHost;
   readonly trace: Trace;
   readonly ottla: Ottla;
@@ -29,13 +29,13 @@ export class TestCluster implements AsyncDisposable {
       racks: false,
       observer: () => ({
         appended: () => {},
-        batchesRemoved: () => {},
-        directoryRemoved: () => {},
-        compacted: () => {},
-        durable: () => {},
+        onBatchesRemoved: () => {},
+        onDirectoryRemoved: () => {},
+        onCompacted: () => {},
+        onSynced: () => {},
         syncedAfterFailure: () => {},
       }),
-      onReplayed: (...entry) => this.decisions.committed(...entry),
+      onReplayed: (...entry) => this.decisions.onReplayed(...entry),
       onEnded: (nodeId, error) => this.#fail(new Error(`Node ${nodeId} has ended by itself`, { cause: error })),
     });
     this.ottla = new Ottla({ host: this.client, bootstrap: this.cluster.bootstrap });

@@ -103,12 +103,12 @@ export class Cluster {
   }
 
   /** The node ids that belong to the cluster from the beginning. */
-  get members(): readonly number[] {
+  get initialNodeIds(): readonly number[] {
     return this.machines.map(({ nodeId }) => nodeId);
   }
 
   /** The machines of {@link machines} that are not permanently lost. */
-  get remaining(): readonly Machine[] {
+  get survivingMachines(): readonly Machine[] {
     return this.machines.filter(({ gone }) => !gone);
   }
 

@@ -90,7 +90,7 @@ export class Links {
   }
 
   /** Called after a process was frozen. Its sessions are closed after a while, because it answers no keepalives. */
-  processFrozen(hostName: string): void {
+  onProcessFrozen(hostName: string): void {
     this.apply();
     for (const { hostName: other } of this.#machines) if (other !== hostName) this.#closeSessionsLater(hostName, other);
   }

@@ -16,7 +16,7 @@ export class CompactedFiles {
   readonly #files = new Map<string, CompactedFile>();
 
   /** Called for a write to a file of the disk. Keeps a copy of the bytes if it is a `.cleaned` file. */
-  wrote(path: string, position: number, parts: readonly Uint8Array[]): void {
+  onWrite(path: string, position: number, parts: readonly Uint8Array[]): void {
     const segment = COMPACTED.exec(path)?.[1];
     if (segment === undefined) return;
     const former = this.#files.get(path)?.bytes ?? new Uint8Array(0);
@@ -29,7 +29,7 @@ export class CompactedFiles {
 
   /** Called when a file was synced. Parses its batches.
    * @returns the batches of the file; null if it is not a compacted segment */
-  synced(path: string): readonly WrittenBatch[] | null {
+  onSync(path: string): readonly WrittenBatch[] | null {
     const file = this.#files.get(path);
     return file === undefined ? null : (file.batches = validBatches(file.segment, file.bytes));
   }

@@ -126,7 +126,7 @@ export class ReplicaLog {
    * - It was durable before the restart, and the file still holds its full length. A wrong checksum is ignored: the simulator has flipped those bits.
    * - Its checksum is right, and it is the first batch of the log or begins at `endOffset`.
    * @param former the log before the restart */
-  read(path: string, bytes: Uint8Array, former: ReplicaLog | undefined): void {
+  loadSegment(path: string, bytes: Uint8Array, former: ReplicaLog | undefined): void {
     for (let at = 0; at < bytes.byteLength;) {
       const durableBefore = former?.batches.find(
         (batch) => batch.durable && batch.path === path && batch.position === at && !isReplaced(batch, bytes),
@@ -141,7 +141,7 @@ export class ReplicaLog {
   }
 
   /** The batches of a file that the next sync will make durable. */
-  unsynced(path: string): WrittenBatch[] {
+  unsyncedBatches(path: string): WrittenBatch[] {
     const found: WrittenBatch[] = [];
     // Searches from the end: skips the batches of later segments, then collects those of this file back to its last synced one.
     for (let at = this.batches.length - 1; at >= 0; at -= 1) {

@@ -19,10 +19,10 @@ function observed() {
   const heard: string[] = [];
   const observer: LogObserver = {
     appended: () => {},
-    batchesRemoved: (_, batches) => heard.push(`removed from ${batches[0]?.baseOffset}`),
-    directoryRemoved: () => {},
-    compacted: (_, from, until) => heard.push(`compacted ${from} to ${until}`),
-    durable: () => {},
+    onBatchesRemoved: (_, batches) => heard.push(`removed from ${batches[0]?.baseOffset}`),
+    onDirectoryRemoved: () => {},
+    onCompacted: (_, from, until) => heard.push(`compacted ${from} to ${until}`),
+    onSynced: () => {},
     syncedAfterFailure: () => {},
   };
   const logs = new ReplicaLogs(observer);
@@ -72,7 +72,7 @@ test("after a power failure between the removals of former segments, the compact
   await write(disk, segment(0), batch(0));
   await write(disk, `${segment(0)}.cleaned`, batch(0, 1));
   await write(disk, segment(2), batch(2));
-  await logs.read(disk, "/log");
+  await logs.loadFromDisk(disk, "/log");
   expect(ranges()).toEqual([
     [0, 1],
     [2, 2],

@@ -14,13 +14,13 @@ export type Removal = "tail" | "directory" | "failed write";
 export interface LogObserver {
   appended(log: string, added: readonly WrittenBatch[]): void;
   /** Batches were removed, from the end of a log or with the whole log. Removals by compaction are reported by `compacted`. */
-  batchesRemoved(log: string, removed: readonly WrittenBatch[], how: Removal): void;
+  onBatchesRemoved(log: string, removed: readonly WrittenBatch[], how: Removal): void;
   /** The directory of a log was removed. */
-  directoryRemoved(log: string): void;
+  onDirectoryRemoved(log: string): void;
   /** Called twice for a compacted segment that covers these offsets: when it is synced, and when it replaces the segments that it was made from. */
-  compacted(log: string, fromOffset: number, untilOffset: number): void;
+  onCompacted(log: string, fromOffset: number, untilOffset: number): void;
   /** Batches were synced. */
-  durable(log: string): void;
+  onSynced(log: string): void;
   /** A sync of a file succeeded after an earlier one had failed (S1 of docs/invariants.md). */
   syncedAfterFailure(log: string, path: string): void;
 }
@@ -40,11 +40,11 @@ export class ReplicaLogs implements DiskObserver {
   }
 
   wrote(path: string, position: number, parts: readonly Uint8Array[]): void {
-    this.#compacted.wrote(path, position, parts);
+    this.#compacted.onWrite(path, position, parts);
     const name = logOf(path);
     if (name === null) return;
     const { added, replaced } = this.#log(name).write(path, position, parts);
-    if (replaced.length > 0) this.#observer.batchesRemoved(name, replaced, "tail");
+    if (replaced.length > 0) this.#observer.onBatchesRemoved(name, replaced, "tail");
     if (added.length > 0) this.#observer.appended(name, added);
   }
 
@@ -60,19 +60,19 @@ export class ReplicaLogs implements DiskObserver {
     const name = logOf(path);
     if (name === null) return;
     const syncing = this.#syncing.get(path) ?? [];
-    syncing.push(this.#log(name).unsynced(path));
+    syncing.push(this.#log(name).unsyncedBatches(path));
     this.#syncing.set(path, syncing);
   }
 
   synced(path: string): void {
-    const compacted = this.#compacted.synced(path);
+    const compacted = this.#compacted.onSync(path);
     if (compacted !== null) return this.#reportCompacted(compacted);
     const name = logOf(path);
     const batches = this.#syncing.get(path)?.shift();
     if (name !== null && this.#failedSyncs.has(path)) this.#observer.syncedAfterFailure(name, path);
     if (name === null || batches === undefined || batches.length === 0) return;
     for (const batch of batches) batch.durable = true;
-    this.#observer.durable(name);
+    this.#observer.onSynced(name);
   }
 
   syncFailed(path: string): void {
@@ -96,7 +96,7 @@ export class ReplicaLogs implements DiskObserver {
   }
 
   /** Called when the process ended but the machine kept running, so that written data is still there. */
-  killed(): void {
+  onProcessKilled(): void {
     this.#syncing.clear();
     this.#failedSyncs.clear();
   }
@@ -104,7 +104,7 @@ export class ReplicaLogs implements DiskObserver {
   /** Reads the logs on a disk after a power failure. Everything that survived is durable. A batch that was durable before the failure counts as present
    * even if the simulator has corrupted it since.
    * @param former the logs before the power failure */
-  async read(disk: Disk, directory: string, former: ReadonlyMap<string, ReplicaLog> = new Map(this.logs)): Promise<void> {
+  async loadFromDisk(disk: Disk, directory: string, former: ReadonlyMap<string, ReplicaLog> = new Map(this.logs)): Promise<void> {
     this.clear();
     if (!(await disk.exists(directory))) return;
     for (const name of await disk.list(directory)) {
@@ -114,8 +114,8 @@ export class ReplicaLogs implements DiskObserver {
       // First, tracks each `.cleaned` file as if it had just been written and synced. `synced` ignores all other files.
       for (const file of files) {
         const path = `${directory}/${name}/${file}`;
-        if (file.endsWith(".cleaned")) this.#compacted.wrote(path, 0, [await contentOf(disk, path)]);
-        this.#compacted.synced(path);
+        if (file.endsWith(".cleaned")) this.#compacted.onWrite(path, 0, [await contentOf(disk, path)]);
+        this.#compacted.onSync(path);
       }
       // Then reads the segments in order, up to the first gap in the offsets.
       for (const file of files) {
@@ -126,12 +126,12 @@ export class ReplicaLogs implements DiskObserver {
         if (!continuesLog()) for (const batches of this.#compacted.batchesIn(`${directory}/${name}`)) log.replace(batches);
         if (!continuesLog()) break;
         // `read` stops at invalid bytes, which a failed write may have left at the end of a segment. The next segment can still continue the log.
-        log.read(path, await contentOf(disk, path), former.get(name));
+        log.loadSegment(path, await contentOf(disk, path), former.get(name));
       }
     }
   }
 
-  /** Returns the logs as a disk snapshot taken now would contain them. Pass it to {@link read} when the snapshot is restored. */
+  /** Returns the logs as a disk snapshot taken now would contain them. Pass it to {@link loadFromDisk} when the snapshot is restored. */
   copy(): ReadonlyMap<string, ReplicaLog> {
     return new Map(Array.from(this.logs, ([name, log]) => [name, log.copy()]));
   }
@@ -164,7 +164,7 @@ export class ReplicaLogs implements DiskObserver {
   #reportCompacted(batches: readonly WrittenBatch[]): void {
     const [first, last] = [batches[0], batches.at(-1)];
     const name = first === undefined ? null : logOf(first.path);
-    if (first !== undefined && last !== undefined && name !== null) this.#observer.compacted(name, first.baseOffset, last.lastOffset + 1);
+    if (first !== undefined && last !== undefined && name !== null) this.#observer.onCompacted(name, first.baseOffset, last.lastOffset + 1);
   }
 
   #truncate(path: string, size: number, how: Removal = "tail"): void {
@@ -172,15 +172,15 @@ export class ReplicaLogs implements DiskObserver {
     const removed = name === null ? [] : this.#log(name).truncate(path, size);
     // A failed write explains only the loss of unsynced batches. If a durable one is removed too, the removal is reported as "tail".
     if (name !== null && removed.length > 0)
-      this.#observer.batchesRemoved(name, removed, removed.some(({ durable }) => durable) ? "tail" : how);
+      this.#observer.onBatchesRemoved(name, removed, removed.some(({ durable }) => durable) ? "tail" : how);
   }
 
   #drop(name: string): void {
     const log = this.logs.get(name);
     if (log === undefined) return;
     this.logs.delete(name);
-    if (log.batches.length > 0) this.#observer.batchesRemoved(name, log.batches, "directory");
-    this.#observer.directoryRemoved(name);
+    if (log.batches.length > 0) this.#observer.onBatchesRemoved(name, log.batches, "directory");
+    this.#observer.onDirectoryRemoved(name);
   }
 
   #log(name: string): ReplicaLog {

@@ -53,15 +53,15 @@ export class FaultSchedule {
     const { loss } = scenario;
     if (loss === null) return;
     await delay(clock, Math.max(0, atMs - clock.monotonicMs()));
-    const { members } = cluster;
+    const { initialNodeIds } = cluster;
     // All nodes, beginning with the one that the scenario names. Node ids start at 1.
-    const candidates = [...members.slice(loss.node - 1), ...members.slice(0, loss.node - 1)];
+    const candidates = [...initialNodeIds.slice(loss.node - 1), ...initialNodeIds.slice(0, loss.node - 1)];
     for (;;) {
       // Wait while an admin operation is in progress, because it may change the set of voters.
       const node = operator.busy ? undefined : candidates.find((one) => health.canTolerateLossOf(one));
       if (node !== undefined) {
         trace.note(`node ${node} is permanently lost: ${loss.kind}`);
-        liveness.nodeLost();
+        liveness.onNodeLost();
         return loseNode({ ...loss, node }, cluster, new SeededRandom(loss.seed));
       }
       if (clock.monotonicMs() >= untilMs) return trace.note("no node is taken out: the cluster cannot tolerate the loss of any");
@@ -76,7 +76,7 @@ export class FaultSchedule {
     trace.note(
       `fault ${number}: ${fault.kind}, node ${fault.node}${fault.other === fault.node ? "" : ` (and ${fault.other})`}, ${fault.forMs} ms`,
     );
-    const recoveryMeasured = liveness.faultBegins(fault, health.healthy);
+    const recoveryMeasured = liveness.onFaultStarted(fault, health.healthy);
     const injected = inject(fault, {
       cluster,
       clock,

@@ -26,10 +26,10 @@ export interface FaultContext {
   mayLoseData(nodeId: number): boolean;
 }
 
-export type FaultKind = keyof typeof weights;
+export type FaultKind = keyof typeof faultWeights;
 
 /** How often each kind of fault is drawn, relative to the others. */
-export const weights = {
+export const faultWeights = {
   kill: 14,
   "power loss": 8,
   "kill all": 2,
@@ -58,7 +58,7 @@ export const weights = {
   "stale disk": 3, // the disk is restored from an old copy
 };
 
-export const kinds = Object.keys(weights) as FaultKind[];
+export const kinds = Object.keys(faultWeights) as FaultKind[];
 
 /** Draws how much of its unsynced data a disk keeps after a power failure. */
 export function drawKeepUnsynced(random: Random): KeepUnsynced {

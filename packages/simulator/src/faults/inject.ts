@@ -2,7 +2,7 @@ import { delay, DiskError, type MemoryHost, type SeededRandom } from "@ottla/hos
 import { normalLatency } from "../cluster/cluster.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
 import { flipBits } from "./flip-bits.ts";
-import { staleDisk } from "./stale-disk.ts";
+import { restoreStaleDisk } from "./stale-disk.ts";
 import { networkFaults } from "./network.ts";
 import { type Fault, type FaultKind, type FaultContext, drawKeepUnsynced } from "./fault.ts";
 
@@ -39,7 +39,7 @@ const injections: Record<FaultKind, Injection> = {
     const machine = cluster.machine(node);
     machine.freeze();
     // The simulated network stalls all traffic to and from a frozen process, and closes its sessions once their keepalives time out.
-    cluster.links.processFrozen(machine.hostName);
+    cluster.links.onProcessFrozen(machine.hostName);
     await delay(clock, forMs);
     machine.thaw();
     // Lets the stalled traffic flow again.
@@ -103,7 +103,7 @@ const injections: Record<FaultKind, Injection> = {
     await delay(clock, forMs);
     await cluster.start(node, emptyDisk);
   },
-  "stale disk": staleDisk,
+  "stale disk": restoreStaleDisk,
   async "clock jump"({ node, forMs }, { cluster, clock, random }) {
     const machine = cluster.machine(node);
     machine.wallOffsetMs += (random.below(2) === 0 ? 1 : -1) * random.below(3_600_000);

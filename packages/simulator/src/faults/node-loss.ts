@@ -16,7 +16,7 @@ export interface NodeLoss {
 }
 
 /** Draws a loss at a random time in the last third of the period in which faults are injected. */
-export function drawLoss(random: SeededRandom, nodes: number, faultsMs: number): NodeLoss {
+export function drawNodeLoss(random: SeededRandom, nodes: number, faultsMs: number): NodeLoss {
   return {
     kind: kinds[random.below(kinds.length)] ?? "killed",
     node: 1 + random.below(nodes),
@@ -35,7 +35,7 @@ export function loseNode({ kind, node }: NodeLoss, cluster: Cluster, random: See
       return machine.losePower(drawKeepUnsynced(random)); // the disk keeps a random amount of its unsynced data
     case "frozen":
       machine.freezePermanently();
-      return cluster.links.processFrozen(machine.hostName);
+      return cluster.links.onProcessFrozen(machine.hostName);
     case "cut off":
     case "cut off from nodes": {
       const others = cluster.allMachines.filter((other) => other !== machine).map(({ hostName }) => hostName);

@@ -78,7 +78,7 @@ export class Operator {
 
   /** Reassigns a partition to nodes that have been in the cluster from the beginning (`cluster.members`), in random order. */
   movePartition(): Promise<void> {
-    return this.#perform("move a partition", (ottla) => this.#move(ottla, this.#context.cluster.members));
+    return this.#perform("move a partition", (ottla) => this.#move(ottla, this.#context.cluster.initialNodeIds));
   }
 
   /** Removes a node from the voters and adds it again after `forMs`. */
@@ -104,7 +104,7 @@ export class Operator {
       if (spare.running) return;
       await cluster.start(spare.nodeId);
       for (let count = 0; count < 100 && !spare.serving; count += 1) await delay(clock, 100);
-      for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.members, spare.nodeId).catch(() => {});
+      for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.initialNodeIds, spare.nodeId).catch(() => {});
       await delay(clock, forMs);
       // Repeat the drain request until the spare node has no replicas. -1 means that no request has been made yet, or that the last one failed.
       let replicasLeft = -1;

@@ -1,5 +1,5 @@
 import { SeededRandom } from "@ottla/host";
-import { type Fault, type FaultKind, kinds, weights } from "./fault.ts";
+import { type Fault, type FaultKind, kinds, faultWeights } from "./fault.ts";
 
 export interface PlanOptions {
   readonly seed: number;
@@ -29,10 +29,10 @@ export function planFaults({ seed, nodes, durationMs, everyMs, only }: PlanOptio
 }
 
 function drawKind(random: SeededRandom, allowed: readonly FaultKind[]): FaultKind {
-  const total = allowed.reduce((sum, kind) => sum + weights[kind], 0);
+  const total = allowed.reduce((sum, kind) => sum + faultWeights[kind], 0);
   let at = random.below(total);
   for (const kind of allowed) {
-    at -= weights[kind];
+    at -= faultWeights[kind];
     if (at < 0) return kind;
   }
   throw new Error("No kind of fault is allowed");

@@ -9,7 +9,7 @@ const TIMEOUT_MS = 4_000;
 
 /** Restores an old copy of a node's whole data directory, including its ids, as from a backup. The cluster must notice this: the broker must not
  * count as in sync until it has caught up, and the controller must be replaced by a new voter. */
-export async function staleDisk(fault: Fault, context: FaultContext): Promise<void> {
+export async function restoreStaleDisk(fault: Fault, context: FaultContext): Promise<void> {
   const { node, forMs } = fault;
   const { cluster, clock, random, mayLoseData } = context;
   const machine = cluster.machine(node);
@@ -45,7 +45,7 @@ export async function staleDisk(fault: Fault, context: FaultContext): Promise<vo
     disk.restoreSnapshot(snapshot);
     machine.restoredFromCopy = true;
     machine.logs.clear();
-    await machine.logs.read(disk, `${DATA_DIRECTORY}/log`, logs);
+    await machine.logs.loadFromDisk(disk, `${DATA_DIRECTORY}/log`, logs);
   });
 }
 

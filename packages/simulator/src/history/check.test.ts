@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { check } from "./check.ts";
 import { simulate } from "../simulate.ts";
-import type { Anomaly, Commit, Drain, Dump, Event, Latest, MetadataChange, Read, Send } from "./history.ts";
+import type { Anomaly, Commit, FinalRead, ReplicaDump, Event, ReportedEndOffset, MetadataChange, Read, Send } from "./history.ts";
 
 /** The history of two producers, a reader and a committing group on two partitions. Of each hundred sends one has an unknown outcome and is in the
  * log, and one has an unknown outcome and is not. */
-function cleanHistory(length: number): { events: Event[]; drains: Drain[] } {
+function cleanHistory(length: number): { events: Event[]; drains: FinalRead[] } {
   const events: Event[] = [];
   const partitions = [0, 1].map((partition) => ({
     partition,
@@ -63,13 +63,13 @@ const isSend = (event: Event): event is Send => event.kind === "send";
 const isOk = (event: Event): event is Send => event.kind === "send" && event.outcome === "ok";
 const isRead = (event: Event): event is Read => event.kind === "read";
 const isFetch = (event: Event): event is Commit => event.kind === "committed" && event.outcome === "ok";
-const isLatest = (event: Event): event is Latest => event.kind === "latest";
+const isLatest = (event: Event): event is ReportedEndOffset => event.kind === "latest";
 const isChange = (event: Event): event is MetadataChange => event.kind === "metadata change";
 
 interface History {
   readonly events: readonly Event[];
-  readonly drains: readonly Drain[];
-  readonly dumps: readonly Dump[];
+  readonly drains: readonly FinalRead[];
+  readonly dumps: readonly ReplicaDump[];
 }
 
 function change<E extends Event>({ events }: History, is: (event: Event) => event is E, at: number, patch: Partial<E>): Event[] {
@@ -81,7 +81,7 @@ function change<E extends Event>({ events }: History, is: (event: Event) => even
 type Records = { offset: number; value: string }[];
 
 /** Edits the longest drain. */
-function changeDrain({ drains }: History, edit: (records: Records) => Records, endBy = 0): Drain[] {
+function changeDrain({ drains }: History, edit: (records: Records) => Records, endBy = 0): FinalRead[] {
   const longest = [...drains].sort((a, b) => b.records.length - a.records.length)[0];
   return drains.map((drain) =>
     drain === longest ? { ...drain, endOffset: drain.endOffset + endBy, records: edit([...drain.records]) } : drain,
@@ -201,7 +201,7 @@ const mutations: [string, Anomaly["kind"], (history: History) => Partial<History
 ];
 
 describe("each fault put into a clean history is found", () => {
-  const dump = (node: string): Dump => ({
+  const dump = (node: string): ReplicaDump => ({
     node,
     partition: 0,
     highWatermark: 2,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { check } from "./check.ts";
-import type { Drain, Send } from "./history.ts";
+import type { FinalRead, Send } from "./history.ts";
 import { refusalAnomalies, withoutDamaged } from "./damaged.ts";
 
 const sends = Array.from({ length: 5 }, (_, at): Send => {
@@ -9,11 +9,11 @@ const sends = Array.from({ length: 5 }, (_, at): Send => {
 });
 const ruined = [{ partition: 0, fromOffset: 1, untilOffset: 3 }];
 
-function drained(offsets: readonly number[], refused: Drain["refused"] = []): Drain[] {
+function drained(offsets: readonly number[], refused: FinalRead["refused"] = []): FinalRead[] {
   return [{ partition: 0, startOffset: 0, endOffset: 5, records: offsets.map((offset) => ({ offset, value: `v${offset}` })), refused }];
 }
 
-function found(drains: readonly Drain[]): string[] {
+function found(drains: readonly FinalRead[]): string[] {
   return [...check(withoutDamaged(sends, ruined), drains), ...refusalAnomalies(drains, ruined)].map(({ kind, text }) => `${kind}: ${text}`);
 }
 

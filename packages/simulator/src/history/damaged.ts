@@ -1,7 +1,7 @@
-import type { Anomaly, Drain, Event, Offsets } from "./history.ts";
+import type { Anomaly, FinalRead, Event, PartitionOffsetRange } from "./history.ts";
 
 /** Gives sends of records that were damaged in every replica an unknown outcome, because these records may be lost. Reads of them stay in the history. */
-export function withoutDamaged(events: readonly Event[], damaged: readonly Offsets[]): readonly Event[] {
+export function withoutDamaged(events: readonly Event[], damaged: readonly PartitionOffsetRange[]): readonly Event[] {
   if (damaged.length === 0) return events;
   return events.map((event) => {
     if (event.kind !== "send" || event.outcome !== "ok") return event;
@@ -13,14 +13,15 @@ export function withoutDamaged(events: readonly Event[], damaged: readonly Offse
 
 /** Checks that brokers report exactly the damaged offsets as unreadable.
  * @param drains the final read of each partition, with the ranges that the broker refused to serve */
-export function refusalAnomalies(drains: readonly Drain[], damaged: readonly Offsets[]): Anomaly[] {
+export function refusalAnomalies(drains: readonly FinalRead[], damaged: readonly PartitionOffsetRange[]): Anomaly[] {
   const refused = drains.flatMap(({ partition, refused: ranges = [] }) => ranges.map((range) => ({ partition, ...range })));
-  const includes = (ranges: readonly Offsets[], one: Offsets): boolean =>
+  const includes = (ranges: readonly PartitionOffsetRange[], one: PartitionOffsetRange): boolean =>
     ranges.some(
       ({ partition, fromOffset, untilOffset }) =>
         partition === one.partition && fromOffset === one.fromOffset && untilOffset === one.untilOffset,
     );
-  const rangeText = ({ partition, fromOffset, untilOffset }: Offsets): string => `${partition}@${fromOffset} to ${untilOffset - 1}`;
+  const rangeText = ({ partition, fromOffset, untilOffset }: PartitionOffsetRange): string =>
+    `${partition}@${fromOffset} to ${untilOffset - 1}`;
   return [
     ...refused.filter((one) => !includes(damaged, one)).map((one) => `${rangeText(one)} was reported as damaged, but is intact`),
     ...damaged

@@ -1,9 +1,9 @@
-import type { Anomaly, Latest, Send } from "./history.ts";
+import type { Anomaly, ReportedEndOffset, Send } from "./history.ts";
 
 /** Checks that the end offset of a partition never decreases within a leader epoch, and that it covers all records that were acknowledged in that
  * epoch or before.
  * @param answers the responses to ListOffsets requests for the latest offset */
-export function endAnomalies(answers: readonly Latest[], sends: readonly Send[]): Anomaly[] {
+export function endOffsetAnomalies(answers: readonly ReportedEndOffset[], sends: readonly Send[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const partition of new Set(answers.map((answer) => answer.partition))) {
     // The same requests twice: in the order in which they began, and in the order in which they were answered.

@@ -43,7 +43,7 @@ export interface Commit {
 }
 
 /** The end offset of a partition, as its leader has reported it. */
-export interface Latest {
+export interface ReportedEndOffset {
   readonly kind: "latest";
   readonly partition: number;
   readonly offset: number;
@@ -64,10 +64,10 @@ export interface MetadataChange {
   readonly completedMs: number;
 }
 
-export type Event = Send | Read | Commit | Latest | MetadataChange;
+export type Event = Send | Read | Commit | ReportedEndOffset | MetadataChange;
 
 /** A range of offsets in one partition. */
-export interface Offsets {
+export interface PartitionOffsetRange {
   readonly partition: number;
   readonly fromOffset: number;
   /** Exclusive. */
@@ -75,17 +75,17 @@ export interface Offsets {
 }
 
 /** All records of a partition, read at the end of a run. */
-export interface Drain {
+export interface FinalRead {
   readonly partition: number;
   readonly startOffset: number;
   readonly endOffset: number;
   readonly records: readonly { readonly offset: number; readonly value: string }[];
   /** Ranges of offsets that the broker reported as damaged. */
-  readonly refused?: readonly Omit<Offsets, "partition">[];
+  readonly refused?: readonly Omit<PartitionOffsetRange, "partition">[];
 }
 
 /** The content of one replica's log at the end. */
-export interface Dump {
+export interface ReplicaDump {
   readonly node: string;
   readonly partition: number;
   readonly highWatermark: number;

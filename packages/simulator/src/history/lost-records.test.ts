@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { check } from "./check.ts";
 import { type LostRecords, withoutLostRecords } from "./lost-records.ts";
-import type { Drain, Event } from "./history.ts";
+import type { FinalRead, Event } from "./history.ts";
 
 function sent(sequence: number, offset: number): Event {
   return {
@@ -24,7 +24,7 @@ function read(assignment: number, sequence: number, offset: number): Event {
 
 /** v0 to v2 were acknowledged and read. An election lost v1 and v2, and v3 got the offset of v1. */
 const events = [sent(0, 0), sent(1, 1), sent(2, 2), read(1, 0, 0), read(1, 1, 1), read(1, 2, 2), sent(3, 1), read(1, 0, 0), read(2, 3, 1)];
-const drains: Drain[] = [
+const drains: FinalRead[] = [
   {
     partition: 0,
     startOffset: 0,
@@ -35,7 +35,7 @@ const drains: Drain[] = [
     ],
   },
 ];
-const loss: LostRecords = { partition: 0, afterEvents: 6, fromOffset: 1, untilOffset: 3 };
+const loss: LostRecords = { partition: 0, historyLength: 6, fromOffset: 1, untilOffset: 3 };
 
 test("a history in which an election lost records has anomalies until these records are taken out", () => {
   expect(check(events, drains).map(({ kind }) => kind)).toEqual(expect.arrayContaining(["lost", "inconsistent", "skipped"]));

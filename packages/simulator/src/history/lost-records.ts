@@ -1,9 +1,9 @@
-import type { Event, Offsets } from "./history.ts";
+import type { Event, PartitionOffsetRange } from "./history.ts";
 
 /** Records that were lost in an unclean leader election. */
-export interface LostRecords extends Offsets {
+export interface LostRecords extends PartitionOffsetRange {
   /** The length of the history at the time of the election. */
-  readonly afterEvents: number;
+  readonly historyLength: number;
 }
 
 /** Removes from a history (the events that the simulated clients have recorded) the acknowledgements, reads and end offsets that refer to lost records.
@@ -11,11 +11,11 @@ export interface LostRecords extends Offsets {
 export function withoutLostRecords(events: readonly Event[], losses: readonly LostRecords[]): readonly Event[] {
   if (losses.length === 0) return events;
   // For each loss, the consumers that had already read something before it.
-  const readersBefore = losses.map(({ afterEvents }) => new Set(events.slice(0, afterEvents).map(assignmentOf)));
+  const readersBefore = losses.map(({ historyLength }) => new Set(events.slice(0, historyLength).map(assignmentOf)));
   return events.flatMap((event, index) => {
     const changed = losses.reduce<Event | null>(
       (kept, loss, at) =>
-        kept === null ? null : withoutLoss(kept, loss, index < loss.afterEvents, readersBefore[at]?.has(assignmentOf(event)) === true),
+        kept === null ? null : withoutLoss(kept, loss, index < loss.historyLength, readersBefore[at]?.has(assignmentOf(event)) === true),
       event,
     );
     return changed === null ? [] : [changed];

@@ -1,8 +1,8 @@
-import type { Anomaly, Drain, Read } from "./history.ts";
+import type { Anomaly, FinalRead, Read } from "./history.ts";
 
 /** Finds offsets that are missing among the records of a partition and were not reported as damaged.
  * @param drains all records of each partition, as read at the end of the run */
-export function gaps(drains: readonly Drain[]): Anomaly[] {
+export function findGaps(drains: readonly FinalRead[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const { partition, startOffset, endOffset, records, refused = [] } of drains) {
     // `refused` lists the ranges that the broker reported as damaged. If one begins at `offset`, the next record is expected at its end.
@@ -19,7 +19,7 @@ export function gaps(drains: readonly Drain[]): Anomaly[] {
 }
 
 /** Finds records that a reader has skipped. */
-export function skipped(reads: readonly Read[]): Anomaly[] {
+export function findSkipped(reads: readonly Read[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const last = new Map<string, number>();
   for (const { reader, assignment, partition, offset } of reads) {

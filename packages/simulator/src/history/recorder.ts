@@ -18,11 +18,11 @@ export class Recorder {
 
   /** The number that identifies a partition in the history, across all topics. It is assigned at first use. */
   partition(topic: string, partition: number): number {
-    return this.numberOf(`${topic}-${partition}`);
+    return this.partitionNumber(`${topic}-${partition}`);
   }
 
   /** The number of a partition in the history, by a name such as `orders-2`. */
-  numberOf(name: string): number {
+  partitionNumber(name: string): number {
     const known = this.#partitions.get(name);
     if (known !== undefined) return known;
     this.#partitions.set(name, this.#names.length);
@@ -36,7 +36,7 @@ export class Recorder {
 
   /** Records the beginning of a send.
    * @returns a function that records its result */
-  send(
+  beginSend(
     producer: string,
     sequence: number,
     partition: number,
@@ -59,7 +59,12 @@ export class Recorder {
 
   /** Records the beginning of a commit, or of a fetch of the committed offset.
    * @returns a function that records its result */
-  commit(kind: Commit["kind"], group: string, partition: number, offset: number): (outcome: Commit["outcome"], offset: number) => void {
+  beginCommit(
+    kind: Commit["kind"],
+    group: string,
+    partition: number,
+    offset: number,
+  ): (outcome: Commit["outcome"], offset: number) => void {
     const commit: Open<Commit> = {
       kind,
       group,
@@ -78,14 +83,14 @@ export class Recorder {
   }
 
   /** Records the end offset of a partition that its leader has just reported, in answer to a request sent at `invokedMs`. */
-  latest(partition: number, invokedMs: number, { offset, leaderEpoch }: { offset: number; leaderEpoch: number }): void {
+  recordEndOffset(partition: number, invokedMs: number, { offset, leaderEpoch }: { offset: number; leaderEpoch: number }): void {
     this.events.push({ kind: "latest", partition, offset, leaderEpoch, invokedMs, completedMs: this.now() });
   }
 
   /** Records a change of the cluster's metadata that was just acknowledged.
    * @param key names what was changed
    * @param index the entry of the controllers' log that made the change */
-  metadataChanged(key: string, index: number, invokedMs: number): void {
+  recordMetadataChange(key: string, index: number, invokedMs: number): void {
     this.events.push({ kind: "metadata change", key, index, invokedMs, completedMs: this.now() });
   }
 

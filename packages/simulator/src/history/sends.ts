@@ -1,4 +1,4 @@
-import type { Anomaly, Drain, Read, Send } from "./history.ts";
+import type { Anomaly, FinalRead, Read, Send } from "./history.ts";
 
 // These checks compare the sends and reads during a run with the "drains": all records of each partition, as read at the end of the run.
 // Every send has a unique value, so a value identifies a record.
@@ -6,7 +6,7 @@ import type { Anomaly, Drain, Read, Send } from "./history.ts";
 const place = (partition: number, offset: number): string => `${partition}@${offset}`;
 
 /** Finds offsets for which acknowledgements and reads name different values. */
-export function inconsistent(sends: readonly Send[], reads: readonly Read[], drains: readonly Drain[]): Anomaly[] {
+export function findInconsistent(sends: readonly Send[], reads: readonly Read[], drains: readonly FinalRead[]): Anomaly[] {
   const values = new Map<number, Map<number, string>>();
   const anomalies: Anomaly[] = [];
   const claim = (partition: number, offset: number, value: string, who: () => string): void => {
@@ -26,7 +26,7 @@ export function inconsistent(sends: readonly Send[], reads: readonly Read[], dra
 }
 
 /** Finds acknowledged records that are missing at the end, or that a reader has skipped. */
-export function lost(sends: readonly Send[], reads: readonly Read[], drains: readonly Drain[]): Anomaly[] {
+export function findLost(sends: readonly Send[], reads: readonly Read[], drains: readonly FinalRead[]): Anomaly[] {
   const finalValues = new Set<string>();
   for (const { records } of drains) for (const { value } of records) finalValues.add(value);
   const starts = new Map(drains.map(({ partition, startOffset }) => [partition, startOffset]));
@@ -55,7 +55,7 @@ export function lost(sends: readonly Send[], reads: readonly Read[], drains: rea
 }
 
 /** Finds records that are in the log twice. */
-export function doubled(drains: readonly Drain[]): Anomaly[] {
+export function findDuplicates(drains: readonly FinalRead[]): Anomaly[] {
   const seen = new Map<string, { partition: number; offset: number }>();
   const anomalies: Anomaly[] = [];
   for (const { partition, records } of drains)
@@ -72,7 +72,7 @@ export function doubled(drains: readonly Drain[]): Anomaly[] {
 }
 
 /** Finds records that no producer has sent, or whose send has definitely failed. */
-export function neverSent(sends: readonly Send[], reads: readonly Read[], drains: readonly Drain[]): Anomaly[] {
+export function findNeverSent(sends: readonly Send[], reads: readonly Read[], drains: readonly FinalRead[]): Anomaly[] {
   const possible = new Set<string>();
   for (const { outcome, value } of sends) if (outcome !== "fail") possible.add(value);
   const anomalies: Anomaly[] = [];
@@ -87,7 +87,7 @@ export function neverSent(sends: readonly Send[], reads: readonly Read[], drains
 
 /** Finds records in the wrong order: those of one producer must be in the order of sending, and a record that was sent after another was acknowledged
  * must come after it. */
-export function reordered(sends: readonly Send[]): Anomaly[] {
+export function findReordered(sends: readonly Send[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const ok = sends.filter(({ outcome }) => outcome === "ok");
   // First rule: in each partition, the offsets of one producer rise in the order of its sends.

@@ -1,11 +1,15 @@
-import type { Anomaly, Drain } from "./history.ts";
+import type { Anomaly, FinalRead } from "./history.ts";
 
 /** Checks the results of programs that write one result for each record, exactly once (T1 of docs/invariants.md).
  * @param sources by partition, all input records, as read at the end of the run
  * @param results by partition, in order. Each result names the record from which it was made, as "partition-offset" or "partition-offset-epoch". The
  * leader epoch is needed if an election may lose records, because other records then get their offsets
  * @param mayLoseRecords whether records, and thus results, may be lost */
-export function resultAnomalies(sources: readonly Drain[], results: readonly (readonly string[])[], mayLoseRecords: boolean): Anomaly[] {
+export function resultAnomalies(
+  sources: readonly FinalRead[],
+  results: readonly (readonly string[])[],
+  mayLoseRecords: boolean,
+): Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const [partition, values] of results.entries()) {
     const found = new Set<string>();

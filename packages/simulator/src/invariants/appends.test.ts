@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ReplicaLog, type WrittenBatch } from "../disk/replica-log.ts";
-import { Appends } from "./appends.ts";
-import { Decisions } from "./decisions.ts";
+import { AppendChecks } from "./appends.ts";
+import { CommittedMetadata } from "./decisions.ts";
 import type { ReplicaInspection } from "./inspection.ts";
 import { Ledger } from "./ledger.ts";
 
@@ -62,15 +62,15 @@ function checkedNodes(knownEpoch: number) {
     damaged: () => false,
     gone: () => false,
   };
-  const appends = new Appends(new Ledger(observed, new Decisions(() => {})));
+  const appends = new AppendChecks(new Ledger(observed, new CommittedMetadata(() => {})));
   return {
     appends,
     write(nodeId: number, written: WrittenBatch) {
       logs.get(nodeId)?.batches.push(written);
-      appends.wrote(nodeId, LOG, [written]);
+      appends.onWritten(nodeId, LOG, [written]);
     },
     remove(nodeId: number) {
-      appends.removed(LOG, logs.get(nodeId)?.batches.splice(-1) ?? []);
+      appends.onRemoved(LOG, logs.get(nodeId)?.batches.splice(-1) ?? []);
     },
   };
 }

@@ -6,7 +6,7 @@ import { Violation } from "./violation.ts";
 /** Checks what is written to the logs of replicas. A former leader must not write (P14 of docs/invariants.md), so in one epoch an offset has only one
  * content. Epochs never decrease within a log (P1). A replica must know the epoch of each of its batches (P12).
  * A `log` argument identifies a partition, as `topicId-partition`. */
-export class Appends {
+export class AppendChecks {
   /** The data that all invariant checks share: the batches on each node's disk (`observed`), and the committed records of each partition. */
   readonly #ledger: Ledger;
   /** For each log, the CRC of the batch at each offset and epoch, by {@link keyOf}. */
@@ -22,7 +22,7 @@ export class Appends {
 
   /** Called when a replica has written batches to its log.
    * @throws Violation */
-  wrote(nodeId: number, log: string, batches: readonly WrittenBatch[]): void {
+  onWritten(nodeId: number, log: string, batches: readonly WrittenBatch[]): void {
     this.#unchecked.push({ nodeId, log, batches });
     const crcs = this.#crcsOf(log);
     const { compactedTo } = this.#ledger.committedLog(log);
@@ -48,7 +48,7 @@ export class Appends {
   }
 
   /** Called when batches were removed, as after a failed write. If no replica has them any more, their offsets may be used again. */
-  removed(log: string, batches: readonly WrittenBatch[]): void {
+  onRemoved(log: string, batches: readonly WrittenBatch[]): void {
     const { observed } = this.#ledger;
     for (const { baseOffset, leaderEpoch, crc } of batches) {
       const isHeld = observed.nodes.some(({ nodeId }) => {

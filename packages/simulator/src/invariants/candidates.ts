@@ -11,17 +11,17 @@ import { Violation } from "./violation.ts";
  * @throws Violation */
 export function checkCandidates(ledger: Ledger, log: string): void {
   // The partition's metadata: its leader, ISR and ELR.
-  const record = ledger.decisions.partitions.get(log)?.record;
+  const record = ledger.metadata.partitions.get(log)?.record;
   if (record === undefined) return;
   const committed = ledger.committedLog(log);
   for (const nodeId of [...record.isr, ...record.elr]) {
     const node = ledger.node(nodeId);
-    const broker = ledger.decisions.brokers.get(nodeId);
+    const broker = ledger.metadata.brokers.get(nodeId);
     // Skips a broker that is down, or whose process is not the one that the controllers have registered.
     if (node === undefined || !node.running || node.brokerEpoch === null || node.brokerEpoch !== broker?.brokerEpoch) continue;
     const held = ledger.observed.replicaLog(nodeId, log);
-    // A replica may lack batches that are damaged in every replica. If its log ends at such batches, `afterDamage` returns the offset after them.
-    const heldUntil = committed.afterDamage((ledger.observed.acknowledgesUnsynced ? held?.endOffset : held?.durableOffset) ?? 0);
+    // A replica may lack batches that are damaged in every replica. If its log ends at such batches, `skipDamaged` returns the offset after them.
+    const heldUntil = committed.skipDamaged((ledger.observed.acknowledgesUnsynced ? held?.endOffset : held?.durableOffset) ?? 0);
     const status = record.leader === nodeId ? "leads" : record.isr.includes(nodeId) ? "is in sync" : "is eligible";
     if (heldUntil < committed.highWatermark && committed.highWatermark > committed.startOffset)
       throw new Violation(

@@ -74,7 +74,7 @@ export class CommittedLog {
     const from = Math.max(this.#verified.get(nodeId) ?? 0, this.startOffset, log?.firstOffset ?? 0);
     if (from >= upTo) return null;
     if (log === undefined) return `node ${nodeId} has no log of ${this.name}`;
-    if (this.afterDamage(log.endOffset) < upTo)
+    if (this.skipDamaged(log.endOffset) < upTo)
       return `the log of ${this.name} at node ${nodeId} ends at ${log.endOffset}, but the committed offset is ${upTo}`;
     // The compacted part is compared record by record, and the rest batch by batch.
     if (from < this.compactedTo) this.#latest.check(`${this.name} at node ${nodeId}`, log.batches, this.startOffset, this.compactedTo);
@@ -99,7 +99,7 @@ export class CommittedLog {
   }
 
   /** Called when a replica has compacted its log between two offsets. */
-  compacted(nodeId: number, fromOffset: number, untilOffset: number): void {
+  onCompacted(nodeId: number, fromOffset: number, untilOffset: number): void {
     this.compactedTo = Math.max(this.compactedTo, untilOffset);
     this.verifyAgain(nodeId, fromOffset);
   }
@@ -123,7 +123,7 @@ export class CommittedLog {
   }
 
   /** Advances the end offset of a replica's log past the damaged batches that directly follow it. A replica may lack those and still count as complete. */
-  afterDamage(endOffset: number): number {
+  skipDamaged(endOffset: number): number {
     let offset = endOffset;
     for (
       let at = batchIndexOf(this.batches, endOffset);

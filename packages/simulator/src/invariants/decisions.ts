@@ -1,6 +1,6 @@
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { GroupOwnership } from "./group-ownership.ts";
-import { SharedRecords } from "./shared-records.ts";
+import { ShareGroupChecks } from "./shared-records.ts";
 import { Violation } from "./violation.ts";
 
 /** The committed metadata of one partition. */
@@ -23,7 +23,7 @@ export type OnPartition = (log: string, record: pb.PartitionRecord, former: pb.P
 
 /** Tracks and checks the metadata that the controllers have committed. All controllers must replay the same log, and every change of a partition must
  * keep the invariants of docs/invariants.md, which the violations name (R5, P1, …). */
-export class Decisions {
+export class CommittedMetadata {
   /** By `topicId-partition`, with the topic id in hexadecimal digits. This key is called `log` below. */
   readonly partitions = new Map<string, CommittedPartition>();
   readonly brokers = new Map<number, pb.BrokerRecord>();
@@ -32,9 +32,9 @@ export class Decisions {
   /** The index of the entry that last set each config value, by `name=value`. */
   readonly configIndexes = new Map<string, number>();
   /** Checks that each partition has one owner at a time in the simulated consumer group. */
-  readonly groups = new GroupOwnership();
+  readonly groupOwnership = new GroupOwnership();
   /** Checks the deliveries and acknowledgements of the simulated share group. */
-  readonly shared = new SharedRecords();
+  readonly shareGroup = new ShareGroupChecks();
   readonly #entries = new Map<number, LogEntry>();
   /** The leader of each partition in each epoch. */
   readonly #leaders = new Map<string, string>();
@@ -49,7 +49,7 @@ export class Decisions {
   }
 
   /** Called when a controller has replayed an entry. */
-  committed(nodeId: number, index: number, term: number, records: readonly pb.MetadataRecord[]): void {
+  onReplayed(nodeId: number, index: number, term: number, records: readonly pb.MetadataRecord[]): void {
     const content = records.map((record) => Buffer.from(pb.MetadataRecord.encode(record)).toString("base64")).join(" ");
     const known = this.#entries.get(index);
     // Another controller has replayed the entry before. It must be the same one.
@@ -68,8 +68,8 @@ export class Decisions {
     this.term = Math.max(this.term, term);
     const recordedLoss = records.some(({ record }) => record.case === "event" && record.value.kind === "unclean");
     for (const record of records) {
-      this.groups.replay(record);
-      this.shared.replay(record);
+      this.groupOwnership.replay(record);
+      this.shareGroup.replay(record);
       this.#replay(record, recordedLoss);
     }
   }

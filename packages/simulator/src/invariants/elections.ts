@@ -8,7 +8,7 @@ export interface ElectionLoss {
   /** The partition, as `topicId-partition`. */
   readonly log: string;
   /** How many operations, such as sends and reads, the simulated clients had recorded in their history by then. */
-  readonly afterEvents: number;
+  readonly historyLength: number;
   readonly fromOffset: number;
   readonly untilOffset: number;
 }
@@ -27,7 +27,7 @@ export class Elections {
   }
 
   /** Whether an election has lost the record. Clients may have read it before the election. */
-  lost(log: string, offset: number): boolean {
+  isRecordLost(log: string, offset: number): boolean {
     return this.losses.some((loss) => loss.log === log && offset >= loss.fromOffset && offset < loss.untilOffset);
   }
 
@@ -35,10 +35,10 @@ export class Elections {
    * @param record the partition's new metadata; `former` is the metadata before, or null for a new partition
    * @param recordedLoss whether the same log entry records an unclean election
    * @throws Violation */
-  partitionChanged(log: string, record: pb.PartitionRecord, former: pb.PartitionRecord | null, recordedLoss: boolean): void {
+  onPartitionChanged(log: string, record: pb.PartitionRecord, former: pb.PartitionRecord | null, recordedLoss: boolean): void {
     const ledger = this.#ledger;
     // Marks the partition for the next run of the checks.
-    ledger.changed.add(log);
+    ledger.changedLogs.add(log);
     if (former === null || record.leader < 0 || record.leaderEpoch === former.leaderEpoch) return;
     // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.
     const eligible = former.leader < 0 ? [...former.isr, ...former.elr, ...former.lastEligible] : [...former.isr, ...former.elr];
@@ -69,7 +69,7 @@ export class Elections {
         "P21",
         `${committed.name}: node ${record.leader} was elected with a recorded loss from ${endOffset} to ${highWatermark}, but only the disks of nodes ${lacking.join(",") || "none"} lack these records; ${recordText(record)}, the eligible replicas were ${candidates.join(",")}`,
       );
-    this.losses.push({ log, afterEvents: this.#eventCount(), fromOffset: endOffset, untilOffset: highWatermark });
+    this.losses.push({ log, historyLength: this.#eventCount(), fromOffset: endOffset, untilOffset: highWatermark });
     committed.loseFrom(endOffset, record.leaderEpoch);
   }
 }

@@ -2,7 +2,7 @@ import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { Violation } from "./violation.ts";
 
 /** The group of the simulated workers. */
-export const WORKERS = "workers";
+export const WORKER_GROUP = "workers";
 
 interface Member {
   readonly clientId: string;
@@ -18,18 +18,18 @@ export class GroupOwnership {
   readonly #next = new Map<string, number>();
 
   /** How many partitions each member has. */
-  get shares(): number[] {
+  get partitionCounts(): number[] {
     return Array.from(this.#members.values(), ({ held }) => held.size);
   }
 
   /** The offset after the last record that a member got. */
-  next(log: string): number {
+  nextOffset(log: string): number {
     return this.#next.get(log) ?? 0;
   }
 
   /** Applies a metadata record that the controllers have committed. */
   replay({ record }: pb.MetadataRecord): void {
-    if (record.case === undefined || !("group" in record.value) || record.value.group !== WORKERS) return;
+    if (record.case === undefined || !("group" in record.value) || record.value.group !== WORKER_GROUP) return;
     if (record.case === "removeGroup") this.#members.clear();
     if (record.case === "removeGroupMember") this.#members.delete(record.value.memberId);
     if (record.case === "groupMember") this.#updateMember(record.value);
@@ -41,11 +41,11 @@ export class GroupOwnership {
   /** Called when a member gets records.
    * @param mayHaveGaps whether records may be missing, because all copies of them were lost
    * @throws Violation G2 if the member does not own the partition, G3 if no member got the records that precede these */
-  delivered(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
+  onDelivered(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
     const member = [...this.#members.values()].find((each) => each.clientId === clientId);
     // A member whose session has timed out may still get records that it had fetched before. Its commits are refused.
     if (member && !member.held.has(log)) throw new Violation("G2", `${clientId} got records of ${log}, which it does not own`);
-    const next = this.next(log);
+    const next = this.nextOffset(log);
     if (fromOffset > next && !mayHaveGaps)
       throw new Violation(
         "G3",
@@ -67,7 +67,7 @@ export class GroupOwnership {
 
   #checkCommit({ topicId, partition, offset }: Pick<pb.OffsetRecord, "topicId" | "partition" | "offset">): void {
     const log = `${uuidFromBytes(topicId)}-${partition}`;
-    if (offset > this.next(log))
-      throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got offset ${this.next(log)}`);
+    if (offset > this.nextOffset(log))
+      throw new Violation("G3", `offset ${offset} of ${log} is committed, but no member got offset ${this.nextOffset(log)}`);
   }
 }

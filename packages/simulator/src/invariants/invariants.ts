@@ -1,13 +1,13 @@
 import type { LockObserver } from "@ottla/broker";
 import type { pb } from "@ottla/protocol";
 import type { LogObserver } from "../disk/replica-logs.ts";
-import { Appends } from "./appends.ts";
+import { AppendChecks } from "./appends.ts";
 import { checkCandidates } from "./candidates.ts";
 import type { CommittedLog } from "./committed-log.ts";
-import { Decisions } from "./decisions.ts";
+import { CommittedMetadata } from "./decisions.ts";
 import { Elections, type ElectionLoss } from "./elections.ts";
 import type { ObservedNode, ReplicaInspection } from "./inspection.ts";
-import { Ledger, type Observed } from "./ledger.ts";
+import { Ledger, type ObservedCluster } from "./ledger.ts";
 import { QuorumChecks } from "./quorum.ts";
 import { RecordLocks } from "./record-locks.ts";
 import { checkTruncation } from "./truncation.ts";
@@ -33,12 +33,12 @@ interface CheckedReplicas {
  * controllers have committed, and the high watermarks of the replicas. Only what the step has changed is checked.
  * A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. Codes such as P15 or S1 name the invariants. */
 export class Invariants {
-  /** The metadata that the controllers have committed, and the checks on it. `decisions.shared` checks the share group. */
-  readonly decisions: Decisions;
+  /** The metadata that the controllers have committed, and the checks on it. `decisions.shareGroup` checks the share group. */
+  readonly metadata: CommittedMetadata;
   /** The data that all checks share. It also stores the first violation that `runCheck` catches or `report` is given; {@link step} throws it. */
   readonly #ledger: Ledger;
   readonly #elections: Elections;
-  readonly #appends: Appends;
+  readonly #appends: AppendChecks;
   readonly #quorum = new QuorumChecks();
   /** For each node, the index of its metadata image when it was last checked. */
   readonly #imageIndexes = new Map<number, number>();
@@ -48,22 +48,22 @@ export class Invariants {
   readonly #checkedOffsets = new WeakMap<ReplicaInspection, CheckedOffsets>();
   readonly #checkedReplicas = new Map<number, CheckedReplicas>();
 
-  constructor(observed: Observed, eventCount: () => number) {
-    this.decisions = new Decisions((log, record, former, recordedLoss) =>
-      this.#elections.partitionChanged(log, record, former, recordedLoss),
+  constructor(observed: ObservedCluster, eventCount: () => number) {
+    this.metadata = new CommittedMetadata((log, record, former, recordedLoss) =>
+      this.#elections.onPartitionChanged(log, record, former, recordedLoss),
     );
-    this.#ledger = new Ledger(observed, this.decisions);
+    this.#ledger = new Ledger(observed, this.metadata);
     this.#elections = new Elections(this.#ledger, eventCount);
-    this.#appends = new Appends(this.#ledger);
+    this.#appends = new AppendChecks(this.#ledger);
   }
 
   /** The committed records of each log. */
-  get committed(): ReadonlyMap<string, CommittedLog> {
+  get committedLogs(): ReadonlyMap<string, CommittedLog> {
     return this.#ledger.committed;
   }
 
   /** The records that elections have lost. */
-  get losses(): readonly ElectionLoss[] {
+  get electionLosses(): readonly ElectionLoss[] {
     return this.#elections.losses;
   }
 
@@ -72,22 +72,22 @@ export class Invariants {
     const ledger = this.#ledger;
     return {
       appended: (log, added) => {
-        ledger.changed.add(log);
+        ledger.changedLogs.add(log);
         const first = added[0];
         // Each part of a log is compared with the committed records only once. A part that is written anew must be compared again.
         if (first !== undefined) ledger.committedLog(log).verifyAgain(nodeId, first.baseOffset);
-        ledger.runCheck(() => this.#appends.wrote(nodeId, log, added));
+        ledger.runCheck(() => this.#appends.onWritten(nodeId, log, added));
       },
-      batchesRemoved: (log, batches, how) => {
-        this.#appends.removed(log, batches);
+      onBatchesRemoved: (log, batches, how) => {
+        this.#appends.onRemoved(log, batches);
         ledger.runCheck(() => checkTruncation(ledger, nodeId, log, batches, how));
       },
       // The removal of the log's batches was checked above. If the log is created again, all of it must be compared again.
-      directoryRemoved: (log) => ledger.committedLog(log).verifyAgain(nodeId, 0),
-      durable: (log) => void ledger.changed.add(log),
-      compacted: (log, fromOffset, untilOffset) => {
-        ledger.changed.add(log);
-        ledger.committedLog(log).compacted(nodeId, fromOffset, untilOffset);
+      onDirectoryRemoved: (log) => ledger.committedLog(log).verifyAgain(nodeId, 0),
+      onSynced: (log) => void ledger.changedLogs.add(log),
+      onCompacted: (log, fromOffset, untilOffset) => {
+        ledger.changedLogs.add(log);
+        ledger.committedLog(log).onCompacted(nodeId, fromOffset, untilOffset);
       },
       syncedAfterFailure: (log, path) =>
         ledger.report(
@@ -97,17 +97,17 @@ export class Invariants {
   }
 
   /** Called when a controller has replayed an entry. */
-  replayed(nodeId: number, index: number, term: number, records: readonly pb.MetadataRecord[]): void {
-    this.#ledger.runCheck(() => this.decisions.committed(nodeId, index, term, records));
+  onReplayed(nodeId: number, index: number, term: number, records: readonly pb.MetadataRecord[]): void {
+    this.#ledger.runCheck(() => this.metadata.onReplayed(nodeId, index, term, records));
   }
 
   /** Called when the send of a record was acknowledged. The record must be committed (P15 of docs/invariants.md). */
-  acknowledged(log: string, offset: number): void {
+  checkAcknowledged(log: string, offset: number): void {
     this.#ledger.runCheck(() => this.#checkCommitted("P15", log, offset, "acknowledged"));
   }
 
   /** Called when a consumer has received a record. The record must be committed (P16). */
-  delivered(log: string, offset: number): void {
+  checkDelivered(log: string, offset: number): void {
     this.#ledger.runCheck(() => this.#checkCommitted("P16", log, offset, "delivered"));
   }
 
@@ -115,12 +115,12 @@ export class Invariants {
    * record (G2, G3).
    * @param mayHaveGaps whether records may be missing, because a fault has destroyed all their copies */
   deliveredToMember(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
-    this.#ledger.runCheck(() => this.decisions.groups.delivered(clientId, log, fromOffset, untilOffset, mayHaveGaps));
+    this.#ledger.runCheck(() => this.metadata.groupOwnership.onDelivered(clientId, log, fromOffset, untilOffset, mayHaveGaps));
   }
 
   /** Called when a broker has confirmed the acknowledgement of a member of the share group. The controllers must have committed it (J2). */
   shareAcknowledgementConfirmed(log: string, offset: number): void {
-    this.#ledger.runCheck(() => this.decisions.shared.ackConfirmed(log, offset));
+    this.#ledger.runCheck(() => this.metadata.shareGroup.onAckConfirmed(log, offset));
   }
 
   /** Returns the observer for the record locks of the share group at one leader of a partition. A record is locked by one member at a time (J4). */
@@ -137,7 +137,7 @@ export class Invariants {
 
   /** Called when a member of a share group that keeps the order of keys begins to process a record. Earlier records of that key must be finished (J7). */
   orderedProcessingBegan(log: string, offset: number, key: string): void {
-    this.#ledger.runCheck(() => this.decisions.shared.begunInOrder(log, offset, key, this.#ledger.committedLog(log).startOffset));
+    this.#ledger.runCheck(() => this.metadata.shareGroup.begunInOrder(log, offset, key, this.#ledger.committedLog(log).startOffset));
   }
 
   /** Checks everything that has changed since the last step.
@@ -146,10 +146,10 @@ export class Invariants {
     const ledger = this.#ledger;
     // `takeActivity` tells whether the node has done anything since the last call.
     for (const node of ledger.observed.nodes) if (node.takeActivity()) this.#checkNode(node);
-    if (ledger.changed.size > 0) {
+    if (ledger.changedLogs.size > 0) {
       // Candidates are the replicas that may be elected as leader. Each must have all committed records.
-      for (const log of ledger.changed) ledger.runCheck(() => checkCandidates(ledger, log));
-      ledger.changed.clear();
+      for (const log of ledger.changedLogs) ledger.runCheck(() => checkCandidates(ledger, log));
+      ledger.changedLogs.clear();
       ledger.runCheck(() => this.#appends.check());
     }
     if (ledger.violation !== null) throw ledger.violation;
@@ -163,7 +163,7 @@ export class Invariants {
   /** The inverse of {@link nameOf}, for an existing topic. */
   logOf(name: string): string {
     const at = name.lastIndexOf("-");
-    for (const [id, topic] of this.decisions.topics) if (topic === name.slice(0, at)) return `${id}${name.slice(at)}`;
+    for (const [id, topic] of this.metadata.topics) if (topic === name.slice(0, at)) return `${id}${name.slice(at)}`;
     return name;
   }
 
@@ -208,9 +208,9 @@ export class Invariants {
   #restarted(nodeId: number, startCount: number): void {
     this.#startCounts.set(nodeId, startCount);
     this.#imageIndexes.delete(nodeId);
-    this.#quorum.restarted(nodeId);
+    this.#quorum.onRestarted(nodeId);
     for (const committed of this.#ledger.committed.values()) committed.verifyAgain(nodeId, 0);
-    for (const log of this.decisions.partitions.keys()) this.#ledger.changed.add(log);
+    for (const log of this.metadata.partitions.keys()) this.#ledger.changedLogs.add(log);
   }
 
   /** Checks that a node's metadata image never goes back, and is never ahead of the controllers' commit index (P20). */
@@ -228,7 +228,7 @@ export class Invariants {
   }
 
   get #committedIndex(): number {
-    return Math.max(this.#quorum.commitIndex, this.decisions.index);
+    return Math.max(this.#quorum.commitIndex, this.metadata.index);
   }
 
   /** Checks a replica whose high watermark has changed. If it is the highest so far, the records below it count as committed from now on. */
@@ -251,13 +251,13 @@ export class Invariants {
       );
     committed.commitUpTo(nodeId, this.#ledger.observed.replicaLog(nodeId, log), replica.highWatermark);
     if (replica.role === "leader") committed.raiseStableOffset(nodeId, replica.highWatermark, replica.stableOffset);
-    this.#ledger.changed.add(log);
+    this.#ledger.changedLogs.add(log);
   }
 
   /** Checks that a record is committed. A record that an election has lost passes too, because a client may have seen it before that election. */
   #checkCommitted(invariant: string, log: string, offset: number, what: string): void {
     const committed = this.#ledger.committedLog(log);
-    if (offset < committed.highWatermark || this.#elections.lost(log, offset)) return;
+    if (offset < committed.highWatermark || this.#elections.isRecordLost(log, offset)) return;
     // A broker may have raised its high watermark earlier in this step. Check all nodes now, which updates `committed.highWatermark`.
     for (const node of this.#ledger.observed.nodes) this.#checkNode(node);
     if (offset >= committed.highWatermark)

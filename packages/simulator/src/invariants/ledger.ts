@@ -1,11 +1,11 @@
 import type { ReplicaLog } from "../disk/replica-log.ts";
 import { CommittedLog } from "./committed-log.ts";
-import type { Decisions } from "./decisions.ts";
+import type { CommittedMetadata } from "./decisions.ts";
 import type { ObservedNode } from "./inspection.ts";
 import { Violation } from "./violation.ts";
 
 /** The cluster as the checks see it. */
-export interface Observed {
+export interface ObservedCluster {
   readonly nodes: readonly ObservedNode[];
   /** Whether brokers acknowledge records before these are synced. Then records count as present once they are written. */
   readonly acknowledgesUnsynced: boolean;
@@ -20,17 +20,17 @@ export interface Observed {
 /** The data that all invariant checks share: the observed files, the metadata that the controllers have committed (`decisions`), and the committed
  * records that follow from both. A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. */
 export class Ledger {
-  readonly observed: Observed;
-  readonly decisions: Decisions;
+  readonly observed: ObservedCluster;
+  readonly metadata: CommittedMetadata;
   readonly committed = new Map<string, CommittedLog>();
   /** Logs that have changed since they were last checked. */
-  readonly changed = new Set<string>();
+  readonly changedLogs = new Set<string>();
   /** The first violation that was found. */
   violation: Violation | null = null;
 
-  constructor(observed: Observed, decisions: Decisions) {
+  constructor(observed: ObservedCluster, decisions: CommittedMetadata) {
     this.observed = observed;
-    this.decisions = decisions;
+    this.metadata = decisions;
   }
 
   node(nodeId: number): ObservedNode | undefined {
@@ -40,7 +40,7 @@ export class Ledger {
   /** The name of a log for messages, such as `orders-2`. */
   nameOf(log: string): string {
     // The first 32 characters of `log` are the topic id; the rest is a dash and the partition.
-    return `${this.decisions.topics.get(log.slice(0, 32)) ?? log.slice(0, 32)}${log.slice(32)}`;
+    return `${this.metadata.topics.get(log.slice(0, 32)) ?? log.slice(0, 32)}${log.slice(32)}`;
   }
 
   committedLog(log: string): CommittedLog {

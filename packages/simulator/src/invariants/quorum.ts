@@ -16,7 +16,7 @@ export class QuorumChecks {
   commitIndex = 0;
 
   /** Called when a node was started again. Its commit index may then be lower. */
-  restarted(nodeId: number): void {
+  onRestarted(nodeId: number): void {
     this.#lastReports.delete(nodeId);
   }
 

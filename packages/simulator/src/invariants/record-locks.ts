@@ -19,7 +19,7 @@ export class RecordLocks implements LockObserver {
   }
 
   /** Called by the partition's leader when a member acquires the offset ranges in `taken`, which are then locked until `untilMs`. */
-  acquired(member: string, taken: readonly pb.TakenRecords[], untilMs: number): void {
+  onAcquired(member: string, taken: readonly pb.TakenRecords[], untilMs: number): void {
     for (const { firstOffset, lastOffset } of taken)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const lock = this.#locks.get(offset);
@@ -37,7 +37,7 @@ export class RecordLocks implements LockObserver {
   }
 
   /** @param untilMs the new expiry time of the locks that are renewed */
-  acknowledged(member: string, outcomes: readonly pb.ShareOutcome[], untilMs: number): void {
+  onAcknowledged(member: string, outcomes: readonly pb.ShareOutcome[], untilMs: number): void {
     for (const { firstOffset, lastOffset, kind } of outcomes)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         if (this.#locks.get(offset)?.member !== member) continue;
@@ -46,7 +46,7 @@ export class RecordLocks implements LockObserver {
       }
   }
 
-  left(member: string): void {
+  onMemberLeft(member: string): void {
     for (const [offset, lock] of this.#locks) if (lock.member === member) this.#locks.delete(offset);
   }
 }

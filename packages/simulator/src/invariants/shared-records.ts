@@ -17,7 +17,7 @@ interface Progress {
 /** Checks the simulated share group: a finished record stays finished (J1 of docs/invariants.md), an acknowledgement is confirmed only after
  * the controllers have committed it (J2), no record is finished without being processed (J3), and the records of a key keep their order (J7).
  * A record is finished when the group will not deliver it again. */
-export class SharedRecords {
+export class ShareGroupChecks {
   /** The progress that the controllers have committed, by log, which is `topicId-partition`. */
   readonly #progress = new Map<string, Progress>();
   /** By log, the offsets that a member has processed. */
@@ -42,7 +42,7 @@ export class SharedRecords {
   }
 
   /** Called when a broker has confirmed a member's acknowledgement of a record. */
-  ackConfirmed(log: string, offset: number): void {
+  onAckConfirmed(log: string, offset: number): void {
     if (!this.#isFinished(log, offset))
       throw new Violation(
         "J2",
@@ -68,7 +68,7 @@ export class SharedRecords {
   }
 
   /** Called when a member has processed a record. */
-  processed(log: string, offset: number): void {
+  onProcessed(log: string, offset: number): void {
     const done = this.#processed.get(log) ?? new Set();
     done.add(offset);
     this.#processed.set(log, done);

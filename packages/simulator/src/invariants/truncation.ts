@@ -13,7 +13,7 @@ import { Violation } from "./violation.ts";
  *   the old log was removed.
  * - The node is neither in ISR nor in ELR, and its log ends in the part that other replicas have compacted. It starts with an empty log, because the
  *   tombstones that it lacks may have been removed.
- * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed (`decisions`), and the
+ * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed (`metadata`), and the
  * committed records of each partition
  * @param log the key of the partition: its topic id and number
  * @throws Violation */
@@ -23,10 +23,10 @@ export function checkTruncation(ledger: Ledger, nodeId: number, log: string, rem
   if (first === undefined) return;
   // Make the next check of the invariants verify this node's log again, from the first removed offset on.
   committed.verifyAgain(nodeId, first.baseOffset);
-  ledger.changed.add(log);
+  ledger.changedLogs.add(log);
   if (how === "failed write") return;
   // The partition's metadata: its replicas, ISR and ELR.
-  const record = ledger.decisions.partitions.get(log)?.record;
+  const record = ledger.metadata.partitions.get(log)?.record;
   if (ledger.observed.damaged(nodeId) || record?.replicas.includes(nodeId) !== true) return;
   // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.
   const mayLead = [...record.isr, ...record.elr, ...record.lastEligible].includes(nodeId);

@@ -4,11 +4,11 @@ import { TRANSACTION_TIMEOUT_MS } from "./processor.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
 /** The topic of the jobs, with one partition. */
-export const JOBS = "jobs";
+export const JOBS_TOPIC = "jobs";
 /** So small that retention removes jobs while the share group is stalled for some seconds. */
 export const jobSettings = { "segment.bytes": "1024", "retention.bytes": "512" };
 /** The value of the jobs in transactions that are aborted on purpose. */
-export const ABORTED = "aborted";
+export const ABORTED_JOB_VALUE = "aborted";
 
 const KEYS = 4;
 const MAX_BURST = 6;
@@ -18,7 +18,7 @@ const SEND_EVERY_MS = 600;
  * jobs from the log, whether they are finished or not. */
 export class JobSender extends RestartingProgram {
   /** The offsets of the jobs whose transactions are known to be committed. */
-  readonly committed: number[] = [];
+  readonly committedOffsets: number[] = [];
 
   constructor(options: RestartingProgramOptions) {
     super(options, "send jobs");
@@ -29,19 +29,19 @@ export class JobSender extends RestartingProgram {
     await using producer = ottla.producer({ transactionalId: name, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS, lingerMs: 2 });
     const deliberateAbort = new Error("the transaction is aborted on purpose");
     while (!this.stopping.aborted) {
-      const value = random.below(4) === 0 ? ABORTED : "committed";
+      const value = random.below(4) === 0 ? ABORTED_JOB_VALUE : "committed";
       const jobs = Array.from({ length: 1 + random.below(MAX_BURST) }, () => ({ key: `k${random.below(KEYS)}`, value }));
       try {
         const sent = await producer.transaction(async (tx) => {
           const appended = await tx.sendAll(topic, jobs);
-          if (value === ABORTED) throw deliberateAbort;
+          if (value === ABORTED_JOB_VALUE) throw deliberateAbort;
           return appended;
         });
-        for (const { offset } of sent) this.committed.push(offset);
+        for (const { offset } of sent) this.committedOffsets.push(offset);
       } catch (error) {
         if (error !== deliberateAbort) throw error;
       }
-      const before = this.committed.at(-1);
+      const before = this.committedOffsets.at(-1);
       if (before !== undefined && random.below(20) === 0) await ottla.admin().deleteRecords([{ topic, partition: 0, before }]);
       await delay(host.clock, (SEND_EVERY_MS * (50 + random.below(100))) / 100);
     }

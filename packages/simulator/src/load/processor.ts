@@ -4,7 +4,7 @@ import { RestartingProgram, type RestartingProgramOptions } from "./restarting-p
 
 const PROCESSOR_GROUP = "processors";
 /** The topic of the results. */
-export const RESULTS = "payments";
+export const RESULTS_TOPIC = "payments";
 /** When a processor dies in a transaction, readers of the results wait until the transaction times out. */
 export const TRANSACTION_TIMEOUT_MS = 5_000;
 
@@ -45,7 +45,7 @@ async function processAll(ottla: Ottla, topic: string, signal?: AbortSignal, aft
     consumer.runExactlyOnce({
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       async eachRecord({ partition, offset, leaderEpoch }, tx) {
-        void tx.send(RESULTS, { value: `${partition}-${offset}-${leaderEpoch}`, partition });
+        void tx.send(RESULTS_TOPIC, { value: `${partition}-${offset}-${leaderEpoch}`, partition });
         await afterEach?.();
       },
     }),

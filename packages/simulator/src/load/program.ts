@@ -26,7 +26,7 @@ export interface ProgramOptions {
   /** Called when a record was acknowledged. */
   onAcknowledged(partition: number, offset: number, invokedMs: number): void;
   /** The index of the entry in the controllers' log that set a config value, given as `name=value`. */
-  indexOf(setting: string): number | undefined;
+  configIndexOf(setting: string): number | undefined;
   /** The newest leader epoch of the partition. */
   epochOf(partition: number): number;
   /** Called when a reader has received a record. */
@@ -34,7 +34,7 @@ export interface ProgramOptions {
 }
 
 /** The consumer group of the readers. */
-export const GROUP = "readers";
+export const READER_GROUP = "readers";
 
 /** A simulated client program that sends, reads and commits like an application. It records every request and its result. */
 export class Program {
@@ -93,7 +93,7 @@ export class Program {
     const historyPartition = recorder.partition(topic, partition);
     const text = value.padEnd(20 + random.below(100), ".");
     const invokedMs = host.clock.monotonicMs();
-    const recordResult = recorder.send(name, sequence, historyPartition, text);
+    const recordResult = recorder.beginSend(name, sequence, historyPartition, text);
     const onSendEnded = onSent(historyPartition);
     try {
       const { offset } = await producer.send(topic, { value: text, partition });
@@ -116,7 +116,7 @@ export class Program {
     for (let assignment = 1; !this.#stopped; assignment += 1) {
       const consumer = this.#ottla.consumer({
         assign: [topic],
-        group: GROUP,
+        group: READER_GROUP,
         offsetReset: "earliest",
         autoCommit: true,
         rack,
@@ -151,7 +151,7 @@ export class Program {
     for (let offset = 1; !this.#stopped; offset += 1) {
       const partition = random.below(partitions);
       const historyPartition = recorder.partition(topic, partition);
-      const recordCommit = recorder.commit("commit", name, historyPartition, offset);
+      const recordCommit = recorder.beginCommit("commit", name, historyPartition, offset);
       try {
         await admin.commitGroupOffsets(name, [{ topic, partition, offset }]);
         recordCommit("ok", offset);
@@ -161,7 +161,7 @@ export class Program {
       }
       await delay(host.clock, 300 + random.below(600));
       // The kind "committed" records a fetch of the committed offset; -1 because the offset is not known yet.
-      const recordFetch = recorder.commit("committed", name, historyPartition, -1);
+      const recordFetch = recorder.beginCommit("committed", name, historyPartition, -1);
       try {
         const [found] = await admin.fetchGroupOffsets(name, [{ topic, partition }]);
         recordFetch("ok", found?.offset ?? -1);
@@ -183,7 +183,7 @@ export class Program {
       try {
         const [found] = await admin.listOffsets([{ topic, partition, at: "latest" }]);
         // Adds the end offset that the broker reported to the history.
-        if (found !== undefined) recorder.latest(recorder.partition(topic, partition), invokedMs, found);
+        if (found !== undefined) recorder.recordEndOffset(recorder.partition(topic, partition), invokedMs, found);
       } catch (error) {
         this.#failed("list offsets", error);
       }
@@ -192,7 +192,7 @@ export class Program {
 
   /** Changes a setting of the topic regularly, each time to a new value. */
   async #changeSetting(): Promise<void> {
-    const { recorder, topic, random, host, indexOf } = this.#options;
+    const { recorder, topic, random, host, configIndexOf } = this.#options;
     const admin = this.#ottla.admin();
     // The values of retention.ms are so high that retention removes nothing during a run.
     for (let value = 1_000_000_000; !this.#stopped; value += 1) {
@@ -200,9 +200,9 @@ export class Program {
       const invokedMs = recorder.now();
       try {
         await admin.alterConfigs([{ resource: { topic }, set: { "retention.ms": String(value) } }]);
-        const index = indexOf(`retention.ms=${value}`);
+        const index = configIndexOf(`retention.ms=${value}`);
         if (index === undefined) throw new Error(`retention.ms=${value} was acknowledged, but no controller has replayed it`);
-        recorder.metadataChanged(`${topic} retention.ms`, index, invokedMs);
+        recorder.recordMetadataChange(`${topic} retention.ms`, index, invokedMs);
       } catch (error) {
         this.#failed("alter a setting", error);
       }

@@ -7,11 +7,11 @@ import type { Invariants } from "../invariants/invariants.ts";
 import type { Liveness } from "../measurements/liveness.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
-import { ABORTED, JOBS, JobSender } from "./job-sender.ts";
+import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender } from "./job-sender.ts";
 import { Processor } from "./processor.ts";
 import { Program } from "./program.ts";
-import { type Place, Sharer } from "./sharer.ts";
-import { Table, TABLE } from "./table.ts";
+import { type RecordPosition, SimulatedShareConsumer } from "./sharer.ts";
+import { TableClient, TABLE_TOPIC } from "./table.ts";
 import { Worker } from "./worker.ts";
 
 /** What the simulated clients of one run need. The machines in `cluster.clients` are given out in this order: programs (which send and read records),
@@ -33,7 +33,7 @@ export interface ProgramsContext {
 }
 
 /** Creates the programs that send and read, each on its own client machine. Acknowledgements and reads are checked against the committed log. */
-export function programsOf({ cluster, random, invariants, liveness, healing, ...context }: ProgramsContext): Program[] {
+export function createPrograms({ cluster, random, invariants, liveness, healing, ...context }: ProgramsContext): Program[] {
   const { recorder, trace, topic, scenario } = context;
   const logOf = (partition: number): string => invariants.logOf(recorder.nameOf(partition));
   return cluster.clients.slice(0, scenario.programs).map(
@@ -49,19 +49,19 @@ export function programsOf({ cluster, random, invariants, liveness, healing, ...
         partitions: scenario.partitions,
         paceMs: scenario.paceMs,
         rack: rackFor(scenario, at),
-        onSent: (partition) => liveness.sendBegins(logOf(partition)),
+        onSent: (partition) => liveness.onSendStarted(logOf(partition)),
         onAcknowledged: (partition, offset, invokedMs) => {
           const log = logOf(partition);
-          invariants.acknowledged(log, offset);
-          liveness.sendAcknowledged(log, invokedMs);
+          invariants.checkAcknowledged(log, offset);
+          liveness.onSendAcknowledged(log, invokedMs);
         },
-        // `decisions` is the metadata that the controllers have committed.
-        epochOf: (partition) => invariants.decisions.partitions.get(logOf(partition))?.record.leaderEpoch ?? -1,
+        // `metadata` is the metadata that the controllers have committed.
+        epochOf: (partition) => invariants.metadata.partitions.get(logOf(partition))?.record.leaderEpoch ?? -1,
         // The index of the entry in the controllers' log that last set this config value, given as `name=value`.
-        indexOf: (setting) => invariants.decisions.configIndexes.get(setting),
+        configIndexOf: (setting) => invariants.metadata.configIndexes.get(setting),
         onRead: (partition, offset) => {
           const log = logOf(partition);
-          invariants.delivered(log, offset);
+          invariants.checkDelivered(log, offset);
           healing.onRecordRead(log, offset);
         },
       }),
@@ -74,21 +74,21 @@ function rackFor({ racks, nodes }: Scenario, at: number): string {
 }
 
 /** Creates the client that keeps a key-value table in a compacted topic, on the machine of the last program. */
-export function tableOf({ cluster, random, trace, scenario, invariants }: ProgramsContext): Table {
+export function createTableClient({ cluster, random, trace, scenario, invariants }: ProgramsContext): TableClient {
   const host = cluster.clients[scenario.programs - 1];
   if (host === undefined) throw new Error("Cannot keep a table without a client machine");
-  return new Table({
+  return new TableClient({
     host,
     trace,
     bootstrap: cluster.bootstrap,
     random: new SeededRandom(random.below(2 ** 32)),
-    onAcknowledged: (offset) => invariants.acknowledged(invariants.logOf(`${TABLE}-0`), offset),
-    onRead: (offset) => invariants.delivered(invariants.logOf(`${TABLE}-0`), offset),
+    onAcknowledged: (offset) => invariants.checkAcknowledged(invariants.logOf(`${TABLE_TOPIC}-0`), offset),
+    onRead: (offset) => invariants.checkDelivered(invariants.logOf(`${TABLE_TOPIC}-0`), offset),
   });
 }
 
 /** Starts the workers, which are the members of one consumer group. They use the client machines after those of the programs. */
-export function workersOf({ cluster, random, trace, topic, scenario, invariants }: ProgramsContext): Worker[] {
+export function createWorkers({ cluster, random, trace, topic, scenario, invariants }: ProgramsContext): Worker[] {
   return cluster.clients.slice(scenario.programs, scenario.programs + scenario.workers).map((host, at) => {
     const name = `w${at + 1}`;
     const worker = new Worker({
@@ -100,10 +100,10 @@ export function workersOf({ cluster, random, trace, topic, scenario, invariants 
       random: new SeededRandom(random.below(2 ** 32)),
       rack: rackFor(scenario, at),
       // Called when the worker gets records of a partition.
-      onGiven(clientId, partition, fromOffset, untilOffset) {
-        invariants.delivered(invariants.logOf(`${topic}-${partition}`), untilOffset - 1);
+      onDelivered(clientId, partition, fromOffset, untilOffset) {
+        invariants.checkDelivered(invariants.logOf(`${topic}-${partition}`), untilOffset - 1);
         // Workers may skip offsets only if records can be lost: unsynced in a power failure, damaged on all replicas, or dropped by an election.
-        const mayHaveGaps = scenario.acknowledgesUnsynced || scenario.damage !== null || invariants.losses.length > 0;
+        const mayHaveGaps = scenario.acknowledgesUnsynced || scenario.damage !== null || invariants.electionLosses.length > 0;
         invariants.deliveredToMember(clientId, invariants.logOf(`${topic}-${partition}`), fromOffset, untilOffset, mayHaveGaps);
       },
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[scenario.programs + at] ?? "", isCutOff),
@@ -114,11 +114,11 @@ export function workersOf({ cluster, random, trace, topic, scenario, invariants 
 }
 
 /** Starts the members of the share group, on the last client machines. */
-export function sharersOf({ cluster, random, trace, topic, scenario, invariants }: ProgramsContext): Sharer[] {
+export function createShareConsumers({ cluster, random, trace, topic, scenario, invariants }: ProgramsContext): SimulatedShareConsumer[] {
   const firstMachine = scenario.programs + scenario.workers + scenario.processors;
-  const logOf = (place: Place): string => invariants.logOf(`${place.topic}-${place.partition}`);
+  const logOf = (place: RecordPosition): string => invariants.logOf(`${place.topic}-${place.partition}`);
   return cluster.clients.slice(firstMachine).map((host, at) => {
-    const sharer = new Sharer({
+    const sharer = new SimulatedShareConsumer({
       name: `s${at + 1}`,
       host,
       trace,
@@ -129,11 +129,11 @@ export function sharersOf({ cluster, random, trace, topic, scenario, invariants 
       // Called when the member begins to process a record of the jobs topic. `place` is its topic, partition and offset.
       onJob(place, key, value) {
         // Only jobs of aborted transactions have this value, so no member may get one.
-        if (value === ABORTED) invariants.abortedRecordAcquired(logOf(place), place.offset);
+        if (value === ABORTED_JOB_VALUE) invariants.abortedRecordAcquired(logOf(place), place.offset);
         if (scenario.sharersKeepOrder) invariants.orderedProcessingBegan(logOf(place), place.offset, key);
       },
       // The member has processed the record.
-      onWorked: (place) => invariants.decisions.shared.processed(logOf(place), place.offset),
+      onProcessed: (place) => invariants.metadata.shareGroup.onProcessed(logOf(place), place.offset),
       // The broker has confirmed the member's acknowledgement.
       onAckConfirmed: (place) => invariants.shareAcknowledgementConfirmed(logOf(place), place.offset),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
@@ -148,11 +148,11 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot send jobs without a client machine");
   const identity = { name: "job-sender", host, random: new SeededRandom(random.below(2 ** 32)) };
-  return new JobSender({ ...identity, trace, topic: JOBS, bootstrap: cluster.bootstrap, cutOff: () => {} });
+  return new JobSender({ ...identity, trace, topic: JOBS_TOPIC, bootstrap: cluster.bootstrap, cutOff: () => {} });
 }
 
 /** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */
-export function processorsOf({ cluster, random, trace, topic, scenario }: ProgramsContext): Processor[] {
+export function createProcessors({ cluster, random, trace, topic, scenario }: ProgramsContext): Processor[] {
   const firstMachine = scenario.programs + scenario.workers;
   return cluster.clients.slice(firstMachine, firstMachine + scenario.processors).map((host, at) => {
     const identity = { name: `x${at + 1}`, host, random: new SeededRandom(random.below(2 ** 32)) };

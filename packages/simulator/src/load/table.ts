@@ -5,7 +5,7 @@ import type { Trace } from "../trace.ts";
 import { certainlyNotAppended } from "./program.ts";
 
 /** The topic of the table. */
-export const TABLE = "customers";
+export const TABLE_TOPIC = "customers";
 
 /** Small segments and short times, so that a short run compacts often, and removes tombstones. */
 export const tableSettings = {
@@ -18,7 +18,7 @@ export const tableSettings = {
 };
 
 /** A setting for all brokers, which makes the log cleaner run more often than by default. */
-export const compactSoon = { "log.cleaner.backoff.ms": "3000" };
+export const fastCleanerSettings = { "log.cleaner.backoff.ms": "3000" };
 
 const KEYS = 24;
 const MAX_BURST = 24;
@@ -35,7 +35,7 @@ export interface TableOptions {
 }
 
 /** A program that keeps a table in a compacted topic: it sets and deletes keys, and reads everything back from time to time. */
-export class Table {
+export class TableClient {
   readonly #options: TableOptions;
   readonly #ottla: Ottla;
   readonly #stop = new AbortController();
@@ -98,7 +98,7 @@ export class Table {
     const value = this.#options.random.below(4) === 0 ? null : `${(this.#writes += 1)}`.padEnd(20, ".");
     const before = (): (string | null)[] => this.#values.get(key) ?? [null];
     try {
-      const { offset } = await producer.send(TABLE, { key, value, partition: 0 });
+      const { offset } = await producer.send(TABLE_TOPIC, { key, value, partition: 0 });
       this.#options.onAcknowledged(offset);
       this.#checkRecordAt(offset, key, value);
       return () => this.#values.set(key, [value]);
@@ -120,7 +120,7 @@ export class Table {
   async #readAll(ottla: Ottla, signal?: AbortSignal): Promise<Map<string, string | null>> {
     const table = new Map<string, string | null>();
     await using consumer = ottla.consumer({
-      assign: [{ topic: TABLE, offset: "beginning" }],
+      assign: [{ topic: TABLE_TOPIC, offset: "beginning" }],
       until: "end",
       ...(signal === undefined ? {} : { signal }),
     });
@@ -147,7 +147,7 @@ export class Table {
   }
 
   #reportAnomaly(text: string): void {
-    this.#anomalies.push({ kind: "inconsistent", text: `${TABLE}: ${text}` });
+    this.#anomalies.push({ kind: "inconsistent", text: `${TABLE_TOPIC}: ${text}` });
   }
 
   #countError(what: string, error: unknown): void {

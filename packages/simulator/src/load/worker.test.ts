@@ -22,8 +22,8 @@ test("a worker passes over records that are damaged in every copy", async () => 
       trace,
       topic: "orders",
       rack: "",
-      onGiven(clientId, _, fromOffset, untilOffset) {
-        at.decisions.groups.delivered(clientId, log, fromOffset, untilOffset, true);
+      onDelivered(clientId, _, fromOffset, untilOffset) {
+        at.decisions.groupOwnership.onDelivered(clientId, log, fromOffset, untilOffset, true);
         given.push(fromOffset);
       },
       cutOff: () => {},

@@ -1,6 +1,6 @@
 import type { Ottla } from "@ottla/client";
 import { delay } from "@ottla/host";
-import { WORKERS } from "../invariants/group-ownership.ts";
+import { WORKER_GROUP } from "../invariants/group-ownership.ts";
 import { skippingDamage } from "./damaged-offsets.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
@@ -11,7 +11,7 @@ export interface WorkerOptions extends RestartingProgramOptions {
   /** The rack of the member; empty for none. */
   readonly rack: string;
   /** Called when the member gets records of a partition. */
-  onGiven(clientId: string, partition: number, fromOffset: number, untilOffset: number): void;
+  onDelivered(clientId: string, partition: number, fromOffset: number, untilOffset: number): void;
 }
 
 /** A simulated consumer group member that only reads. At times it is slow, leaves and joins again, or loses its connection. */
@@ -31,9 +31,9 @@ export class Worker extends RestartingProgram<WorkerOptions> {
   }
 
   async #consume(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void> {
-    const { host, random, topic, rack, onGiven } = this.options;
+    const { host, random, topic, rack, onDelivered } = this.options;
     await using consumer = ottla.consumer({
-      group: WORKERS,
+      group: WORKER_GROUP,
       topics: [topic],
       rack,
       signal: this.stopping,
@@ -44,7 +44,7 @@ export class Worker extends RestartingProgram<WorkerOptions> {
     await skippingDamage(consumer, topic, async () => {
       for await (const { partition, records } of consumer.batches()) {
         const [first, last] = [records[0], records.at(-1)];
-        if (first && last) onGiven(clientId, partition, first.offset, last.offset + 1);
+        if (first && last) onDelivered(clientId, partition, first.offset, last.offset + 1);
         // The rest of the loop injects faults, until the simulation ends them.
         if (this.faultsEnded) continue;
         if (random.below(30) === 0) await delay(host.clock, random.below(2 * REBALANCE_TIMEOUT_MS));

@@ -48,7 +48,7 @@ export class MachineClock implements Clock {
   }
 
   /** Resolves when the frozen process continues; null if it is not frozen. */
-  get thawed(): Promise<void> | null {
+  get whenResumed(): Promise<void> | null {
     this.#onRun();
     return this.#deferred === null ? null : new Promise((resolve) => this.#deferred?.push(resolve));
   }

@@ -110,8 +110,8 @@ export class MachineDisk implements Disk {
     try {
       return await work;
     } finally {
-      const { thawed } = this.#clock;
-      if (thawed !== null) await thawed;
+      const { whenResumed } = this.#clock;
+      if (whenResumed !== null) await whenResumed;
     }
   }
 }

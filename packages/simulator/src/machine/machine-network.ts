@@ -65,7 +65,7 @@ export class MachineNetwork implements Network {
       frames: observedFrames(session.frames, onActivity),
       closed: session.closed,
       send(frame) {
-        trace.frame(from, session.peer, session.service, frame);
+        trace.recordFrame(from, session.peer, session.service, frame);
         const sent = session.send(frame);
         sent.then(onActivity, onActivity);
         return sent;

@@ -114,8 +114,8 @@ export class Machine {
     const nodeProcess = this.#createProcess(host);
     // After a power failure, rebuild `logs` from what the disk has kept. Do that before `prepare`, which may flip bits: `logs` must still list the batches
     // that get damaged. After a kill or an exit all written data is still there, so `logs.killed` only forgets the running and the failed syncs.
-    if (this.#powerLost) await this.logs.read(host.disk, `${DATA_DIRECTORY}/log`);
-    else this.logs.killed();
+    if (this.#powerLost) await this.logs.loadFromDisk(host.disk, `${DATA_DIRECTORY}/log`);
+    else this.logs.onProcessKilled();
     await prepare(host);
     // Without a data directory, the disk is new or `prepare` has emptied it.
     if (!(await host.disk.exists(DATA_DIRECTORY))) {

@@ -32,7 +32,7 @@ export class ProgramMachine implements NetworkedMachine {
   }
 
   /** Returns the host of a new process. The former process must have been killed. */
-  begin(): Host {
+  startProcess(): Host {
     if (this.#host.crashed) this.#host = this.#host.restart();
     this.#clock = this.#newClock();
     const { random, disk, stores, network, codecs, deriveKey } = this.#host;

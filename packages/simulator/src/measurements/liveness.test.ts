@@ -17,18 +17,18 @@ test("the longest send after a stop is measured although nobody reports the send
       for (; !isOver; await delay(clock, 50))
         for (const log of orders) {
           const invokedMs = clock.monotonicMs();
-          const over = liveness.sendBegins(log);
+          const over = liveness.onSendStarted(log);
           await producer.send("orders", { value: "", partition: Number(log.slice(33)) }).finally(over);
-          liveness.sendAcknowledged(log, invokedMs);
+          liveness.onSendAcknowledged(log, invokedMs);
         }
     };
     const writing = write();
     await delay(clock, 500);
-    const measured = liveness.faultBegins({ kind: "stop", atMs: 0, forMs: 0, node: 2, other: 2, seed: 1 }, true);
+    const measured = liveness.onFaultStarted({ kind: "stop", atMs: 0, forMs: 0, node: 2, other: 2, seed: 1 }, true);
     await cluster.machine(2).stop();
     await measured;
     isOver = true;
     await writing;
   });
-  expect(liveness.figures.map(({ target }) => target)).toContain("L7 longest send, leader stopped");
+  expect(liveness.timings.map(({ target }) => target)).toContain("L7 longest send, leader stopped");
 });

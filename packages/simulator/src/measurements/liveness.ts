@@ -1,12 +1,12 @@
 import { type Clock, delay } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Fault } from "../faults/fault.ts";
-import type { Decisions } from "../invariants/decisions.ts";
+import type { CommittedMetadata } from "../invariants/decisions.ts";
 import { Violation } from "../invariants/violation.ts";
-import { targetsOf, type Target } from "./targets.ts";
+import { targetsOf, type RecoveryTarget } from "./targets.ts";
 
 /** A measured duration in virtual time, and its limit. */
-export interface Figure {
+export interface RecoveryTime {
   readonly target: string;
   readonly limitMs: number;
   readonly ms: number;
@@ -28,7 +28,7 @@ interface Measurement {
   readonly led: ReadonlySet<string>;
   /** The partitions whose sends are timed: those of `led` to which clients send. If the node led none, all partitions to which clients send. */
   readonly timed: ReadonlySet<string>;
-  readonly unreached: Set<Target>;
+  readonly unreached: Set<RecoveryTarget>;
   /** By partition, the longest duration of an acknowledged send that began after the fault did. */
   readonly longestSendMs: Map<string, number>;
   /** How long the controllers have had no leader since the fault began. */
@@ -36,14 +36,14 @@ interface Measurement {
 }
 
 /** Measures how soon the cluster works again after a fault of one node, as long as no other fault interferes (L1 to L7 of docs/invariants.md).
- * A {@link Target} is a limit on one recovery time. A partition is identified by a string made of its topic id and its number. */
+ * A {@link RecoveryTarget} is a limit on one recovery time. A partition is identified by a string made of its topic id and its number. */
 export class Liveness {
   /** The results of all measurements so far. */
-  readonly figures: Figure[] = [];
+  readonly timings: RecoveryTime[] = [];
   readonly #cluster: Cluster;
   readonly #clock: Clock;
   /** The metadata that the controllers have committed: the `term` of the newest entry, and each partition's `record` with its leader. */
-  readonly #decisions: Decisions;
+  readonly #decisions: CommittedMetadata;
   /** How many times a fault has begun or ended. Each of these ends the measurement of the fault before. */
   #faultChanges = 0;
   #activeFaults = 0;
@@ -54,7 +54,7 @@ export class Liveness {
   /** The measurement in progress. */
   #measurement: Measurement | null = null;
 
-  constructor(cluster: Cluster, clock: Clock, decisions: Decisions) {
+  constructor(cluster: Cluster, clock: Clock, decisions: CommittedMetadata) {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#decisions = decisions;
@@ -67,7 +67,7 @@ export class Liveness {
 
   /** Called when a send begins.
    * @returns a function to call when the send has succeeded or failed */
-  sendBegins(partition: string): () => void {
+  onSendStarted(partition: string): () => void {
     const send = { partition, invokedMs: this.#clock.monotonicMs() };
     this.#sentTo.add(partition);
     this.#sends.add(send);
@@ -75,7 +75,7 @@ export class Liveness {
   }
 
   /** Called when a send was acknowledged. */
-  sendAcknowledged(partition: string, invokedMs: number): void {
+  onSendAcknowledged(partition: string, invokedMs: number): void {
     const current = this.#measurement;
     if (current === null || invokedMs < current.beganMs) return;
     current.longestSendMs.set(partition, Math.max(current.longestSendMs.get(partition) ?? 0, this.#clock.monotonicMs() - invokedMs));
@@ -83,7 +83,7 @@ export class Liveness {
 
   /** Called when a fault begins. If the cluster was healthy before, measures how soon it recovers.
    * @throws Violation when that takes too long */
-  async faultBegins(fault: Fault, wasHealthy: boolean): Promise<void> {
+  async onFaultStarted(fault: Fault, wasHealthy: boolean): Promise<void> {
     this.#countFaultChange(1);
     const led = this.#ledBy(fault.node);
     const timed = new Set([...this.#sentTo].filter((partition) => led.size === 0 || led.has(partition)));
@@ -115,7 +115,7 @@ export class Liveness {
   }
 
   /** Called when a node is permanently lost, which is a fault that never ends. */
-  nodeLost(): void {
+  onNodeLost(): void {
     this.#countFaultChange(1);
   }
 
@@ -143,13 +143,13 @@ export class Liveness {
           `${Math.round(soFarMs)} ms for ${target.name} (${current.fault.kind} of node ${current.fault.node}), but the limit is ${target.limitMs} ms`,
         );
       if (ms === null) continue;
-      this.figures.push({ target: target.name, limitMs: target.limitMs, ms });
+      this.timings.push({ target: target.name, limitMs: target.limitMs, ms });
       current.unreached.delete(target);
     }
   }
 
   /** The measured time; null while the target is not reached. */
-  #resultOf({ what }: Target, current: Measurement, elapsedMs: number): number | null {
+  #resultOf({ what }: RecoveryTarget, current: Measurement, elapsedMs: number): number | null {
     const { node } = current.fault;
     switch (what) {
       // The time until the controllers commit in a new term.
@@ -174,7 +174,7 @@ export class Liveness {
   }
 
   /** The time that has passed without reaching the target. */
-  #soFar({ what }: Target, current: Measurement, elapsedMs: number): number {
+  #soFar({ what }: RecoveryTarget, current: Measurement, elapsedMs: number): number {
     if (what === "without leader") return current.leaderlessMs;
     if (what !== "longest send") return elapsedMs;
     let longest = 0;

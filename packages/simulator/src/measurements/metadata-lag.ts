@@ -1,7 +1,7 @@
 import type { Clock } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Decisions } from "../invariants/decisions.ts";
-import type { Figure } from "./liveness.ts";
+import type { CommittedMetadata } from "../invariants/decisions.ts";
+import type { RecoveryTime } from "./liveness.ts";
 
 const LIMIT_MS = 250;
 
@@ -9,18 +9,18 @@ const LIMIT_MS = 250;
  * fault meanwhile (L12 of docs/invariants.md). */
 export class MetadataLag {
   /** The measured lags, each with its limit. */
-  readonly figures: Figure[] = [];
+  readonly timings: RecoveryTime[] = [];
   readonly #cluster: Cluster;
   readonly #clock: Clock;
   /** The metadata that the controllers have committed, and the index of its last entry. */
-  readonly #decisions: Decisions;
+  readonly #decisions: CommittedMetadata;
   readonly #hasFault: () => boolean;
   /** The newest committed entry at the last step. */
   #lastIndex = 0;
   /** Entries that some live broker has not applied yet. */
   #pending: { readonly index: number; readonly sinceMs: number }[] = [];
 
-  constructor(cluster: Cluster, clock: Clock, decisions: Decisions, hasFault: () => boolean) {
+  constructor(cluster: Cluster, clock: Clock, decisions: CommittedMetadata, hasFault: () => boolean) {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#decisions = decisions;
@@ -39,7 +39,7 @@ export class MetadataLag {
     const appliedIndex = this.#appliedByAll();
     while (this.#pending[0] !== undefined && this.#pending[0].index <= appliedIndex) {
       const { sinceMs } = this.#pending[0];
-      this.figures.push({ target: "L12 a commit known to all live brokers", limitMs: LIMIT_MS, ms: nowMs - sinceMs });
+      this.timings.push({ target: "L12 a commit known to all live brokers", limitMs: LIMIT_MS, ms: nowMs - sinceMs });
       this.#pending.shift();
     }
   }

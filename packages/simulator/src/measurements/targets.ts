@@ -1,7 +1,7 @@
 import type { Fault } from "../faults/fault.ts";
 
 /** A limit on the time of recovery after a fault: L1 to L7 of docs/invariants.md. */
-export interface Target {
+export interface RecoveryTarget {
   readonly name: string;
   readonly limitMs: number;
   /** What is measured: the time until the controllers commit in a new term, the time until other nodes lead all partitions of the affected one, the time
@@ -12,7 +12,7 @@ export interface Target {
 /** Returns the targets for a single fault in a healthy cluster.
  * @param led whether the affected node led partitions
  * @param quorum the node's role among the controllers; null if the controllers may need this node for a majority, in which case no target applies */
-export function targetsOf({ kind }: Fault, { led, quorum }: { led: boolean; quorum: "leader" | "voter" | null }): Target[] {
+export function targetsOf({ kind }: Fault, { led, quorum }: { led: boolean; quorum: "leader" | "voter" | null }): RecoveryTarget[] {
   if (quorum === null) return [];
   // If the node was also the controller leader, a new one has to be elected first, so the limits are higher.
   const ledControllers = quorum === "leader";

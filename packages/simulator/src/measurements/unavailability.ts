@@ -1,5 +1,5 @@
 import type { Event } from "../history/history.ts";
-import type { Figure } from "./liveness.ts";
+import type { RecoveryTime } from "./liveness.ts";
 
 /** Every partition must accept writes this soon after all faults have ended (L11 of docs/invariants.md). */
 const WRITABLE_AFTER_MS = 10_000;
@@ -7,7 +7,7 @@ const WRITABLE_AFTER_MS = 10_000;
 /** Measures the longest time in which no send to a partition was acknowledged, and the longest that a send took after all faults had ended.
  * @param healedMs the time at which all faults had ended
  * @returns both durations, each with its limit and its label in the report (`target`) */
-export function unavailability(events: readonly Event[], healedMs: number): Figure[] {
+export function unavailability(events: readonly Event[], healedMs: number): RecoveryTime[] {
   const lastMs = new Map<number, number>();
   let longestMs = 0;
   let afterHealingMs = 0;

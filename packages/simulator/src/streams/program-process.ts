@@ -93,7 +93,7 @@ export class ProgramProcess {
     // `#endCount` rises when this process is killed. Its results and errors after that are ignored.
     const endCount = this.#endCount;
     // Starts a new process on the machine; `host` is its simulated clock, disk and network.
-    const host = machine.begin();
+    const host = machine.startProcess();
     const delayMs = this.#haveFaultsEnded ? 0 : (delaysMs[random.below(delaysMs.length)] ?? 0);
     cluster.delay(machine.hostName, delayMs);
     this.#note(`starts (start number ${endCount + 1}) with a network delay of ${delayMs} ms`);
@@ -139,7 +139,7 @@ export class ProgramProcess {
       case 4:
         this.#note("is paused");
         machine.freeze();
-        cluster.links.processFrozen(hostName);
+        cluster.links.onProcessFrozen(hostName);
         await this.#wait(this.#drawFaultMs());
         machine.thaw();
         // Tells the simulated network that the process runs again.

@@ -14,7 +14,7 @@ import { byKey, sessionsOf, slidingWindowsOf, type Values, valuesOf, windowsOf }
 import { drawSource, keyedInOrder, type Source, type Sources, stepsFor } from "./sources.ts";
 
 /** A topic that a streams program writes, and what it must contain. */
-export interface Result {
+export interface ExpectedOutput {
   readonly topic: string;
   /** Describes the computation, for the report of a wrong result. */
   readonly text: string;
@@ -35,7 +35,7 @@ interface Kind {
   readonly usesReadings?: true;
   readonly comparesAllValues: boolean;
   /** Builds the computation. `source.stream` is its input in the streams program, and `source.rows` gives the same records to the plain loop. */
-  make(source: Source, topic: string, random: Random, sources: Sources): Pick<Result, "text" | "part" | "expected">;
+  make(source: Source, topic: string, random: Random, sources: Sources): Pick<ExpectedOutput, "text" | "part" | "expected">;
 }
 
 interface Total {
@@ -336,7 +336,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
 const MAX_RESULTS = 3;
 
 /** Builds a random streams program: chooses one to three computations on the sources, each with its output topic and its expected result. */
-export function drawResults(sources: Sources, random: Random): Result[] {
+export function drawOutputs(sources: Sources, random: Random): ExpectedOutput[] {
   return Array.from({ length: 1 + random.below(MAX_RESULTS) }, (_, at) => {
     const topic = `result-${at + 1}`;
     const { needs, usesReadings = false, comparesAllValues, make } = kinds[random.below(kinds.length)] ?? kinds[0];

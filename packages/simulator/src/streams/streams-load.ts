@@ -2,13 +2,13 @@ import { type Ottla, string, topic } from "@ottla/client";
 import { type Clock, delay, messageOf, type SeededRandom } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
 import { connect } from "../final-check.ts";
-import type { Figure } from "../measurements/liveness.ts";
+import type { RecoveryTime } from "../measurements/liveness.ts";
 import type { SimulationReport } from "../report.ts";
 import type { Trace } from "../trace.ts";
 import { clicks, type Input, InputWriter, purchases, readings, readInput, users } from "./input.ts";
 import { type Values, valuesOf } from "./plain-loop.ts";
 import { ProgramProcess } from "./program-process.ts";
-import { drawResults, type Result } from "./results.ts";
+import { drawOutputs, type ExpectedOutput } from "./results.ts";
 import { inputSources } from "./sources.ts";
 
 /** The results must be correct this long after the input has ended. That leaves time for the session of a dead process to time out, and for another process
@@ -30,11 +30,11 @@ export interface StreamsLoadOptions {
  * E1 (the results are correct) and E2 (the program does not exit with an error) are invariants of docs/invariants.md. */
 export class StreamsLoad {
   /** Measured durations with their limits, for the report of the run. */
-  readonly figures: Figure[] = [];
+  readonly timings: RecoveryTime[] = [];
   readonly #options: StreamsLoadOptions;
   /** The program's one to three random computations, each with its output topic, a description (`text`), the steps that it adds to the program
    * (`part`), and a function that computes the expected content. */
-  readonly #computations: readonly Result[];
+  readonly #computations: readonly ExpectedOutput[];
   readonly #writer: InputWriter;
   /** A finding (a violated invariant) for each time that the program has exited with an error (E2). */
   readonly #exitFindings: SimulationReport["findings"][number][] = [];
@@ -44,7 +44,7 @@ export class StreamsLoad {
   constructor(options: StreamsLoadOptions) {
     this.#options = options;
     const { cluster, clock, random, trace } = options;
-    this.#computations = drawResults(inputSources(), random);
+    this.#computations = drawOutputs(inputSources(), random);
     for (const { topic, text } of this.#computations) trace.note(`${topic} is ${text}`);
     this.#writer = new InputWriter(connect(cluster, trace, "writer"), clock, random.fork());
   }
@@ -102,7 +102,7 @@ export class StreamsLoad {
       for (; wrong.length > 0 && clock.monotonicMs() - beganMs < limitMs; wrong = await this.#compare(ottla, input))
         await delay(clock, COMPARE_EVERY_MS);
       const states = this.#processes.map(({ state }) => state).join("; ");
-      this.figures.push({ target: "E1 all results once the input has ended", limitMs, ms: clock.monotonicMs() - beganMs });
+      this.timings.push({ target: "E1 all results once the input has ended", limitMs, ms: clock.monotonicMs() - beganMs });
       await Promise.all(this.#processes.map((process) => process.stop()));
       const stillWrong = await this.#compare(ottla, input);
       const shown = stillWrong.slice(0, MAX_FINDINGS).map((text, at) => (at === 0 ? `${text}; at the time limit, ${states}` : text));
@@ -138,7 +138,7 @@ async function readResults(ottla: Ottla, names: readonly string[]): Promise<Read
 
 /** Describes the keys whose values differ. With `comparesAllValues`, all values of a key are compared, in any order. Otherwise only the latest is, and a
  * key without values counts as null. */
-function differences({ topic, text, comparesAllValues }: Result, expected: Values, found: Values): string[] {
+function differences({ topic, text, comparesAllValues }: ExpectedOutput, expected: Values, found: Values): string[] {
   const shown = (values: readonly string[] = []): string => (comparesAllValues ? values.toSorted().join(", ") : (values.at(-1) ?? "null"));
   return [...new Set([...expected.keys(), ...found.keys()])].flatMap((key) => {
     const [wanted, actual] = [shown(expected.get(key)), shown(found.get(key))];

@@ -3,7 +3,7 @@ import { copyOf } from "../state/copy.ts";
 import { stateCodec } from "./codecs.ts";
 import type { StreamRecord } from "./record.ts";
 import type { Step, StepContext, TopicUse } from "./step.ts";
-import { synchronous } from "./synchronous.ts";
+import { checkedSync } from "./synchronous.ts";
 import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 export interface ResultOptions<A = unknown> {
@@ -33,14 +33,14 @@ export interface Aggregation<A, V, K> {
  * @param step the name of the method, such as `reduce`, for the error message
  * @throws TypeError if it is undefined, or a promise */
 export function checkedResult<A>(result: A, step: string): A {
-  if (result !== undefined) return synchronous(result, step);
+  if (result !== undefined) return checkedSync(result, step);
   throw new TypeError(
     "The aggregation function returned nothing: it must return the result, even if it has modified the previous result in place",
   );
 }
 
 /** How the results of two sessions become one when a record closes the gap between them. */
-export interface Merging<A> {
+export interface SessionMerger<A> {
   merge(one: A, other: A): A;
 }
 
@@ -60,14 +60,14 @@ export interface AggregationDefinition<A, V, K> extends ResultParts<A, K>, Aggre
   readonly late?: TopicUse;
 }
 
-export const counting: Aggregation<number, unknown, unknown> & Merging<number> = {
+export const counting: Aggregation<number, unknown, unknown> & SessionMerger<number> = {
   next: (count) => (count ?? 0) + 1,
   merge: (one, other) => one + other,
 };
 
 /** The aggregation of `reduce`. A record's value becomes the result if it is the first, or if `combine` returns it. It is then copied, because `combine` may
  * later modify the result, while other windows and steps still use the value. */
-export function reducing<V>(combine: (all: V, value: V) => V, values: Codec<V>): Aggregation<V, V, unknown> & Merging<V> {
+export function reduceAggregation<V>(combine: (all: V, value: V) => V, values: Codec<V>): Aggregation<V, V, unknown> & SessionMerger<V> {
   return {
     next(all, { value }) {
       const result = all === null ? value : checkedResult(combine(all, value), "reduce");
@@ -80,7 +80,7 @@ export function reducing<V>(combine: (all: V, value: V) => V, values: Codec<V>):
 /** Builds the definition of an aggregation from the user's options, and repartitions its input.
  * @param kind the name of the method, such as `count`
  * @param aggregation how results are computed from records */
-export function resultOf<A, V, K, G extends object>(
+export function defineAggregation<A, V, K, G extends object>(
   kind: string,
   { name: source, keys, repartition }: GroupParts<V, K>,
   options: ResultOptions<A>,
@@ -93,7 +93,7 @@ export function resultOf<A, V, K, G extends object>(
 
 /** Returns the aggregation's `next` for one task. A user's function may mutate the previous result, so it gets a copy if that result is still needed
  * ({@link StepContext.keepsFormer}): later steps may compare it with the new result, and a failed record is undone. */
-export function withCopies<A, R, B extends A | null>(
+export function copyingNext<A, R, B extends A | null>(
   { keepsFormer }: StepContext,
   { values, next }: { readonly values: Codec<A>; next(all: A | null, record: R): B },
 ): (all: A | null, record: R) => B {

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { type Codec, json, string, writesText } from "@ottla/client";
-import { asBuffer, bytesOf, encodedText, textOf, latin1Encoder } from "../state/latin1.ts";
+import { asBuffer, fromLatin1, encodedText, toLatin1, latin1Encoder } from "../state/latin1.ts";
 import type { Change, Windowed } from "./record.ts";
 import { dateText, readDate } from "./dates.ts";
 
@@ -31,8 +31,8 @@ function throwIfMapOrSet(value: unknown): void {
 /** The codec of a table's changes in internal topics: JSON with the encoded old and new value, each as Latin-1 text (one character for each byte). */
 export function changeCodec<V>(values: Codec<V>): Codec<Change<V>> {
   const text = json<Change<string>>();
-  const textOrNull = (value: V | null): string | null => (value === null ? null : textOf(values.encode(value)));
-  const valueOrNull = (bytes: string | null): V | null => (bytes === null ? null : values.decode(bytesOf(bytes)));
+  const textOrNull = (value: V | null): string | null => (value === null ? null : toLatin1(values.encode(value)));
+  const valueOrNull = (bytes: string | null): V | null => (bytes === null ? null : values.decode(fromLatin1(bytes)));
   return {
     name: `changes of ${values.name}`,
     encode: ({ before, after }) => text.encode({ before: textOrNull(before), after: textOrNull(after) }),
@@ -44,7 +44,7 @@ export function changeCodec<V>(values: Codec<V>): Codec<Change<V>> {
 }
 
 /** The codec of windowed keys in stores. In byte order, keys are sorted by the start of their windows. */
-export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
+export function windowedStoreCodec<K>(keys: Codec<K>): Codec<Windowed<K>> {
   return {
     name: `windowed ${keys.name}`,
     // The bytes are put together as a Latin-1 string, one character for each byte: start, end, key.
@@ -61,7 +61,7 @@ export function windowedKey<K>(keys: Codec<K>): Codec<Windowed<K>> {
 }
 
 /** The codec of windowed keys in output topics: `{"key":"DE","start":"2026-12-20T10:00:00.000Z","end":"2026-12-20T10:01:00.000Z"}`. */
-export function windowedText<K>(keys: Codec<K>): Codec<Windowed<K>> {
+export function windowedTopicCodec<K>(keys: Codec<K>): Codec<Windowed<K>> {
   const text = json<{ key: string | { base64: string }; start: string; end: string }>();
   const hasStringKeys = (keys as Codec<unknown>) === string();
   // A string key need not be encoded and decoded again: `toWellFormed` replaces lone surrogates, just as encoding it as UTF-8 would.
@@ -85,8 +85,8 @@ export function textOrBase64(bytes: Uint8Array): string | { base64: string } {
   return isUtf8(buffer) ? buffer.toString() : { base64: buffer.toString("base64") };
 }
 
-/** The first bytes of all keys that {@link windowedKey} writes for windows that begin at this time. */
-export function startBytes(ms: number): Buffer {
+/** The first bytes of all keys that {@link windowedStoreCodec} writes for windows that begin at this time. */
+export function windowKeyPrefix(ms: number): Buffer {
   const bytes = Buffer.allocUnsafe(TIME_BYTES);
   bytes.writeUInt32BE(Math.floor(ms / HIGH_WORD_FACTOR), 0);
   bytes.writeUInt32BE(ms % HIGH_WORD_FACTOR, 4);
@@ -113,5 +113,5 @@ function cached(write: (ms: number) => string): (ms: number) => string {
 }
 
 const isoText = cached(dateText);
-/** The {@link startBytes} of a time as Latin-1 text, one character for each byte. */
-const latin1Time = cached((ms) => textOf(startBytes(ms)));
+/** The {@link windowKeyPrefix} of a time as Latin-1 text, one character for each byte. */
+const latin1Time = cached((ms) => toLatin1(windowKeyPrefix(ms)));

@@ -1,5 +1,5 @@
 import { groupTable, type AddAndSubtract } from "../steps/group-table.ts";
-import { type GroupParts, resultOf, type ResultOptions } from "./aggregation.ts";
+import { type GroupParts, defineAggregation, type ResultOptions } from "./aggregation.ts";
 import type { Table } from "./table.ts";
 
 /** The class {@link Table} is passed as an argument, because importing it would create a cycle: table.ts imports this file. */
@@ -46,8 +46,8 @@ export class GroupedTable<V, K> {
     return this.#result("aggregate", options, { add: (all, value) => add(all ?? begin(), value), subtract });
   }
 
-  /** Adds an aggregation step to the program, and returns the table of its results. `resultOf` builds the step's definition from the options. */
+  /** Adds an aggregation step to the program, and returns the table of its results. `defineAggregation` builds the step's definition from the options. */
   #result<A>(kind: string, options: ResultOptions<A>, aggregation: AddAndSubtract<A, V>): Table<A, K> {
-    return new this.#Table(groupTable(resultOf(kind, this.#parts, options, aggregation)));
+    return new this.#Table(groupTable(defineAggregation(kind, this.#parts, options, aggregation)));
   }
 }

@@ -7,10 +7,10 @@ import { windowTable } from "../steps/window-table.ts";
 import {
   counting,
   type GroupParts,
-  type Merging,
-  reducing,
+  type SessionMerger,
+  reduceAggregation,
   type AggregationDefinition,
-  resultOf,
+  defineAggregation,
   type ResultOptions,
   checkedResult,
 } from "./aggregation.ts";
@@ -28,16 +28,18 @@ abstract class Countable<V, K, R> {
   }
 
   count(options: ResultOptions<number> = {}): Table<number, R> {
-    return this.tableOf(resultOf("count", this.parts, options, counting));
+    return this.tableOf(defineAggregation("count", this.parts, options, counting));
   }
 
   /** Combines all values, the first with the second, the result with the third and so on. */
   reduce(combine: (all: V, value: V) => V, options: ResultOptions<V> = {}): Table<V, R> {
-    return this.tableOf(resultOf("reduce", this.parts, { codec: this.parts.values, ...options }, reducing(combine, this.parts.values)));
+    return this.tableOf(
+      defineAggregation("reduce", this.parts, { codec: this.parts.values, ...options }, reduceAggregation(combine, this.parts.values)),
+    );
   }
 
   /** Builds the table that holds the results. The definition names the input and the store, and says how results are computed. */
-  protected abstract tableOf<A>(definition: AggregationDefinition<A, V, K> & Merging<A>): Table<A, R>;
+  protected abstract tableOf<A>(definition: AggregationDefinition<A, V, K> & SessionMerger<A>): Table<A, R>;
 }
 
 /** The methods of grouped streams whose results never have to be merged, that is, all except session windows. */
@@ -46,7 +48,7 @@ abstract class Computable<V, K, R> extends Countable<V, K, R> {
    * @param begin returns the result before the first value
    * @param add returns the next result. It may modify the former one and return that */
   aggregate<A>(begin: () => A, add: (all: A, value: V, record: StreamRecord<V, K>) => A, options: ResultOptions<A> = {}): Table<A, R> {
-    return this.tableOf(resultOf("aggregate", this.parts, options, adding(begin, add)));
+    return this.tableOf(defineAggregation("aggregate", this.parts, options, adding(begin, add)));
   }
 
   protected abstract override tableOf<A>(definition: AggregationDefinition<A, V, K>): Table<A, R>;
@@ -104,14 +106,14 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
     options: ResultOptions<A> = {},
   ): Table<A, Windowed<K>> {
     return this.tableOf(
-      resultOf("aggregate", this.parts, options, {
+      defineAggregation("aggregate", this.parts, options, {
         ...adding(begin, add),
         merge: (one: A, other: A) => checkedResult(merge(one, other), "aggregate"),
       }),
     );
   }
 
-  protected override tableOf<A>(definition: AggregationDefinition<A, V, K> & Merging<A>): Table<A, Windowed<K>> {
+  protected override tableOf<A>(definition: AggregationDefinition<A, V, K> & SessionMerger<A>): Table<A, Windowed<K>> {
     return sessionTable({ ...definition, ...lateRecords(this.parts, this.#windows), windows: this.#windows });
   }
 }

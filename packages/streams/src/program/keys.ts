@@ -1,5 +1,5 @@
 import { type Codec, OptionError } from "@ottla/client";
-import { synchronous } from "./synchronous.ts";
+import { checkedSync } from "./synchronous.ts";
 
 /** A stream or table: its name, and the codec of its keys. */
 interface Keyed {
@@ -21,7 +21,7 @@ export function checkSameKeyCodec(one: Keyed, other: Keyed): void {
  * @param step the name of the operator for error messages, such as "keyBy"
  * @throws TypeError if the key is undefined, or a promise */
 export function checkedKey<K>(key: K | null | undefined, step: string): K | null {
-  synchronous(key, step); // throws for a promise
+  checkedSync(key, step); // throws for a promise
   if (key === undefined) throw new TypeError("The key function returned undefined; return null to leave a record out");
   return key;
 }

@@ -1,6 +1,6 @@
 import { OptionError } from "@ottla/client";
 import type { StreamRecord } from "./record.ts";
-import type { Step, Worker } from "./step.ts";
+import type { Step, StepProcessor } from "./step.ts";
 
 /** The kinds of steps that can drop records. A loop with such a step counts as intended, for example to retry failed records later. */
 const DROPPING_KINDS = /^(filter|branch .*|flatMap|process)$/;
@@ -98,7 +98,7 @@ function nextOf(step: Step, all: readonly Step[]): Step[] {
 
 /** Wraps the worker (the running instance) of the step at which `loops` begin, so that it throws for a record that would never leave one of them.
  * Before the wrapper forwards a record, it simulates each loop by applying the loop's conversions round after round. */
-export function withEndlessLoopCheck(loops: readonly Loop[], worker: Worker): Worker {
+export function withEndlessLoopCheck(loops: readonly Loop[], worker: StepProcessor): StepProcessor {
   let simulationsLeft = MAX_SIMULATED_RECORDS;
   return {
     take(record, input) {

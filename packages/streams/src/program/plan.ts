@@ -22,7 +22,7 @@ export interface Stage {
   /** Each step comes after its inputs. */
   readonly steps: readonly Step[];
   /** The source steps of the stage, by the name of the topic that they read. */
-  readonly reads: ReadonlyMap<string, readonly Step[]>;
+  readonly sourceSteps: ReadonlyMap<string, readonly Step[]>;
   readonly stores: readonly StoreDefinition[];
   /** A loop is a path of steps from a topic back to the same topic. These are the loops whose steps are all stateless and one-to-one, like `map`, keyed by
    * their first step. A task checks at run time that records can leave them. */
@@ -92,7 +92,7 @@ function stageOf(steps: readonly Step[], names: Plan["topicNames"], convertingLo
     const name = step.reads === null ? undefined : names.get(step.reads);
     if (name !== undefined) reads.set(name, [...(reads.get(name) ?? []), step]);
   }
-  return { steps, reads, stores: [...new Set(steps.flatMap(({ stores }) => stores))], convertingLoops };
+  return { steps, sourceSteps: reads, stores: [...new Set(steps.flatMap(({ stores }) => stores))], convertingLoops };
 }
 
 /** Names the topics. If the name of an internal topic is taken, it gets a number, as in `orders-by-customers-2`. That happens if a stream is joined with one

@@ -70,7 +70,7 @@ export interface StepContext extends Stores {
 }
 
 /** The running instance of a step in one task. */
-export interface Worker {
+export interface StepProcessor {
   /** Processes one record.
    * @param input which of the step's inputs the record comes from */
   take(record: StreamRecord, input: number): void;
@@ -97,7 +97,7 @@ export interface StepOptions {
    * have this function. */
   readonly convert?: ((record: StreamRecord) => StreamRecord) | undefined;
   /** Creates the running instance of the step for one task. */
-  open(context: StepContext): Worker;
+  open(context: StepContext): StepProcessor;
 }
 
 /** The {@link StepOptions.convert} of steps that pass records on. */
@@ -119,7 +119,7 @@ export class Step {
   readonly stores: readonly StoreDefinition[];
   readonly looksIn: GlobalTable<unknown, unknown> | null;
   readonly convert: ((record: StreamRecord) => StreamRecord) | null;
-  readonly open: (context: StepContext) => Worker;
+  readonly open: (context: StepContext) => StepProcessor;
   /** The sink steps that write this step's records to topics. */
   readonly outputs: Step[] = [];
   /** The step at the other end of the internal topic that this step writes or reads; null for other steps. */

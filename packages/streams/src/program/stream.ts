@@ -9,8 +9,8 @@ import { GlobalTable } from "./global-table.ts";
 import { Grouped } from "./grouped.ts";
 import { checkSameKeyCodec, checkedKey } from "./keys.ts";
 import { type Change, type StreamRecord, withValue } from "./record.ts";
-import { unchanged, Step, type StepContext, type Worker, writeTo } from "./step.ts";
-import { checkedIterable, synchronous } from "./synchronous.ts";
+import { unchanged, Step, type StepContext, type StepProcessor, writeTo } from "./step.ts";
+import { checkedIterable, checkedSync } from "./synchronous.ts";
 import { Table } from "./table.ts";
 import { warnOfUnknownOptions } from "./unknown-options.ts";
 
@@ -64,7 +64,7 @@ export class Stream<V, K = string> {
   filter(keep: (value: V, record: StreamRecord<V, K>) => boolean): Stream<V, K> {
     return this.#appendEach("filter", this.parts.values, (record, { forward }) => {
       // `synchronous` returns its first argument, and throws if the user's function has returned a promise.
-      if (synchronous(keep(record.value, record), "filter")) forward(record);
+      if (checkedSync(keep(record.value, record), "filter")) forward(record);
     });
   }
 
@@ -102,7 +102,7 @@ export class Stream<V, K = string> {
 
   /** Calls a function for each record, for example to log it, and passes the record on unchanged. */
   peek(look: (value: V, record: StreamRecord<V, K>) => void): Stream<V, K> {
-    const open = ({ forward }: StepContext): Worker => ({
+    const open = ({ forward }: StepContext): StepProcessor => ({
       take(record: StreamRecord<V, K>) {
         look(record.value, record);
         forward(record);
@@ -130,7 +130,7 @@ export class Stream<V, K = string> {
   ): Record<B | "rest", Stream<V, K>> {
     const names = Object.keys(conditions) as B[];
     const chosen = (record: StreamRecord<V, K>): B | "rest" =>
-      names.find((name) => synchronous(conditions[name](record.value, record), "branch")) ?? "rest";
+      names.find((name) => checkedSync(conditions[name](record.value, record), "branch")) ?? "rest";
     const branches = [...names, "rest" as const].map((name) => [
       name,
       this.#appendEach(`branch ${name}`, this.parts.values, (record, { forward }) => {
@@ -148,7 +148,7 @@ export class Stream<V, K = string> {
       const { value, timestamp, headers } = record;
       return { key: checkedKey(key(value as V, record as StreamRecord<V, K>), "keyBy"), value, timestamp, headers };
     };
-    const open = ({ forward }: StepContext): Worker => ({ take: (record) => forward(convert(record)) });
+    const open = ({ forward }: StepContext): StepProcessor => ({ take: (record) => forward(convert(record)) });
     const step = new Step({ kind: "keyBy", inputs: [this.parts.step], convert, open });
     return new Stream({ ...this.parts, step, keys, needsRepartition: true });
   }
@@ -305,7 +305,7 @@ export class Stream<V, K = string> {
   /** Appends a step.
    * @param open creates the step's worker for one task; the worker's `take` is called with each record
    * @param convert the same step as a plain function from input record to output record; only for stateless steps with exactly one output for each record */
-  #append<W>(kind: string, values: Codec<W>, open: (context: StepContext) => Worker, convert?: Step["convert"]): Stream<W, K> {
+  #append<W>(kind: string, values: Codec<W>, open: (context: StepContext) => StepProcessor, convert?: Step["convert"]): Stream<W, K> {
     return new Stream({ ...this.parts, step: new Step({ kind, inputs: [this.parts.step], convert: convert ?? undefined, open }), values });
   }
 }
@@ -329,7 +329,7 @@ export function stream(
   const topic = isNamed ? topicOf(from, second as Codec<unknown>, { key: options.key ?? (string() as Codec<unknown>) }) : from;
   warnOfUnknownOptions("stream", options, isNamed ? ["key", "time"] : ["time"]);
   const { time } = options;
-  const timeOf = time && ((record: StreamRecord): number => synchronous(time(record.value, record), "stream"));
+  const timeOf = time && ((record: StreamRecord): number => checkedSync(time(record.value, record), "stream"));
   const step = new Step({ kind: "stream", reads: { ...topic, isInternal: false }, timeOf, convert: unchanged, open: passValues });
   return new Stream({ name: topic.name, step, keys: topic.key, values: topic.value, needsRepartition: false });
 }
@@ -350,6 +350,6 @@ function changesOf({ parts: { name, step: input, keys, topicKeys = keys, values 
 }
 
 /** The worker of a source step: forwards records, and drops those with a null value. */
-function passValues({ forward, dropped }: StepContext): Worker {
+function passValues({ forward, dropped }: StepContext): StepProcessor {
   return { take: (record) => (record.value === null ? dropped("no value") : forward(record)) };
 }

@@ -3,13 +3,13 @@ import type { StoreDefinition } from "../state/store.ts";
 import { computedTable } from "../steps/computed-table.ts";
 import { foreignJoin } from "../steps/foreign-join.ts";
 import { type FormerValues, withFormerValues } from "../steps/former-values.ts";
-import { regrouped } from "../steps/group-table.ts";
+import { repartitionTable } from "../steps/group-table.ts";
 import { storedTable } from "../steps/stored-table.ts";
 import { joinTables } from "../steps/table-join.ts";
 import { GroupedTable } from "./grouped-table.ts";
 import type { Change, StreamRecord } from "./record.ts";
 import { unchanged, type Step, type Stores, writeTo } from "./step.ts";
-import { synchronous } from "./synchronous.ts";
+import { checkedSync } from "./synchronous.ts";
 import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 /** Reads the present value of a key in one task. */
@@ -83,7 +83,7 @@ export class Table<V, K = string> {
 
   /** Keeps only the keys whose values fulfil a condition. */
   filter(keep: (value: V, key: K) => boolean): Table<V, K> {
-    return this.#computed("filter", this.parts.values, (value, key) => (synchronous(keep(value, key), "filter") ? value : null));
+    return this.#computed("filter", this.parts.values, (value, key) => (checkedSync(keep(value, key), "filter") ? value : null));
   }
 
   /** Changes each value; the key stays.
@@ -130,7 +130,7 @@ export class Table<V, K = string> {
   groupBy(key: (value: V, key: K) => string | null): GroupedTable<V, string>;
   groupBy<N>(key: (value: V, key: K) => N | null, keys: Codec<N>): GroupedTable<V, N>;
   groupBy(key: (value: V, key: K) => unknown, keys: Codec<unknown> = string()): GroupedTable<V, unknown> {
-    return new GroupedTable(regrouped(this.parts, key, keys), Table);
+    return new GroupedTable(repartitionTable(this.parts, key, keys), Table);
   }
 
   /** Writes each change to a topic. A deleted key becomes a tombstone, so the topic may be compacted. */

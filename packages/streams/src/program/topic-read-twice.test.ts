@@ -61,11 +61,11 @@ test("a global table keeps the latest value, although a stream of its topic may 
   const staff = globalTable("staff", string());
   const values = new GlobalValues([staff]);
   const record = (offset: number, key: string) => ({ partition: 0, offset, key: Buffer.from(key), value: Buffer.from(`${offset}`) });
-  values.read(staff, record(0, "a"));
+  values.applyRecord(staff, record(0, "a"));
   for (const offset of [2, 4]) values.applyEarly("staff", record(offset, "a"));
   const seen: unknown[] = [];
   for (const offset of [1, 2, 3, 4, 5]) {
-    values.read(staff, record(offset, offset === 3 ? "b" : "a"));
+    values.applyRecord(staff, record(offset, offset === 3 ? "b" : "a"));
     seen.push([values.get(staff, "a"), values.get(staff, "b")]);
   }
   values.applyEarly("staff", record(4, "a"));

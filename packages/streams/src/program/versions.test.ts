@@ -2,7 +2,7 @@ import { json } from "@ottla/client";
 import { expect, test } from "vitest";
 import { type Program, stream, table } from "../index.ts";
 import { planOf } from "./plan.ts";
-import { areVersions, programNamesOf } from "./versions.ts";
+import { areSameProgram, programNamesOf } from "./versions.ts";
 
 interface Visit {
   readonly page: string;
@@ -28,12 +28,12 @@ test.each([
   ["it writes what it only remembered", counts(), counts().to("counts")],
   ["it begins to write", visits().peek(() => {}), long().to("long")],
 ] satisfies [string, Program, Program][])("a program is another version where %s", (_, former, next) => {
-  expect(areVersions(programNamesOf(planOf(former)), programNamesOf(planOf(next)))).toBe("yes");
+  expect(areSameProgram(programNamesOf(planOf(former)), programNamesOf(planOf(next)))).toBe("yes");
 });
 
 test("programs that read different topics may run under one id, because neither takes records from the other", () => {
   const orders = stream("orders", json()).to("copies");
-  expect(areVersions(programNamesOf(planOf(orders)), programNamesOf(planOf(counts().to("counts"))))).toBe("yes");
+  expect(areSameProgram(programNamesOf(planOf(orders)), programNamesOf(planOf(counts().to("counts"))))).toBe("yes");
 });
 
 test.each([
@@ -49,5 +49,5 @@ test.each([
   ],
   ["perhaps", counts().to("counts"), long().group().count().to("long-counts")],
 ] satisfies [string, Program, Program][])("programs that write to no common topic: %s", (expected, one, other) => {
-  expect(areVersions(programNamesOf(planOf(one)), programNamesOf(planOf(other)))).toBe(expected);
+  expect(areSameProgram(programNamesOf(planOf(one)), programNamesOf(planOf(other)))).toBe(expected);
 });

@@ -33,7 +33,7 @@ function externalTopicNames(topics: readonly (TopicUse | null)[]): string[] {
 /** Whether two programs with one id are versions of the same program.
  * @returns `yes` if they write to a common topic; `perhaps` if they share only a store name: the output topic may have been renamed, or a part of the program
  * copied; `no` if they share nothing but their input, so that each would miss the records that the other gets */
-export function areVersions(one: ProgramNames, other: ProgramNames): "yes" | "perhaps" | "no" {
+export function areSameProgram(one: ProgramNames, other: ProgramNames): "yes" | "perhaps" | "no" {
   const share = (what: keyof ProgramNames): boolean => one[what].some((name) => other[what].includes(name));
   const hasNoResults = ({ writes, remembers }: ProgramNames): boolean => writes.length + remembers.length === 0;
   // Programs without a common input take no records from each other, and one without output or state has nothing to compare: both cases pass.

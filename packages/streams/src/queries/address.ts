@@ -25,6 +25,6 @@ export function clientIdOf(program: string, address: string): string {
 }
 
 /** Extracts the address from a client id made by {@link clientIdOf}; null for any other id, which belongs to a process that does not listen. */
-export function addressIn(clientId: string): string | null {
+export function addressFromClientId(clientId: string): string | null {
   return /@((?:[\w.-]+|\[[0-9a-fA-F:.]+\]):\d{1,5})$/.exec(clientId)?.[1] ?? null;
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { messageOf } from "@ottla/host";
 import type { Stores } from "../program/step.ts";
-import { entriesOf, type TableQuery } from "./entries.ts";
+import { queryEntries, type TableQuery } from "./entries.ts";
 import { type QueryResponse, HttpError } from "./listener.ts";
 import type { LocalTasks } from "./local-part.ts";
 import type { NamedTable } from "./tables.ts";
@@ -49,7 +49,7 @@ async function* lines({ table }: NamedTable, partitions: readonly Stores[], quer
   let chunk = "";
   try {
     for (const stores of partitions)
-      for await (const entry of entriesOf(table, stores, query)) {
+      for await (const entry of queryEntries(table, stores, query)) {
         chunk += encodeEntry(table, entry);
         if (chunk.length < CHUNK_CHARACTERS) continue;
         yield chunk;

@@ -16,7 +16,7 @@ export const ANY_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER } as const;
 export type Entry<V = unknown, K = unknown> = readonly [key: K, value: V];
 
 /** Finds the entries in one partition of a table, as of the last commit. */
-export async function* entriesOf({ parts }: AnyTable, stores: Stores, { key, fromMs, toMs }: TableQuery): AsyncGenerator<Entry> {
+export async function* queryEntries({ parts }: AnyTable, stores: Stores, { key, fromMs, toMs }: TableQuery): AsyncGenerator<Entry> {
   // `parts` holds the table's codecs and the functions that read its stores. Only windowed tables have `windowsOf`, and `groupKeys`, which is the codec of
   // a key without its window.
   const { keys, groupKeys, windowsOf, lookup, scan } = parts;

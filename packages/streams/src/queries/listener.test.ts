@@ -7,14 +7,14 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
 import { handlePublicQuery } from "./answer-page.ts";
-import { parserErrorResponse, Listener } from "./listener.ts";
+import { parserErrorResponse, QueryListener } from "./listener.ts";
 import { tablesOf } from "./tables.ts";
 
 const perMinute = stream("clicks", json()).group().window(tumbling("1m")).count({ name: "per-minute" });
-let listener: Listener;
+let listener: QueryListener;
 
 beforeAll(async () => {
-  listener = await Listener.open({ host: "127.0.0.1", port: 0 }, "localhost");
+  listener = await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost");
   const tables = tablesOf(planOf(perMinute));
   listener.serve((request, url) => handlePublicQuery(request, url, { program: "clicks", tables, nowMs: 3_600_000, async *read() {} }));
 });
@@ -41,7 +41,7 @@ test.each([
 
 test("another process may pause while it reads an answer, but the connection of a page is closed", async () => {
   await using server = {
-    listener: await Listener.open({ host: "127.0.0.1", port: 0 }, "localhost"),
+    listener: await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost"),
     [Symbol.asyncDispose]: () => server.listener.close(),
   };
   const chunk = "x".repeat(1 << 20);

@@ -41,10 +41,10 @@ export class HttpError extends Error {
 
 /** @param signal aborts when the response or its connection is closed
  * @throws HttpError; any other error is answered with 500 */
-export type Handler = (request: IncomingMessage, url: URL, signal: AbortSignal) => Promise<QueryResponse>;
+export type QueryHandler = (request: IncomingMessage, url: URL, signal: AbortSignal) => Promise<QueryResponse>;
 
 /** The read-only HTTP server for queries of a streams program's tables. Its clients are the program's other processes, web pages and services. */
-export class Listener {
+export class QueryListener {
   /** The address at which clients reach the listener, as `host:port`. */
   readonly address: string;
   /** Whether the listener is bound to a loopback address. */
@@ -52,7 +52,7 @@ export class Listener {
   readonly #server: Server;
   readonly #listening: Listening;
   readonly #responses = new Set<ServerResponse>();
-  #handler: Handler = () => Promise.reject(new HttpError(503, "The program is starting: try again"));
+  #handler: QueryHandler = () => Promise.reject(new HttpError(503, "The program is starting: try again"));
 
   private constructor(server: Server, listening: Listening, { host }: Address, hostName: string) {
     this.#server = server;
@@ -74,12 +74,12 @@ export class Listener {
 
   /** @param hostName the name of this machine, for a listener on all its addresses
    * @throws OptionError if the address is in use, or does not belong to this machine */
-  static async open(at: Address, hostName: string): Promise<Listener> {
+  static async open(at: Address, hostName: string): Promise<QueryListener> {
     const server = createServer({ requestTimeout: 10_000, headersTimeout: 10_000, maxHeaderSize: 16 * 1024, keepAlive: true });
     server.maxConnections = MAX_CONNECTIONS;
     server.timeout = IDLE_TIMEOUT_MS;
     try {
-      return new Listener(server, await listenAt(server, at), at, hostName);
+      return new QueryListener(server, await listenAt(server, at), at, hostName);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       const why =
@@ -88,7 +88,7 @@ export class Listener {
     }
   }
 
-  serve(handler: Handler): void {
+  serve(handler: QueryHandler): void {
     this.#handler = handler;
   }
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { planOf } from "../program/plan.ts";
 import { ANY_TIME } from "./entries.ts";
-import { type LocalTasks, partitionOf, readHere } from "./local-part.ts";
+import { type LocalTasks, partitionOf, queryLocally } from "./local-part.ts";
 import { tablesOf } from "./tables.ts";
 
 test("a missing key gives null only if no other process can have it", async () => {
@@ -16,7 +16,7 @@ test("a missing key gives null only if no other process can have it", async () =
   const read = async (isInternal: boolean, ...partitions: number[]): Promise<number> => {
     const local: LocalTasks = { topicsOf: () => topicsOf(isInternal), storesOf: () => new Map(partitions.map((each) => [each, empty])) };
     let count = 0;
-    for await (const _ of readHere(table!, { ...ANY_TIME, key }, local)) count++;
+    for await (const _ of queryLocally(table!, { ...ANY_TIME, key }, local)) count++;
     return count;
   };
   expect(await read(true, own)).toBe(0);

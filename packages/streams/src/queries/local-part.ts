@@ -2,7 +2,7 @@ import { partitionOfKey } from "@ottla/protocol";
 import type { Stage } from "../program/plan.ts";
 import type { Stores } from "../program/step.ts";
 import { ElsewhereError } from "../run/errors.ts";
-import { entriesOf, type Entry, type TableQuery } from "./entries.ts";
+import { queryEntries, type Entry, type TableQuery } from "./entries.ts";
 import type { NamedTable } from "./tables.ts";
 
 /** The view that queries have of the tasks that run in this process. */
@@ -22,11 +22,11 @@ export interface StageTopic {
 
 /** Reads a table in this process only.
  * @throws ElsewhereError if another process has the key, or may have it */
-export async function* readHere(table: NamedTable, query: TableQuery, local: LocalTasks): AsyncGenerator<Entry> {
+export async function* queryLocally(table: NamedTable, query: TableQuery, local: LocalTasks): AsyncGenerator<Entry> {
   const stores = local.storesOf(table.stage);
   let isFound = false;
   for (const partitionStores of stores.values())
-    for await (const entry of entriesOf(table.table, partitionStores, query)) {
+    for await (const entry of queryEntries(table.table, partitionStores, query)) {
       isFound = true;
       yield entry;
     }
@@ -45,7 +45,7 @@ export async function* readHere(table: NamedTable, query: TableQuery, local: Loc
 export function isPartitionedByKey({ table: { parts: definition }, stage }: NamedTable, topics: readonly StageTopic[]): boolean {
   // Queries name a key without its window. Only a windowed table has a separate codec for that.
   const queryKeyCodec = definition.groupKeys ?? definition.keys;
-  const sourceSteps = [...stage.reads.values()].flat();
+  const sourceSteps = [...stage.sourceSteps.values()].flat();
   // If a source topic has another key codec, its records were partitioned by a different key.
   const hasSameKeyCodec = sourceSteps.every(({ reads: topic }) => topic?.key.name === queryKeyCodec.name);
   return hasSameKeyCodec && topics.every(({ isInternal }) => isInternal);

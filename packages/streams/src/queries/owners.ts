@@ -1,5 +1,5 @@
 import type { Admin } from "@ottla/client";
-import { addressIn } from "./address.ts";
+import { addressFromClientId } from "./address.ts";
 import type { StageTopic } from "./local-part.ts";
 import { RefusedError } from "./wire.ts";
 
@@ -13,7 +13,7 @@ export interface Owner {
 
 /** Finds which process owns a partition of a streams program, by describing its consumer group: the description has each member's assignment, and the
  * member's client id contains the address where it listens. */
-export class Owners {
+export class PartitionOwners {
   readonly #admin: Admin;
   /** The program's id, which is the name of its consumer group. */
   readonly #program: string;
@@ -34,7 +34,7 @@ export class Owners {
     const members = (await this.#group).flatMap((group) => group.members);
     const owner = members.find(({ assigned }) => assigned.some((each) => each.topic === topic && each.partition === partition));
     if (owner === undefined) throw new Error("no process owns the partition at present");
-    const address = addressIn(owner.clientId);
+    const address = addressFromClientId(owner.clientId);
     if (address === null)
       throw new RefusedError(`the process on ${owner.clientHost} does not listen: start it with the option listen, too`);
     return { address, partitions: new Set(owner.assigned.flatMap((each) => (each.topic === topic ? [each.partition] : []))) };

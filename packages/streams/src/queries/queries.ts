@@ -6,14 +6,14 @@ import type { Plan } from "../program/plan.ts";
 import type { Table } from "../program/table.ts";
 import type { Windowed } from "../program/record.ts";
 import type { RunSettings } from "../run/options.ts";
-import { type Read, TableView, WindowView } from "./store-view.ts";
+import { type TableReader, TableView, WindowView } from "./store-view.ts";
 import { handlePublicQuery } from "./answer-page.ts";
 import { handleProcessQuery } from "./answer-process.ts";
 import type { Entry, TableQuery } from "./entries.ts";
-import type { Listener } from "./listener.ts";
-import { type LocalTasks, readHere } from "./local-part.ts";
-import { Owners } from "./owners.ts";
-import { readAnywhere } from "./read-anywhere.ts";
+import type { QueryListener } from "./listener.ts";
+import { type LocalTasks, queryLocally } from "./local-part.ts";
+import { PartitionOwners } from "./owners.ts";
+import { queryAllPartitions } from "./read-anywhere.ts";
 import { type AnyTable, type NamedTable, tablesOf } from "./tables.ts";
 import { PROCESS_PATH } from "./wire.ts";
 
@@ -30,7 +30,7 @@ export interface QueriesOptions {
   /** The tasks that run in this process, with their stores. */
   readonly local: LocalTasks;
   /** null without the option `listen`. This process then reads only its own partitions. */
-  readonly listener: Listener | null;
+  readonly listener: QueryListener | null;
 }
 
 /** Answers queries of a program's tables: from this process and, if it listens, by HTTP from other processes of the program, web pages and services. */
@@ -38,7 +38,7 @@ export class Queries implements AsyncDisposable {
   readonly #options: QueriesOptions;
   readonly #tables: ReadonlyMap<string, NamedTable>;
   /** Finds the process that has a partition. */
-  readonly #owners: Owners;
+  readonly #owners: PartitionOwners;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: MAX_REQUESTS });
   readonly #closing = new AbortController();
 
@@ -48,7 +48,7 @@ export class Queries implements AsyncDisposable {
     this.#options = options;
     setMaxListeners(0, this.#closing.signal); // each query in flight adds an abort listener
     this.#tables = tablesOf(plan);
-    this.#owners = new Owners(ottla.admin(), program);
+    this.#owners = new PartitionOwners(ottla.admin(), program);
     if (listener?.isLocal === false)
       logger.warn(
         { program },
@@ -76,7 +76,7 @@ export class Queries implements AsyncDisposable {
       throw new TypeError("Cannot read a table that is not part of the program: include it in the program passed to run()");
     const read = (query: TableQuery): AsyncGenerator<Entry> => this.#read(named, query, this.#closing.signal);
     if (table.parts.windowsOf === undefined) return new TableView(table, read);
-    return new WindowView(table as Table<unknown, Windowed<unknown>>, read as Read<unknown, Windowed<unknown>>, () =>
+    return new WindowView(table as Table<unknown, Windowed<unknown>>, read as TableReader<unknown, Windowed<unknown>>, () =>
       this.#options.clock.wallMs(),
     );
   }
@@ -89,8 +89,8 @@ export class Queries implements AsyncDisposable {
 
   #read(table: NamedTable, query: TableQuery, signal: AbortSignal): AsyncGenerator<Entry> {
     const { clock, local, listener, settings } = this.#options;
-    if (listener === null) return readHere(table, query, local);
+    if (listener === null) return queryLocally(table, query, local);
     const { id: program, requestTimeoutMs: timeoutMs } = settings;
-    return readAnywhere(table, query, { program, timeoutMs, clock, local, owners: this.#owners, agent: this.#agent, signal });
+    return queryAllPartitions(table, query, { program, timeoutMs, clock, local, owners: this.#owners, agent: this.#agent, signal });
   }
 }

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
 import { ANY_TIME } from "./entries.ts";
-import { readAnywhere, type ReadOptions } from "./read-anywhere.ts";
+import { queryAllPartitions, type ReadOptions } from "./read-anywhere.ts";
 import { tablesOf } from "./tables.ts";
 import { encodeError } from "./wire.ts";
 
@@ -25,7 +25,7 @@ async function read(answers: readonly RequestListener[], options: Partial<ReadOp
   const agent = new Agent({ keepAlive: true });
   const found: unknown[] = [];
   try {
-    const entries = readAnywhere(
+    const entries = queryAllPartitions(
       table!,
       { ...ANY_TIME, key: null },
       {
@@ -140,6 +140,6 @@ test("a windowed key is looked for in all partitions, because it is in that of t
   };
   const options = { program: "counting", clock: nodeHost().clock, agent: new Agent(), signal: new AbortController().signal, timeoutMs: 0 };
   const owners = { find: () => Promise.reject(new Error("nobody")), forget: () => {} };
-  for await (const _ of readAnywhere(named, { ...ANY_TIME, key }, { ...options, local, owners })) asked.push(-1);
+  for await (const _ of queryAllPartitions(named, { ...ANY_TIME, key }, { ...options, local, owners })) asked.push(-1);
   expect(asked.sort()).toEqual([0, 1, 2, 3]);
 });

@@ -1,9 +1,9 @@
 import { delay } from "@ottla/host";
 import { ElsewhereError } from "../run/errors.ts";
 import { queryProcess, type QueryProcessOptions } from "./ask-process.ts";
-import { entriesOf, type Entry, type TableQuery } from "./entries.ts";
+import { queryEntries, type Entry, type TableQuery } from "./entries.ts";
 import { isPartitionedByKey, type LocalTasks, partitionCount, partitionOf } from "./local-part.ts";
-import type { Owners } from "./owners.ts";
+import type { PartitionOwners } from "./owners.ts";
 import type { NamedTable } from "./tables.ts";
 import { decodeEntry, encodeProcessQuery, RefusedError } from "./wire.ts";
 
@@ -19,14 +19,14 @@ export interface ReadOptions extends QueryProcessOptions {
   /** The tasks that run in this process. They are found by stage (sub-topology). */
   readonly local: LocalTasks;
   /** Finds the process that owns a partition. `forget` drops its cached answers. */
-  readonly owners: Pick<Owners, "find" | "forget">;
+  readonly owners: Pick<PartitionOwners, "find" | "forget">;
   /** How long to retry a partition that no process owns, because it may be moving from one process to another. */
   readonly timeoutMs: number;
 }
 
 /** Runs a query on all partitions of a table that may have matching entries, in this process and in others.
  * @throws ElsewhereError if the owner of a partition cannot be reached in time, or loses the partition while it responds */
-export async function* readAnywhere(table: NamedTable, query: TableQuery, options: ReadOptions): AsyncGenerator<Entry> {
+export async function* queryAllPartitions(table: NamedTable, query: TableQuery, options: ReadOptions): AsyncGenerator<Entry> {
   const topics = options.local.topicsOf(table.stage);
   const otherPartitions = new Set(Array.from({ length: partitionCount(topics) }, (_, partition) => partition));
   if (query.key !== null) {
@@ -53,7 +53,7 @@ async function* readPartitions(table: NamedTable, missing: Set<number>, query: T
     const stores = local.storesOf(table.stage).get(partition);
     if (stores !== undefined) {
       missing.delete(partition);
-      yield* entriesOf(table.table, stores, query);
+      yield* queryEntries(table.table, stores, query);
       deadlineMs = clock.monotonicMs() + timeoutMs; // the time that the caller took for these entries does not count
       continue;
     }

@@ -6,7 +6,7 @@ import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
 
 /** Finds entries of a table, as of the last commit.
  * @throws ElsewhereError if the query needs a partition that another process of the program owns, and that process cannot be queried */
-export type Read<V, K> = (query: TableQuery) => AsyncIterable<Entry<V, K>>;
+export type TableReader<V, K> = (query: TableQuery) => AsyncIterable<Entry<V, K>>;
 
 /** A time: milliseconds since the Unix epoch, or a time span before now, such as "-10m". */
 export type When = number | `-${Extract<Duration, string>}`;
@@ -26,10 +26,10 @@ export function timeOf(option: string, when: When, nowMs: number): number {
 /** Reads the values of a table while its program runs. */
 export class TableView<V, K> {
   readonly #table: Table<V, K>;
-  readonly #read: Read<V, K>;
+  readonly #read: TableReader<V, K>;
 
   /** @internal */
-  constructor(table: Table<V, K>, read: Read<V, K>) {
+  constructor(table: Table<V, K>, read: TableReader<V, K>) {
     this.#table = table;
     this.#read = read;
   }
@@ -53,11 +53,11 @@ export class TableView<V, K> {
 /** Reads the results of windows while their program runs. */
 export class WindowView<V, K> {
   readonly #table: Table<V, Windowed<K>>;
-  readonly #read: Read<V, Windowed<K>>;
+  readonly #read: TableReader<V, Windowed<K>>;
   readonly #nowMs: () => number;
 
   /** @internal */
-  constructor(table: Table<V, Windowed<K>>, read: Read<V, Windowed<K>>, nowMs: () => number) {
+  constructor(table: Table<V, Windowed<K>>, read: TableReader<V, Windowed<K>>, nowMs: () => number) {
     this.#table = table;
     this.#read = read;
     this.#nowMs = nowMs;

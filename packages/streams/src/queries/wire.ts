@@ -1,4 +1,4 @@
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { Entry, TableQuery } from "./entries.ts";
 import type { AnyTable, NamedTable } from "./tables.ts";
 
@@ -31,7 +31,7 @@ export function encodeProcessQuery(
   query: TableQuery,
 ): string {
   const { key, ...times } = query;
-  const request: ProcessQuery = { ...times, program, table: name, meaning, partitions, key: key && textOf(key) };
+  const request: ProcessQuery = { ...times, program, table: name, meaning, partitions, key: key && toLatin1(key) };
   return JSON.stringify(request);
 }
 
@@ -46,7 +46,7 @@ export function decodeProcessQuery(text: string): ProcessQuery | null {
 }
 
 export function decodeKey({ key }: ProcessQuery): Uint8Array | null {
-  return key === null ? null : bytesOf(key);
+  return key === null ? null : fromLatin1(key);
 }
 
 /** One line of a response: an entry, or the error that ended the response. */
@@ -54,7 +54,7 @@ type Line = readonly [key: string, value: string] | { readonly error: string };
 
 /** Encodes an entry as one line of a response. `keys` and `values` are the table's codecs. */
 export function encodeEntry({ parts: { keys, values } }: AnyTable, [key, value]: Entry): string {
-  const line: Line = [textOf(keys.encode(key)), textOf(values.encode(value))];
+  const line: Line = [toLatin1(keys.encode(key)), toLatin1(values.encode(value))];
   return `${JSON.stringify(line)}\n`;
 }
 
@@ -68,5 +68,5 @@ export function decodeEntry({ parts: { keys, values } }: AnyTable, text: string)
   const line = JSON.parse(text) as Line;
   if ("error" in line) throw new RefusedError(line.error);
   const [key, value] = line;
-  return [keys.decode(bytesOf(key)), values.decode(bytesOf(value))];
+  return [keys.decode(fromLatin1(key)), values.decode(fromLatin1(value))];
 }

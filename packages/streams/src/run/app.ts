@@ -4,7 +4,7 @@ import type { Plan } from "../program/plan.ts";
 import type { Windowed } from "../program/record.ts";
 import type { DropReason, Stores } from "../program/step.ts";
 import type { Table } from "../program/table.ts";
-import type { Listener } from "../queries/listener.ts";
+import type { QueryListener } from "../queries/listener.ts";
 import type { LocalTasks } from "../queries/local-part.ts";
 import { Queries } from "../queries/queries.ts";
 import type { TableView, WindowView } from "../queries/store-view.ts";
@@ -14,7 +14,7 @@ import { Store } from "../state/store.ts";
 import { DroppedRecords } from "./dropped.ts";
 import { ChangedTopicError, LostTopicError, MissingTopicError } from "./errors.ts";
 import type { GlobalTables } from "./global-tables.ts";
-import { findLostTopic, type Layout, prepareTopics } from "./layout.ts";
+import { findLostTopic, type TopicLayout, prepareTopics } from "./layout.ts";
 import { warnUser } from "./warnings.ts";
 import type { RunSettings } from "./options.ts";
 import { isNameTaken, isRecoverable, isTopicError } from "./recoverable.ts";
@@ -40,12 +40,12 @@ interface AppParts {
   /** The program's steps, grouped into stages. A task runs one stage for one partition. */
   readonly plan: Plan;
   /** The program's topics as they exist in the cluster. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** The local copy of the state stores, in LevelDB. */
   readonly state: LevelState;
   readonly globals: GlobalTables;
   /** The HTTP server for queries; null without the option `listen`. */
-  readonly listener: Listener | null;
+  readonly listener: QueryListener | null;
 }
 
 export interface AppStatus {
@@ -78,7 +78,7 @@ export class App implements AsyncDisposable {
   #resolveJoined: () => void = () => {};
   #state: AppStatus["state"] = "recovering";
   /** The current topic layout; looked up again when an input topic changes. */
-  #layout: Layout;
+  #layout: TopicLayout;
   /** The current session, which is one membership in the consumer group. A new session replaces it after a recoverable error. */
   #session: Session;
   readonly #queries: Queries;
@@ -104,7 +104,12 @@ export class App implements AsyncDisposable {
 
   get status(): AppStatus {
     const partitions = this.#session.tasks.flatMap(({ inputs }) =>
-      inputs.map(({ input: { topic, partition, position, end } }) => ({ topic, partition, position, lag: Math.max(0, end - position) })),
+      inputs.map(({ input: { topic, partition, position, endOffset } }) => ({
+        topic,
+        partition,
+        position,
+        lag: Math.max(0, endOffset - position),
+      })),
     );
     const restoring = this.#session.restoring.map(({ part, offset, end }) => ({ ...part, position: offset, end }));
     const standbys = this.#session.standbys.map(({ copies, partition, lag }) => ({
@@ -227,12 +232,12 @@ export class App implements AsyncDisposable {
   /** Refreshes the topic layout. Retries while the cluster is unavailable, or a deleted input topic has not been recreated yet. */
   async #updateLayout(): Promise<void> {
     const { ottla, plan, settings } = this.#parts;
-    const { ownTopics: formerIds } = this.#layout;
+    const { ownTopicIds: formerIds } = this.#layout;
     while (!this.#closing.signal.aborted)
       try {
         this.#layout = await prepareTopics(ottla.admin(), plan, settings.id);
-        // `ownTopics` are the internal topics and changelogs. If the id of one has changed, it was deleted and recreated, and its records are lost.
-        for (const [name, topicId] of this.#layout.ownTopics)
+        // `ownTopicIds` are the internal topics and changelogs. If the id of one has changed, it was deleted and recreated, and its records are lost.
+        for (const [name, topicId] of this.#layout.ownTopicIds)
           if (formerIds.get(name) !== topicId) throw new LostTopicError(name, settings.id);
         return;
       } catch (error) {

@@ -5,7 +5,7 @@ import { planOf } from "../program/plan.ts";
 import { stream } from "../program/stream.ts";
 import { Assignments } from "./assignments.ts";
 import type { Input } from "./input.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
 import type { Task } from "./task.ts";
 import { Tasks } from "./tasks.ts";
@@ -14,7 +14,7 @@ test("state is restored only after the former process's transaction, for whose e
   const [stage] = planOf(stream("clicks", json()).to("out")).stages;
   if (stage === undefined) throw new Error("one stage");
   const inputs = new Map([["clicks", { stage, name: "clicks", partitions: 2, isInternal: false }]]);
-  const layout = { inputs, readTopics: new Map() } as unknown as Layout;
+  const layout = { inputs, readTopics: new Map() } as unknown as TopicLayout;
   const restored: number[] = [];
   const open = (_stage: Task["stage"], partition: number): Promise<Task> => {
     restored.push(partition);

@@ -2,13 +2,13 @@ import { type Consumer, GroupError, type Ottla, ProtocolError, type TopicPartiti
 import { type Clock, delay, type Logger } from "@ottla/host";
 import { ChangedTopicError } from "./errors.ts";
 import type { Input } from "./input.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
 import type { OpenableTask, Tasks } from "./tasks.ts";
 
 /** How often to check whether the start offsets of a task's inputs are known yet. */
 const POSITION_POLL_MS = 100;
-/** How long {@link Assignments.firstOpened} waits for tasks whose start offsets are not known yet. */
+/** How long {@link Assignments.firstTasksOpened} waits for tasks whose start offsets are not known yet. */
 const MAX_FIRST_WAIT_MS = 5_000;
 
 export interface AssignmentsOptions {
@@ -17,8 +17,8 @@ export interface AssignmentsOptions {
   readonly logger: Logger;
   /** The id of the program. */
   readonly id: string;
-  /** The program's topics. `readTopics` has the ids of its input topics by name, `ownTopics` those of its internal topics and changelogs. */
-  readonly layout: Layout;
+  /** The program's topics. `externalTopicIds` has the ids of its input topics by name, `ownTopicIds` those of its internal topics and changelogs. */
+  readonly layout: TopicLayout;
   readonly tasks: Tasks;
   /** The partitions paused for backpressure. `resume` is called after a revocation, so that a partition is not still paused if it is assigned again. */
   readonly paused: PausedInputs;
@@ -38,13 +38,13 @@ export interface AssignmentsOptions {
 export class Assignments {
   /** Resolves once the tasks of the first assignment are open or have failed to open. If the start offsets of a task are not known at once, it resolves after
    * {@link MAX_FIRST_WAIT_MS} at the latest, because an open transaction of another process can delay them. */
-  readonly firstOpened: Promise<void>;
+  readonly firstTasksOpened: Promise<void>;
   readonly #options: AssignmentsOptions;
   #resolveFirst: () => void = () => {};
 
   constructor(options: AssignmentsOptions) {
     this.#options = options;
-    this.firstOpened = new Promise((resolve) => (this.#resolveFirst = resolve));
+    this.firstTasksOpened = new Promise((resolve) => (this.#resolveFirst = resolve));
   }
 
   /** Called when the group has assigned partitions. Resolves before their tasks are open: restoring a large state takes longer than the group waits for
@@ -75,7 +75,7 @@ export class Assignments {
 
   /** Called when the group has reassigned partitions without waiting for this process. The transaction in progress must fail, because the new owners may have
    * processed the same records. */
-  lose(partitions: readonly TopicPartition[]): void {
+  onPartitionsLost(partitions: readonly TopicPartition[]): void {
     const { tasks, paused, id, fail } = this.#options;
     tasks.revoke(partitions);
     paused.resume();
@@ -113,7 +113,7 @@ export class Assignments {
   async #checkTopics(names: ReadonlySet<string>): Promise<void> {
     const { ottla, layout, signal } = this.#options;
     for (const { name, id } of await ottla.admin().describeTopics([...names], { signal }))
-      if ((layout.readTopics.get(name) ?? id) !== id) throw new ChangedTopicError(name, "was deleted and created again");
+      if ((layout.externalTopicIds.get(name) ?? id) !== id) throw new ChangedTopicError(name, "was deleted and created again");
   }
 
   /** Checks whether partitions were revoked because their topic was deleted. A deleted internal topic ends the session; any other is logged as an error. */
@@ -124,7 +124,7 @@ export class Assignments {
         await ottla.admin().describeTopics([topic], { signal });
       } catch (error) {
         if (!(error instanceof ProtocolError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION") continue;
-        if (layout.ownTopics.has(topic)) fail(error);
+        if (layout.ownTopicIds.has(topic)) fail(error);
         else
           logger.error(
             { program: id, topic },

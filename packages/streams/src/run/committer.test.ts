@@ -8,9 +8,9 @@ import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { Committer } from "./committer.ts";
 import { atLeastOnce } from "./delivery.ts";
-import { IdleTime } from "./idle-time.ts";
+import { IdleTimeAdvancer } from "./idle-time.ts";
 import { Input } from "./input.ts";
-import { OldRecords } from "./old-records.ts";
+import { BacklogWait } from "./old-records.ts";
 import { Outbox } from "./outbox.ts";
 import { RunningTask } from "./running-task.ts";
 import { Task } from "./task.ts";
@@ -41,9 +41,9 @@ function counting(clock: Clock, idleMs = Infinity) {
       commitMs: 1,
       state,
       outbox,
-      idle: new IdleTime(clock, idleMs),
+      idle: new IdleTimeAdvancer(clock, idleMs),
       time: { advance: () => {} },
-      oldRecords: new OldRecords(clock),
+      oldRecords: new BacklogWait(clock),
       skipOffsetGaps: () => Promise.resolve(),
       resumeReading: () => {},
     },
@@ -51,8 +51,8 @@ function counting(clock: Clock, idleMs = Infinity) {
     layout: {
       inputs: new Map(),
       fullName: ({ topic }) => topic,
-      ownTopics: new Map(),
-      readTopics: new Map(),
+      ownTopicIds: new Map(),
+      externalTopicIds: new Map(),
       changelogs: new Map(["counts", "counts-times"].map((name) => [name, { name, id: "1" }])),
     },
   });

@@ -1,12 +1,12 @@
 import type { TopicPartitionOffset } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
-import type { StorePartitionWrites, State } from "../state/state.ts";
+import type { StorePartitionWrites, LocalState } from "../state/state.ts";
 import type { SharedTime } from "../time/shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
-import type { IdleTime } from "./idle-time.ts";
+import type { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "./input.ts";
-import type { Layout } from "./layout.ts";
-import type { OldRecords } from "./old-records.ts";
+import type { TopicLayout } from "./layout.ts";
+import type { BacklogWait } from "./old-records.ts";
 import type { Outbox, Output } from "./outbox.ts";
 import type { RunningTask } from "./running-task.ts";
 import type { Task } from "./task.ts";
@@ -31,17 +31,17 @@ export interface CommitterOptions {
   /** The commit interval. */
   readonly commitMs: number;
   /** The names of the program's topics, including its changelogs. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** The local storage of the state stores. */
-  readonly state: State;
+  readonly state: LocalState;
   /** Sends and commits with the program's guarantee: exactly once (`isAtomic`) or at least once. */
   readonly delivery: Delivery;
   /** The output of the tasks that is not sent yet. */
   readonly outbox: Outbox;
   /** Advances the stream time of idle tasks at the pace of the clock. */
-  readonly idle: IdleTime;
+  readonly idle: IdleTimeAdvancer;
   /** While the program processes old records, makes the other inputs wait briefly for an input that has run empty. */
-  readonly oldRecords: OldRecords;
+  readonly oldRecords: BacklogWait;
   /** Advances the stream time of tasks that read repartition topics to the time that the writers of these topics have published. */
   readonly time: Pick<SharedTime, "advance">;
   /** Moves an empty input past offsets without records, such as transaction markers. */
@@ -103,7 +103,7 @@ export class Committer {
         logged.map(async ({ change, changelog, end }) => ({ ...change, position: { changelog, offset: await end, writtenMs } })),
       ),
     );
-    for (const { task } of tasks) task.committed(); // tells the task that its state changes are stored
+    for (const { task } of tasks) task.onCommitted(); // tells the task that its state changes are stored
     for (const { input, offset } of offsets) input.committed = offset;
     this.hasCommitted = true;
     this.#workMs = Math.min(MAX_WORK_MS, WORK_PER_COMMIT * (clock.monotonicMs() - workedUntilMs));
@@ -137,7 +137,7 @@ export class Committer {
   /** Waits briefly for the records of inputs that are behind.
    * @returns how many inputs were behind */
   async #waitForInputsBehind(tasks: readonly RunningTask[]): Promise<number> {
-    const behind = tasks.flatMap((task) => task.behind);
+    const behind = tasks.flatMap((task) => task.laggingInputs);
     for (const input of behind) await this.#options.skipOffsetGaps(input);
     if (tasks.some(({ isBehind }) => isBehind)) await delay(this.#options.clock, RECHECK_MS);
     return behind.length;
@@ -209,7 +209,7 @@ function processInTimeOrder(tasks: readonly RunningTask[], maxRecords: number, w
     if (first === undefined) break;
     const { task } = first;
     // The task with the earliest record runs until its next record is later than that of the next task in the queue.
-    count += task.work(maxRecords - count, queue[0]?.nextMs ?? Infinity);
+    count += task.processRecords(maxRecords - count, queue[0]?.nextMs ?? Infinity);
     if (waitsForInputs && task.isBehind) break;
     first.nextMs = task.nextMs;
     enqueue(queue, first);

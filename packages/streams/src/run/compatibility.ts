@@ -3,7 +3,7 @@ import type { Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "./errors.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "./program-topic.ts";
@@ -20,9 +20,9 @@ const INPUT_TOPIC_PREFIX = "@read/";
  * topic `ID-program` describes that state: what each store contains, and the ids of topics. Stores and topics that are new in this run are added to that
  * topic.
  * @param plan the program's sub-topologies (stages) with their stores
- * @param layout the program's topics in the cluster: `ownTopics` are its internal topics and changelogs, `readTopics` its other inputs
+ * @param layout the program's topics in the cluster: `ownTopicIds` are its internal topics and changelogs, `externalTopicIds` its other inputs
  * @throws OptionError that names the incompatibility; LostTopicError */
-export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layout, id: string, logger: Logger): Promise<void> {
+export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: TopicLayout, id: string, logger: Logger): Promise<void> {
   const stores = plan.stages.flatMap((stage) => stage.stores);
   if (stores.length === 0) return;
   const topic = programTopic<string>(id);
@@ -32,11 +32,11 @@ export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layou
   for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
 
   checkStores(stores, recorded, id);
-  for (const [name, topicId] of layout.ownTopics)
+  for (const [name, topicId] of layout.ownTopicIds)
     if ((recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId) !== topicId) throw new LostTopicError(name, id);
   // Earlier versions did not record the ids of input topics.
   const hasInputIds = [...recorded.keys()].some((key) => key.startsWith(INPUT_TOPIC_PREFIX));
-  const isNew = (name: string): boolean => hasInputIds && recorded.get(INPUT_TOPIC_PREFIX + name) !== layout.readTopics.get(name);
+  const isNew = (name: string): boolean => hasInputIds && recorded.get(INPUT_TOPIC_PREFIX + name) !== layout.externalTopicIds.get(name);
   // Throws if the program has state but its committed offsets are missing, unless all its input topics are new.
   await checkOffsets({ ottla, layout, id, isNew });
   warnOfChangedSteps(recorded, plan, id, logger);
@@ -44,8 +44,8 @@ export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Layou
   const current = new Map([
     ...stores.map((store) => [store.name, describeContent(store)] as const),
     [FORMAT_KEY, FORMAT],
-    ...Array.from(layout.ownTopics, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const),
-    ...Array.from(layout.readTopics, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
+    ...Array.from(layout.ownTopicIds, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const),
+    ...Array.from(layout.externalTopicIds, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
   ]);
   const added = [...current].flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
   if (added.length === 0) return;

@@ -8,7 +8,7 @@ function drop(logger: Logger): DroppedRecords {
   const dropped = new DroppedRecords({ program: "sales", clock: memoryHost().clock, logger });
   for (let count = 0; count < 3; count++) dropped.add("late");
   for (const reason of ["no number", "no text"]) {
-    dropped.failed(new ProcessError(null, new Error(reason)));
+    dropped.logFailure(new ProcessError(null, new Error(reason)));
     dropped.add("failed");
   }
   return dropped;
@@ -39,7 +39,10 @@ test("each failed record is logged, and late ones once a minute", () => {
 test("the warning about a dead letter names its topic and does not say that the record is left out", () => {
   const logged: string[] = [];
   const logger = { ...silentLogger, warn: (_: object, text: string) => void logged.push(text) };
-  new DroppedRecords({ program: "sales", clock: memoryHost().clock, logger }).failed(new ProcessError(null, new Error("bad")), "failures");
+  new DroppedRecords({ program: "sales", clock: memoryHost().clock, logger }).logFailure(
+    new ProcessError(null, new Error("bad")),
+    "failures",
+  );
   expect(logged).toEqual(['a record failed and was sent to "failures"']);
 });
 

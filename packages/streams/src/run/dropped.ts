@@ -54,7 +54,7 @@ export class DroppedRecords {
 
   /** Logs the error of a failed record. Does not count the record; {@link add} does.
    * @param deadLetterTopic the topic that gets a copy of the record; null if none does */
-  failed({ message }: ProcessError, deadLetterTopic: string | null = null): void {
+  logFailure({ message }: ProcessError, deadLetterTopic: string | null = null): void {
     const text = deadLetterTopic === null ? "a record failed and was skipped" : `a record failed and was sent to "${deadLetterTopic}"`;
     this.#warn("failed", { error: message }, text, message);
   }

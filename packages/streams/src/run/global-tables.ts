@@ -43,7 +43,7 @@ export class GlobalTables {
   #set(table: AnyTable, record: ConsumerRecord): void {
     try {
       // Decodes the record and applies it to the table.
-      this.values.read(table, record);
+      this.values.applyRecord(table, record);
     } catch (cause) {
       throw new ProcessError(record, cause);
     }

@@ -14,7 +14,7 @@ interface Idle {
 
 /** Implements the option `idleAfter`: advances the stream time of idle tasks at the pace of the clock, so that windows close and alarms fire. Stream time
  * stays `idleMs` behind the clock, because records may arrive with that much delay. */
-export class IdleTime {
+export class IdleTimeAdvancer {
   readonly #clock: Clock;
   /** Infinity without the option: stream time then advances only with records. */
   readonly #idleMs: number;

@@ -27,22 +27,22 @@ export class Input implements TopicPartition {
   #bufferedRecords = 0;
   #bufferedBytes = 0;
   /** The end offset of the partition when it was assigned, or when its latest records arrived. */
-  end: number;
+  endOffset: number;
   /** The offset of the next record to process. */
   position: number;
   /** The offset that this process has committed; -1 before its first commit. The first commit includes idle inputs too. That makes the cluster retain
    * their offsets as long as those of active inputs. */
   committed = -1;
   /** How many times {@link add} has added batches. A caller compares it before and after a wait, to learn whether records arrived meanwhile. */
-  arrivals = 0;
-  /** Whether the other inputs wait while this one is empty, because records with earlier timestamps may arrive here shortly; see `OldRecords`. */
+  arrivalCount = 0;
+  /** Whether the other inputs wait while this one is empty, because records with earlier timestamps may arrive here shortly; see `BacklogWait`. */
   isAwaited = false;
 
   constructor({ topic, partition }: TopicPartition, position: number, end: number) {
     this.topic = topic;
     this.partition = partition;
     this.position = position;
-    this.end = end;
+    this.endOffset = end;
   }
 
   get isEmpty(): boolean {
@@ -52,7 +52,7 @@ export class Input implements TopicPartition {
   /** Whether the buffer is empty but more records are expected: the input is awaited, or its partition has unfetched records. The other inputs then wait,
    * because the expected records may have earlier timestamps than theirs. */
   get isBehind(): boolean {
-    return this.isEmpty && (this.isAwaited || this.position < this.end);
+    return this.isEmpty && (this.isAwaited || this.position < this.endOffset);
   }
 
   get isFull(): boolean {
@@ -71,8 +71,8 @@ export class Input implements TopicPartition {
       this.#bufferedRecords += batch.recordCount;
       this.#bufferedBytes += batch.sizeBytes;
     }
-    this.end = Math.max(this.end, highWatermark);
-    this.arrivals++;
+    this.endOffset = Math.max(this.endOffset, highWatermark);
+    this.arrivalCount++;
     if (this.#record === null) this.#findNext();
   }
 

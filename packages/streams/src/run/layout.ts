@@ -4,17 +4,17 @@ import { LostTopicError, MissingTopicError } from "./errors.ts";
 
 /** The topics of a running stream-processing program. External topics are the inputs that the user provides. The program creates two kinds itself:
  * internal topics, which repartition records, and changelogs. The full name of such a topic begins with the program's id; the names in {@link Plan} do not. */
-export interface Layout {
+export interface TopicLayout {
   /** All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. `name` is the name without the prefix. */
   readonly inputs: ReadonlyMap<
     string,
     { readonly stage: Stage; readonly name: string; readonly partitions: number; readonly isInternal: boolean }
   >;
   /** The topic ids of the external topics, by their names. */
-  readonly readTopics: ReadonlyMap<string, string>;
+  readonly externalTopicIds: ReadonlyMap<string, string>;
   fullName(topic: { readonly topic: string; readonly isInternal: boolean }): string;
   /** The topic ids of internal topics and changelogs, by their full names. */
-  readonly ownTopics: ReadonlyMap<string, string>;
+  readonly ownTopicIds: ReadonlyMap<string, string>;
   /** The changelogs, by the names of their stores. */
   readonly changelogs: ReadonlyMap<string, Changelog>;
 }
@@ -49,9 +49,9 @@ const changelogConfigs = {
 /** Checks the topics that a program reads, and creates its internal topics and changelogs.
  * @param id the id of the program
  * @throws OptionError if a topic is missing, or does not have as many partitions as the program needs */
-export async function prepareTopics(admin: Admin, { stages, topicNames, globalTables }: Plan, id: string): Promise<Layout> {
+export async function prepareTopics(admin: Admin, { stages, topicNames, globalTables }: Plan, id: string): Promise<TopicLayout> {
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
-  const external = new Set(stages.flatMap(({ reads }) => [...reads.keys()]).filter((name) => isInternal.get(name) !== true));
+  const external = new Set(stages.flatMap(({ sourceSteps }) => [...sourceSteps.keys()]).filter((name) => isInternal.get(name) !== true));
   const described = await describeExisting(admin, external, new Set(Array.from(globalTables, ({ topic }) => topic.name)));
   const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
   const prefixed = (name: string): string => `${id}-${name}`;
@@ -62,7 +62,7 @@ export async function prepareTopics(admin: Admin, { stages, topicNames, globalTa
     // A stage that reads only internal topics gets as many partitions as the program's largest input topic.
     const partitions = partitionsOf(stage, counts) ?? Math.max(...counts.values());
     const needed: OwnTopic[] = [];
-    for (const name of stage.reads.keys()) {
+    for (const name of stage.sourceSteps.keys()) {
       // `counts` has only the external topics, so a topic without a count is an internal one.
       const count = counts.get(name);
       if (count !== undefined) {
@@ -81,8 +81,8 @@ export async function prepareTopics(admin: Admin, { stages, topicNames, globalTa
   }
   return {
     inputs,
-    ownTopics,
-    readTopics: new Map(described.map((topic) => [topic.name, topic.id])),
+    ownTopicIds: ownTopics,
+    externalTopicIds: new Map(described.map((topic) => [topic.name, topic.id])),
     changelogs,
     fullName: ({ topic, isInternal }) => (isInternal ? prefixed(topic) : topic),
   };
@@ -93,7 +93,7 @@ export async function prepareTopics(admin: Admin, { stages, topicNames, globalTa
  * @returns null if the stage reads only internal topics
  * @throws OptionError if the stage has state and its topics have different partition counts */
 function partitionsOf(stage: Stage, counts: ReadonlyMap<string, number>): number | null {
-  const topics = [...stage.reads.keys()].flatMap((name) => {
+  const topics = [...stage.sourceSteps.keys()].flatMap((name) => {
     const partitions = counts.get(name);
     return partitions === undefined ? [] : [{ name, partitions }];
   });
@@ -143,8 +143,13 @@ async function createOwnTopics(admin: Admin, topics: readonly OwnTopic[]): Promi
 /** Finds an internal topic or changelog that was deleted, or deleted and created again.
  * @param id the id of the program
  * @returns the error that names the topic; null if there is no such topic */
-export async function findLostTopic(admin: Admin, { ownTopics }: Layout, id: string, options: CallOptions): Promise<LostTopicError | null> {
+export async function findLostTopic(
+  admin: Admin,
+  { ownTopicIds }: TopicLayout,
+  id: string,
+  options: CallOptions,
+): Promise<LostTopicError | null> {
   const present = new Map((await admin.describeTopics(undefined, options)).map((topic) => [topic.name, topic.id]));
-  for (const [name, topicId] of ownTopics) if (present.get(name) !== topicId) return new LostTopicError(name, id);
+  for (const [name, topicId] of ownTopicIds) if (present.get(name) !== topicId) return new LostTopicError(name, id);
   return null;
 }

@@ -1,11 +1,11 @@
 import { type Admin, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import { dateText } from "../program/dates.ts";
 
 export interface OffsetsOptions {
   readonly ottla: Ottla;
   /** The topics of the stream-processing program: its inputs, and the changelogs of its state stores. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** The id of the program, which is also that of its group. */
   readonly id: string;
   /** Whether the program has never read this topic: it was added to the program, or deleted and created again. */
@@ -31,7 +31,7 @@ export async function checkOffsets({ ottla, layout, id, isNew }: OffsetsOptions)
 }
 
 /** The time of the latest record in the changelogs; null if there are no committed ones. */
-async function lastChangeMs(ottla: Ottla, { changelogs }: Layout): Promise<number | null> {
+async function lastChangeMs(ottla: Ottla, { changelogs }: TopicLayout): Promise<number | null> {
   const admin = ottla.admin();
   const names = Array.from(changelogs.values(), ({ name }) => name);
   const partitions = (await admin.describeTopics(names)).flatMap(({ name, partitions }) =>

@@ -2,7 +2,7 @@ import { memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { Input } from "./input.ts";
-import { OldRecords } from "./old-records.ts";
+import { BacklogWait } from "./old-records.ts";
 import { RunningTask } from "./running-task.ts";
 import type { Task } from "./task.ts";
 
@@ -17,7 +17,7 @@ function partitionOf(topic: string, partition: number, isInternal = false) {
     add(timestamp: number): void {
       input.add({ records: [waitingBatch([{ offset, timestamp }])], highWatermark: ++offset });
     },
-    work: () => running.work(1, Infinity),
+    work: () => running.processRecords(1, Infinity),
   };
 }
 
@@ -25,7 +25,7 @@ test("while records are old, inputs wait a moment for one that has none, and onl
   const { clock } = memoryHost();
   const [one, other, own] = [partitionOf("clicks", 0), partitionOf("clicks", 1), partitionOf("by-page", 0, true)];
   const tasks = [one.running, other.running, own.running];
-  const oldRecords = new OldRecords(clock);
+  const oldRecords = new BacklogWait(clock);
   const awaited = (): boolean[] => {
     oldRecords.update(tasks);
     return tasks.map(({ isBehind }) => isBehind);

@@ -10,7 +10,7 @@ const MAX_WAIT_MS = 200;
 /** While the program processes old records, makes the other inputs wait briefly for an input that has run empty. When a file is loaded into a topic, the
  * partitions are filled milliseconds apart, but the timestamps may advance by days in that time. Without the wait, the fastest partition would advance stream
  * time by days, and records of the other partitions would be dropped as late. */
-export class OldRecords {
+export class BacklogWait {
   readonly #clock: Clock;
   /** When the other inputs began to wait for an empty input. The entry stays until that input has records again, so that they wait only once. */
   readonly #awaitedSince = new WeakMap<Input, number>();

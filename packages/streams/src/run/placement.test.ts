@@ -2,12 +2,14 @@ import { json } from "@ottla/client";
 import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { planOf } from "../program/plan.ts";
-import type { Layout } from "./layout.ts";
-import { standbysOf } from "./placement.ts";
+import type { TopicLayout } from "./layout.ts";
+import { chooseStandbys } from "./placement.ts";
 
 const { stages } = planOf([stream("clicks", json()).group().count().to("counts"), stream("logs", json()).to("errors")]);
-const inputs: Layout["inputs"] = new Map(
-  stages.flatMap((stage) => Array.from(stage.reads.keys(), (name) => [name, { stage, name, partitions: 12, isInternal: false }] as const)),
+const inputs: TopicLayout["inputs"] = new Map(
+  stages.flatMap((stage) =>
+    Array.from(stage.sourceSteps.keys(), (name) => [name, { stage, name, partitions: 12, isInternal: false }] as const),
+  ),
 );
 
 /** Processes with these partitions of the topic that is counted. */
@@ -23,7 +25,7 @@ function copies(shares: Readonly<Record<string, readonly number[]>>, count = 1, 
   return Object.fromEntries(
     members.map(({ instanceId }) => [
       instanceId,
-      standbysOf(instanceId, members, { inputs }, count, ({ partition }) => has.includes(partition)).map(({ partition }) => partition),
+      chooseStandbys(instanceId, members, { inputs }, count, ({ partition }) => has.includes(partition)).map(({ partition }) => partition),
     ]),
   );
 }

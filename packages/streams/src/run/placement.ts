@@ -1,7 +1,7 @@
 import type { GroupMember } from "@ottla/client";
 import { murmur2 } from "@ottla/protocol";
 import type { Stage } from "../program/plan.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 
 /** Identifies a task: a stage (sub-topology) and a partition number. The task processes that partition of each topic that the stage reads. */
 export interface TaskId {
@@ -22,10 +22,10 @@ interface OwnedTask extends TaskId {
  * @param layout.inputs the topics that the program reads, each with its number of partitions and the stage that reads it
  * @param copies how many copies each task has
  * @param hasCopy whether this process already has a copy of a task. Such a copy is kept while the task has no owner */
-export function standbysOf(
+export function chooseStandbys(
   me: string,
   members: readonly Owner[],
-  { inputs }: Pick<Layout, "inputs">,
+  { inputs }: Pick<TopicLayout, "inputs">,
   copies: number,
   hasCopy: (task: TaskId) => boolean,
 ): TaskId[] {
@@ -50,7 +50,7 @@ export function standbysOf(
 }
 
 /** All tasks of a program, with the members of the group that run them. */
-export function ownedTasks(members: readonly Owner[], inputs: Layout["inputs"]): OwnedTask[] {
+export function ownedTasks(members: readonly Owner[], inputs: TopicLayout["inputs"]): OwnedTask[] {
   const stages = new Map<Stage, OwnedTask[]>();
   for (const { stage, partitions } of inputs.values()) {
     const tasks = stages.get(stage) ?? [];

@@ -1,22 +1,22 @@
 import type { Ottla, TopicPartitionOffset } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { partitionName } from "./input.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 
 const INTERVAL_MS = 30_000;
 
 /** Deletes processed records from the internal (repartition) topics of a streams program. Those topics have unlimited retention, so nothing else deletes
  * their records. */
-export class Purge {
+export class RepartitionPurger {
   readonly #ottla: Ottla;
   readonly #clock: Clock;
-  readonly #layout: Layout;
+  readonly #layout: TopicLayout;
   /** The offsets before which records can be deleted, by partition. */
   readonly #processed = new Map<string, TopicPartitionOffset>();
   /** When the last deletion was requested; at first, when this object was created. */
   #lastMs: number;
 
-  constructor(ottla: Ottla, clock: Clock, layout: Layout) {
+  constructor(ottla: Ottla, clock: Clock, layout: TopicLayout) {
     this.#ottla = ottla;
     this.#clock = clock;
     this.#layout = layout;
@@ -24,7 +24,7 @@ export class Purge {
   }
 
   /** Called after each transaction with the offsets that it has committed. Deletes the records before them, at most once in `INTERVAL_MS`. */
-  committed(offsets: readonly TopicPartitionOffset[]): void {
+  onCommitted(offsets: readonly TopicPartitionOffset[]): void {
     for (const { topic, partition, offset } of offsets)
       if (this.#layout.inputs.get(topic)?.isInternal === true)
         this.#processed.set(partitionName({ topic, partition }), { topic, partition, offset });

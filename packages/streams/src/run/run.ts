@@ -3,7 +3,7 @@ import { errorLogger, type Host, nodeHost, silentLogger } from "@ottla/host";
 import { planOf, type Program } from "../program/plan.ts";
 import { warnOfUnknownOptions } from "../program/unknown-options.ts";
 import { clientIdOf } from "../queries/address.ts";
-import { Listener } from "../queries/listener.ts";
+import { QueryListener } from "../queries/listener.ts";
 import { openDefaultState } from "../state/default-state.ts";
 import { LevelState } from "../state/level-state.ts";
 import { programDirectory } from "../state/program-directory.ts";
@@ -30,10 +30,10 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
   const { id, listen, requestTimeoutMs } = settings;
   warnOfUnknownOptions("run", options, runOptionNames, logger);
-  let [listener, ottla, state]: [Listener | null, Ottla | null, LevelState | null] = [null, null, null];
+  let [listener, ottla, state]: [QueryListener | null, Ottla | null, LevelState | null] = [null, null, null];
   try {
     // The listener answers the queries of the program's other processes. They learn its address from the client id, by describing the consumer group.
-    listener = listen && (await Listener.open(listen, host.network.hostName));
+    listener = listen && (await QueryListener.open(listen, host.network.hostName));
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
     ottla = new Ottla({ bootstrap, tls, user, password, token, host, logger, clientId, requestTimeoutMs });
     await ottla.connect();

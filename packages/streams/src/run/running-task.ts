@@ -29,7 +29,7 @@ export class RunningTask {
   }
 
   /** The inputs that are behind: their buffer is empty, but more records are expected; see {@link Input.isBehind}. */
-  get behind(): readonly Input[] {
+  get laggingInputs(): readonly Input[] {
     return this.inputs.flatMap(({ input }) => (input.isBehind ? [input] : []));
   }
 
@@ -37,7 +37,7 @@ export class RunningTask {
     return this.inputs.some(({ input }) => input.isBehind);
   }
 
-  /** The time of the record that {@link work} would process next. Infinity if there is none, or if an earlier one may still arrive; -Infinity if its input
+  /** The time of the record that {@link processRecords} would process next. Infinity if there is none, or if an earlier one may still arrive; -Infinity if its input
    * is read first. */
   get nextMs(): number {
     return this.#next()?.ms ?? Infinity;
@@ -57,7 +57,7 @@ export class RunningTask {
   /** Processes up to `maxRecords` records with times up to `untilMs`, the earliest first.
    * @returns how many it has processed
    * @throws ProcessError */
-  work(maxRecords: number, untilMs: number): number {
+  processRecords(maxRecords: number, untilMs: number): number {
     let count = 0;
     for (; count < maxRecords; count++) {
       const next = this.#next();

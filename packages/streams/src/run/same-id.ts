@@ -2,7 +2,7 @@ import { OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { type ListedStep, listSteps } from "../program/step-list.ts";
-import { areVersions, programNamesOf, type ProgramNames } from "../program/versions.ts";
+import { areSameProgram, programNamesOf, type ProgramNames } from "../program/versions.ts";
 import { membersOf } from "./members.ts";
 import { warnUser } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "./program-topic.ts";
@@ -55,10 +55,10 @@ export async function checkSameId(options: SameIdOptions): Promise<void> {
   const own = programNamesOf(plan);
   const notes = await exchangeNotes(options, own);
   // "no" means a different program: it reads a topic that this one reads, but shares no output topic and no store. It must end before this one starts.
-  const conflicting = notes.filter(({ program }) => areVersions(own, program) === "no");
+  const conflicting = notes.filter(({ program }) => areSameProgram(own, program) === "no");
   if (conflicting.length > 0) await waitForEnd(options, own, conflicting);
   // "perhaps" means that it shares a store name but no output topic. It may be a version with a renamed output topic, so it only causes a warning.
-  const possibleVersions = notes.filter(({ program }) => areVersions(own, program) === "perhaps");
+  const possibleVersions = notes.filter(({ program }) => areSameProgram(own, program) === "perhaps");
   const [other] = possibleVersions.length > 0 ? await findRunning(options, possibleVersions, new Set()) : [];
   if (other !== undefined)
     warnUser(

@@ -3,21 +3,21 @@ import type { Consumer, Ottla, TopicPartitionOffset, UnreadBatch } from "@ottla/
 import type { Clock, Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import type { GlobalValues } from "../state/global-values.ts";
-import type { State } from "../state/state.ts";
+import type { LocalState } from "../state/state.ts";
 import { SharedTime } from "../time/shared-time.ts";
 import { Assignments } from "./assignments.ts";
 import { Committer } from "./committer.ts";
 import { atLeastOnce, type Delivery, exactlyOnce } from "./delivery.ts";
 import type { DroppedRecords } from "./dropped.ts";
 import { ChangedTopicError } from "./errors.ts";
-import { IdleTime } from "./idle-time.ts";
+import { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "./input.ts";
-import type { Layout } from "./layout.ts";
-import { OldRecords } from "./old-records.ts";
+import type { TopicLayout } from "./layout.ts";
+import { BacklogWait } from "./old-records.ts";
 import type { RunSettings } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import { PausedInputs } from "./paused-inputs.ts";
-import { Purge } from "./purge.ts";
+import { RepartitionPurger } from "./purge.ts";
 import type { RunningTask } from "./running-task.ts";
 import { Standbys } from "./standbys.ts";
 import type { StepCounts } from "./step-counts.ts";
@@ -43,9 +43,9 @@ export interface SessionOptions {
   /** The program's steps, divided into stages (sub-topologies in Kafka Streams). A task runs one stage for one partition. */
   readonly plan: Plan;
   /** The program's topics. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** This process's local copy of the state stores. */
-  readonly state: State;
+  readonly state: LocalState;
   /** The contents of the global tables. */
   readonly globals: GlobalValues;
   readonly dropped: DroppedRecords;
@@ -65,14 +65,14 @@ export class Session implements AsyncDisposable {
   /** Exchanges stream times with the other processes, so that tasks that read repartition topics do not run ahead of the tasks that write them. */
   readonly #time: SharedTime;
   /** Advances the stream time of idle tasks with the clock (the option `idleAfter`). */
-  readonly #idle: IdleTime;
+  readonly #idle: IdleTimeAdvancer;
   /** While records with old timestamps are processed, makes the other inputs wait briefly for an input that has run empty. */
-  readonly #oldRecords: OldRecords;
+  readonly #oldRecords: BacklogWait;
   /** Commits output, state changes and offsets, exactly once or at least once. */
   readonly #delivery: Delivery;
   readonly #committer: Committer;
   /** Deletes processed records from the repartition topics. */
-  readonly #purge: Purge;
+  readonly #purge: RepartitionPurger;
   readonly #ending = new AbortController();
   /** The monotonic time since which at least one input has been behind; null if no input is behind. */
   #behindSinceMs: number | null = null;
@@ -101,7 +101,7 @@ export class Session implements AsyncDisposable {
         ...(instanceId === null && { disconnectTimeoutMs: DISCONNECT_TIMEOUT_MS }),
         onAssigned: (partitions) => this.#assignments.assign(partitions),
         onRevoked: (partitions) => this.#assignments.revoke(partitions),
-        onLost: (partitions) => this.#assignments.lose(partitions),
+        onLost: (partitions) => this.#assignments.onPartitionsLost(partitions),
       })
       .unread(); // yields batches whose records are not decoded yet
     // The state never expires, so the committed offsets must not either. Without them the program would apply all records to the state a second time.
@@ -121,8 +121,8 @@ export class Session implements AsyncDisposable {
     });
     this.#reportTasksToGroup();
 
-    this.#idle = new IdleTime(clock, idleMs);
-    this.#oldRecords = new OldRecords(clock);
+    this.#idle = new IdleTimeAdvancer(clock, idleMs);
+    this.#oldRecords = new BacklogWait(clock);
     this.#time = new SharedTime({
       ottla,
       clock,
@@ -157,7 +157,7 @@ export class Session implements AsyncDisposable {
       time: this.#time,
       resumeReading: () => this.#paused.resume(),
     });
-    this.#purge = new Purge(ottla, clock, layout);
+    this.#purge = new RepartitionPurger(ottla, clock, layout);
 
     // A task that reads one of these repartition topics does not advance its stream time past that of the tasks that write the topic.
     const { heldTopics } = this.#time;
@@ -207,7 +207,7 @@ export class Session implements AsyncDisposable {
     if (transactionalId !== "" || this.#options.settings.instanceId === null) this.#consumer.takeOver(transactionalId);
     const partitions = await this.#consumer.assignment();
     this.#standbys.start();
-    if (partitions.length > 0) await this.#assignments.firstOpened;
+    if (partitions.length > 0) await this.#assignments.firstTasksOpened;
   }
 
   /** Processes records until {@link close}.
@@ -264,7 +264,7 @@ export class Session implements AsyncDisposable {
       const tasks = this.#tasks.all;
       await this.#time.exchange(tasks);
       this.#oldRecords.update(tasks);
-      const behind = tasks.flatMap((task) => task.behind);
+      const behind = tasks.flatMap((task) => task.laggingInputs);
       const idleInMs = this.#idle.waitMs(tasks);
       const isIdleTimeDue = idleInMs <= 0; // the stream time of an idle task must be advanced now
       if (!this.#isHeldBack(behind) && (isIdleTimeDue || tasks.some(hasWork))) {
@@ -272,7 +272,7 @@ export class Session implements AsyncDisposable {
         // the transaction then runs without pausing.
         const waitsForInputs = behind.length === 0;
         this.#transaction = this.#committer.commit(tasks, waitsForInputs);
-        this.#purge.committed(await this.#transaction);
+        this.#purge.onCommitted(await this.#transaction);
       } else if (behind.length > 0) {
         // An input may only seem to be behind, because its remaining offsets hold no records.
         for (const input of behind) await this.#skipOffsetGaps(input);
@@ -290,14 +290,14 @@ export class Session implements AsyncDisposable {
 
   /** Moves the position of an empty input past offsets that have no records for it, such as transaction markers. */
   async #skipOffsetGaps(input: Input): Promise<void> {
-    // `arrivals` counts how often records were added to the input.
-    const { arrivals } = input;
+    // `arrivalCount` counts how often records were added to the input.
+    const { arrivalCount } = input;
     const position = await positionOf(input, this.#consumer);
     if (position === null) return;
     // The consumer may have returned records from before `position` that `#read` has not buffered yet, and these must not be skipped. So wait one turn of
     // the event loop, in which `#read` buffers them, and move the input only if no records have arrived.
     await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
-    if (input.isEmpty && input.arrivals === arrivals) input.position = Math.max(input.position, position);
+    if (input.isEmpty && input.arrivalCount === arrivalCount) input.position = Math.max(input.position, position);
   }
 
   /** Tells the group which topics belong to one stage, and which tasks this process could take over at once. */

@@ -1,11 +1,11 @@
 import type { Consumer, Ottla, ReceivedRecord } from "@ottla/client";
 import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
-import type { State } from "../state/state.ts";
+import type { LocalState } from "../state/state.ts";
 import { StoreRestorer } from "./store-restorer.ts";
 import { partitionName } from "./input.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
-import { standbysOf, type TaskId } from "./placement.ts";
+import { chooseStandbys, type TaskId } from "./placement.ts";
 import { forEachPipelined } from "./restore.ts";
 
 /** How often this process checks which tasks it should keep standby copies of, and measures their lag. */
@@ -19,9 +19,9 @@ export interface StandbysOptions {
   readonly logger: Logger;
   readonly settings: RunSettings;
   /** The topics of the program, with the changelog of each store. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** The local state stores of this process, into which the copies are written. */
-  readonly state: State;
+  readonly state: LocalState;
   /** The name of this process in the group. */
   readonly name: string;
   /** Whether the task is assigned to this process. */
@@ -109,7 +109,7 @@ export class Standbys implements AsyncDisposable {
     const [group] = await ottla.admin().describeGroups([settings.id], { signal: this.#ending.signal });
     const hasCopy = (task: TaskId): boolean => this.#find(task) !== undefined;
     // The tasks that this process should keep copies of. `settings.standbys` is the number of copies per task.
-    const wanted = standbysOf(name, group?.members ?? [], layout, settings.standbys, hasCopy);
+    const wanted = chooseStandbys(name, group?.members ?? [], layout, settings.standbys, hasCopy);
     await this.#serialized(async () => {
       const tasks = wanted.filter((task) => !isOwn(task));
       const hasSameTasks = tasks.length === this.#all.length && tasks.every(hasCopy);

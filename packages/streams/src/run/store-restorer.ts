@@ -1,20 +1,20 @@
 import { ProtocolError, type TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { idOf, type StorePartition, type Position, type State } from "../state/state.ts";
+import { storePartitionId, type StorePartition, type ChangelogPosition, type LocalState } from "../state/state.ts";
 import type { Write } from "../state/store.ts";
 import { type Changelog, TOMBSTONE_RETENTION_MS } from "./layout.ts";
 
 interface StoreRestorerOptions {
   readonly clock: Clock;
   /** The state stores of this process. */
-  readonly state: State;
+  readonly state: LocalState;
   readonly part: StorePartition;
   readonly changelog: Changelog;
 }
 
 /** The most recently started restorer of each store partition. It fences older ones: if the group revokes a partition and assigns it again, an older one may
  * still be reading, and would overwrite newer state. */
-const latestRestorers = new WeakMap<State, Map<string, StoreRestorer>>();
+const latestRestorers = new WeakMap<LocalState, Map<string, StoreRestorer>>();
 
 /** Restores one partition of a store from its changelog: before its task runs here, or as a standby for the process that runs the task. */
 export class StoreRestorer {
@@ -25,7 +25,7 @@ export class StoreRestorer {
   /** The end offset of the changelog when {@link begin} was called. */
   end = 0;
   readonly #clock: Clock;
-  readonly #state: State;
+  readonly #state: LocalState;
 
   constructor({ clock, state, part, changelog }: StoreRestorerOptions) {
     this.#clock = clock;
@@ -42,7 +42,7 @@ export class StoreRestorer {
   /** Continues from the local state if it is recent and from the same changelog; otherwise clears it and starts at offset 0. */
   async begin(end: number): Promise<void> {
     const restorers = latestRestorers.get(this.#state) ?? new Map<string, StoreRestorer>();
-    latestRestorers.set(this.#state, restorers.set(idOf(this.part), this));
+    latestRestorers.set(this.#state, restorers.set(storePartitionId(this.part), this));
     const localPosition = this.#state.positionOf(this.part);
     // Compaction removes old tombstones from the changelog: an old state could miss deletions.
     const isRecent = localPosition !== null && this.#clock.wallMs() - localPosition.writtenMs < TOMBSTONE_RETENTION_MS / 2;
@@ -60,10 +60,10 @@ export class StoreRestorer {
     records: readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[],
     nextOffset: number,
   ): Promise<void> {
-    if (latestRestorers.get(this.#state)?.get(idOf(this.part)) !== this)
+    if (latestRestorers.get(this.#state)?.get(storePartitionId(this.part)) !== this)
       throw new ProtocolError(
         "UNKNOWN_MEMBER_ID",
-        `A newer restore of ${idOf(this.part)} has started: the group revoked its partition from this process and then assigned it again`,
+        `A newer restore of ${storePartitionId(this.part)} has started: the group revoked its partition from this process and then assigned it again`,
       );
     const writes: Write[] = [];
     for (const { key, value } of records) if (key !== null) writes.push({ key, value });
@@ -71,7 +71,7 @@ export class StoreRestorer {
     this.offset = nextOffset;
   }
 
-  #positionAt(offset: number): Position {
+  #positionAt(offset: number): ChangelogPosition {
     return { changelog: this.changelog.id, offset, writtenMs: this.#clock.wallMs() };
   }
 }

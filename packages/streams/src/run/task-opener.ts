@@ -2,11 +2,11 @@ import type { ConsumerRecord, Ottla } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import type { GlobalValues } from "../state/global-values.ts";
-import type { State } from "../state/state.ts";
+import type { LocalState } from "../state/state.ts";
 import { deadLetter } from "./dead-letter.ts";
 import type { DroppedRecords } from "./dropped.ts";
 import type { ProcessError } from "./errors.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
 import { restore } from "./restore.ts";
@@ -22,9 +22,9 @@ export interface TaskOpenerOptions {
   /** The program's steps, divided into stages (Kafka Streams' sub-topologies). A task runs one stage for one partition. */
   readonly plan: Plan;
   /** The program's topics, including the changelog of each store. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** This process's local copy of the stores. */
-  readonly state: State;
+  readonly state: LocalState;
   /** The contents of the global tables. */
   readonly globals: GlobalValues;
   readonly dropped: DroppedRecords;
@@ -93,7 +93,7 @@ export class TaskOpener {
     const { onError, id } = settings;
     if (onError === "stop") return false;
     const deadLetterTopic = onError === "skip" || record === null ? null : onError.deadLetterTopic;
-    dropped.failed(error, deadLetterTopic);
+    dropped.logFailure(error, deadLetterTopic);
     if (deadLetterTopic !== null && record !== null) outbox.add(deadLetter(deadLetterTopic, record, error, id));
     return true;
   }

@@ -54,13 +54,13 @@ function tasksOf(program: Program, { state = new MemoryState(), skip = false } =
     outbox,
     /** Says that a topic of the program is complete up to a time, and what follows from that. */
     async complete(topic: string, ms: number, isDone = false): Promise<unknown[]> {
-      for (const task of tasks) task.complete(topic, ms, isDone);
+      for (const task of tasks) task.markCompleteUntil(topic, ms, isDone);
       return await this.commit(tasks);
     },
     /** One transaction.
      * @returns what it writes */
     async send(topic: string, ...records: readonly Sent[]): Promise<unknown[]> {
-      const reading = tasks.filter(({ stage }) => stage.reads.has(topic));
+      const reading = tasks.filter(({ stage }) => stage.sourceSteps.has(topic));
       for (const task of reading) for (const [at, record] of records.entries()) task.process(topic, recordOf(topic, record, at));
       return await this.commit(reading);
     },
@@ -71,7 +71,7 @@ function tasksOf(program: Program, { state = new MemoryState(), skip = false } =
         await task.runDueWork();
         const position = { changelog: "", offset: 0, writtenMs: 0 };
         await state.write(task.changes().map((changed) => ({ ...changed, partition: 0, position })));
-        task.committed();
+        task.onCommitted();
         for (const { key, value } of outbox.take()) written.push([String(key), JSON.parse(String(value))]);
       }
       return written;
@@ -184,7 +184,7 @@ describe("stream time", () => {
     add(first, ["k", { at: 1_500 }, 9_000]);
     add(second, ["k", "old", 1_000], ["k", "new", 2_000]);
     const inputs = [first, second].map((input) => ({ input, name: input.topic, isReadFirst: false, isInternal: false }));
-    new RunningTask(task, inputs).work(10, Infinity);
+    new RunningTask(task, inputs).processRecords(10, Infinity);
     expect(program.outbox.take().map(({ value }) => String(value))).toEqual([expect.stringContaining("old")]);
   });
 });
@@ -198,7 +198,7 @@ test("a record whose time is not a number is dropped and does not hold up the ne
   input.add({ records: [waitingBatch(records)], highWatermark: 2 });
   const running = new RunningTask(task, [{ input, name: "s", isReadFirst: false, isInternal: false }]);
   expect(running.nextMs).toBeLessThan(Infinity);
-  running.work(10, Infinity);
+  running.processRecords(10, Infinity);
   expect([program.outbox.take().length, program.dropped]).toEqual([1, ["no time"]]);
 });
 

@@ -3,7 +3,15 @@ import type { Clock } from "@ottla/host";
 import { withEndlessLoopCheck } from "../program/loops.ts";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { StreamRecord } from "../program/record.ts";
-import { type DropReason, upstreamSources, type Step, type StepContext, type Stores, type TopicUse, type Worker } from "../program/step.ts";
+import {
+  type DropReason,
+  upstreamSources,
+  type Step,
+  type StepContext,
+  type Stores,
+  type TopicUse,
+  type StepProcessor,
+} from "../program/step.ts";
 import type { GlobalValues } from "../state/global-values.ts";
 import { DamagedStateError } from "../state/damage.ts";
 import { StepTime } from "../state/step-time.ts";
@@ -46,7 +54,7 @@ const MAX_AHEAD_MS = 86_400_000;
 interface Target {
   readonly step: Step;
   /** The step's instance in this task, which processes records; not a thread. */
-  readonly worker: Worker;
+  readonly worker: StepProcessor;
   /** The index of the forwarding step among this step's inputs. */
   readonly input: number;
 }
@@ -70,7 +78,7 @@ export class Task implements Stores {
   readonly #counts: StepCounts;
   readonly #stores = new Map<StoreDefinition, Store>();
   /** The steps that read each topic, by topic name. */
-  readonly #sources = new Map<string, { readonly step: Step; readonly worker: Worker }[]>();
+  readonly #sources = new Map<string, { readonly step: Step; readonly worker: StepProcessor }[]>();
   /** The steps that have their own stream time, by the store that keeps that time. */
   readonly #times = new Map<StoreDefinition<number, string>, TimedStep>();
   /** A watermark for each of {@link TaskOptions.heldTopics}: the time up to which the topic is complete, so that no earlier record will follow. */
@@ -94,7 +102,7 @@ export class Task implements Stores {
     this.#counts = options.counts ?? new StepCounts();
     this.stage = options.stage;
     this.partition = options.partition;
-    for (const topic of options.heldTopics ?? []) if (this.stage.reads.has(topic)) this.#completeMs.set(topic, 0);
+    for (const topic of options.heldTopics ?? []) if (this.stage.sourceSteps.has(topic)) this.#completeMs.set(topic, 0);
     for (const definition of this.stage.stores)
       this.#stores.set(definition, new Store(definition, options.committedEntries(definition.name)));
     this.#open();
@@ -169,16 +177,16 @@ export class Task implements Stores {
   }
 
   /** The time up to which a topic is complete; Infinity if the topic is not in {@link TaskOptions.heldTopics}. */
-  completeMs(topic: string): number {
+  completeUntilMs(topic: string): number {
     return this.#completeMs.get(topic) ?? Infinity;
   }
 
   /** Called when one of {@link TaskOptions.heldTopics} is known to be complete up to the time `ms`.
    * @param isDone whether the tasks that write the topic have nothing more to write at present. Stream time then advances at least to the latest record */
-  complete(topic: string, ms: number, isDone = false): void {
+  markCompleteUntil(topic: string, ms: number, isDone = false): void {
     const readers = [...this.#times.values()].filter(({ heldTopics }) => heldTopics.includes(topic));
     const untilMs = isDone ? Math.max(ms, ...readers.map(({ time }) => time.latest)) : ms;
-    if (untilMs <= this.completeMs(topic)) return;
+    if (untilMs <= this.completeUntilMs(topic)) return;
     this.#completeMs.set(topic, untilMs);
     for (const timed of readers) this.#limitStreamTime(timed);
   }
@@ -215,8 +223,8 @@ export class Task implements Stores {
   }
 
   /** Called once the changes are committed and part of the committed entries. */
-  committed(): void {
-    for (const store of this.#stores.values()) store.committed();
+  onCommitted(): void {
+    for (const store of this.#stores.values()) store.onCommitted();
   }
 
   #open(): void {
@@ -228,7 +236,7 @@ export class Task implements Stores {
       // Converting loops lead from a topic back to the same topic through steps that only convert records. A record might circle there forever.
       const worker = convertingLoops === undefined ? opened : withEndlessLoopCheck(convertingLoops, opened);
       for (const [input, from] of step.inputs.entries()) targets.get(from)?.push({ step, worker, input });
-      for (const [topic, readers] of this.stage.reads)
+      for (const [topic, readers] of this.stage.sourceSteps)
         if (readers.includes(step)) {
           const others = this.#sources.get(topic) ?? [];
           // If a topic is read as a stream and as a table, the table comes first, so that a join finds the record's own value in it.
@@ -290,7 +298,7 @@ export class Task implements Stores {
     };
   }
 
-  #decodeAndProcess(step: Step, worker: Worker, record: ConsumerRecord): void {
+  #decodeAndProcess(step: Step, worker: StepProcessor, record: ConsumerRecord): void {
     const { reads, timeOf } = step;
     if (reads === null) return;
     const decoded = this.#decode(reads, record);
@@ -334,7 +342,7 @@ export class Task implements Stores {
 
   /** Limits the stream time of a step to the time up to which all its held topics are complete. */
   #limitStreamTime({ time, heldTopics }: TimedStep): void {
-    time.holdAt(this.#ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.completeMs(topic))));
+    time.holdAt(this.#ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.completeUntilMs(topic))));
   }
 
   #nameOf(topic: TopicUse): string {
@@ -349,7 +357,7 @@ export class Task implements Stores {
   /** Runs steps, for a record or because stream time has advanced. If one of them fails, all changes and output of this run are undone.
    * @param first the step that runs first */
   #attempt(first: Step | null, record: ConsumerRecord | null, run: () => void): void {
-    for (const store of this.#stores.values()) store.mark(); // the point to which `undo` returns
+    for (const store of this.#stores.values()) store.setSavepoint(); // the point to which `rollBack` returns
     const { outbox } = this.#options;
     const lengthBefore = outbox.length;
     const attempt = { record, isUndone: false };
@@ -359,7 +367,7 @@ export class Task implements Stores {
       run();
     } catch (cause) {
       attempt.isUndone = true;
-      for (const store of this.#stores.values()) store.undo();
+      for (const store of this.#stores.values()) store.rollBack();
       outbox.truncate(lengthBefore);
       this.#fail(this.#failedStep ?? first, cause, record);
     } finally {

@@ -2,7 +2,7 @@ import { type Consumer, json } from "@ottla/client";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
 import { stream } from "../program/stream.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { Task } from "./task.ts";
 import { Tasks } from "./tasks.ts";
 
@@ -10,7 +10,7 @@ test("a partition that is revoked and assigned again while its state is being re
   const plan = planOf(stream("clicks", json()).to("out"));
   const [stage] = plan.stages;
   if (stage === undefined) throw new Error("one stage");
-  const layout = { inputs: new Map([["clicks", { stage, name: "clicks", partitions: 1, isInternal: false }]]) } as unknown as Layout;
+  const layout = { inputs: new Map([["clicks", { stage, name: "clicks", partitions: 1, isInternal: false }]]) } as unknown as TopicLayout;
   const restorations: { done(task: Task): void; fail(error: Error): void }[] = [];
   const tasks = new Tasks({ layout, open: () => new Promise((done, fail) => restorations.push({ done, fail })) });
   const consumer = { lag: () => Promise.resolve({ partitions: [] }), position: () => Promise.resolve(0) } as unknown as Consumer<unknown>;

@@ -1,7 +1,7 @@
 import type { Consumer, ConsumerBatch, TopicPartition, UnreadBatch } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { Input, partitionName } from "./input.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { TaskId } from "./placement.ts";
 import { RunningTask, type TaskInput } from "./running-task.ts";
 import type { Task } from "./task.ts";
@@ -15,7 +15,7 @@ export interface OpenableTask extends TaskId {
 
 export interface TasksOptions {
   /** The program's topics. `layout.inputs` has, for each topic that it reads, the partition count and the stage that reads it. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** Restores the state of a task, and creates the task. */
   open(stage: Task["stage"], partition: number): Promise<Task>;
 }
@@ -118,7 +118,7 @@ export class Tasks {
     const inputs = needed.flatMap(([topic, { name, isInternal }]) => {
       const input = this.#inputs.get(partitionName({ topic, partition }));
       // `isReadFirst`: the topic is processed before the task's other inputs, whatever the timestamps. Every step that reads the topic must ask for that.
-      const isReadFirst = stage.reads.get(name)?.every(({ isReadFirst }) => isReadFirst) === true;
+      const isReadFirst = stage.sourceSteps.get(name)?.every(({ isReadFirst }) => isReadFirst) === true;
       return input === undefined ? [] : [{ input, name, isReadFirst, isInternal }];
     });
     return inputs.length < needed.length ? null : { stage, partition, inputs };

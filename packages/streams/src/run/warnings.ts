@@ -2,7 +2,7 @@ import type { Ottla } from "@ottla/client";
 import { errorLogger, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { programNamesOf } from "../program/versions.ts";
-import type { Layout } from "./layout.ts";
+import type { TopicLayout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
 
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
@@ -22,13 +22,13 @@ export function warnOfLoops({ loopTopics, stages }: Plan, { id, onError }: Pick<
   for (const topic of loopTopics)
     warnUser(logger, id, { topic }, `the program writes to "${topic}", which it also reads: records loop until a step filters them out`);
   const topic = typeof onError === "object" ? onError.deadLetterTopic : "";
-  if (stages.some(({ reads }) => reads.has(topic)))
+  if (stages.some(({ sourceSteps }) => sourceSteps.has(topic)))
     warnUser(logger, id, { topic }, `failed records go to "${topic}", which the program also reads: each is retried until it succeeds`);
 }
 
 export interface RemovedRecordsOptions {
   readonly ottla: Ottla;
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   readonly logger: Logger;
   /** The id of the program. */
   readonly id: string;

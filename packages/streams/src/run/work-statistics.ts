@@ -1,7 +1,7 @@
 import type { Ottla, Producer } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
-import type { State, StorePartition } from "../state/state.ts";
+import type { LocalState, StorePartition } from "../state/state.ts";
 import { StoreSizes } from "../state/store-sizes.ts";
 import { createNoteTopic, noteTopic } from "../time/note-log.ts";
 import type { RunSettings } from "./options.ts";
@@ -30,7 +30,7 @@ export interface WorkStatisticsOptions {
   readonly plan: Plan;
   readonly counts: StepCounts;
   /** The local stores of this process. Its `name` identifies the process. */
-  readonly state: State;
+  readonly state: LocalState;
   /** The tasks that this process has now. */
   tasks(): readonly RunningTask[];
 }

@@ -1,12 +1,12 @@
 import type { ConsumerRecord } from "@ottla/client";
 import type { GlobalTable } from "../program/global-table.ts";
-import { encodedText, textOf } from "./latin1.ts";
+import { encodedText, toLatin1 } from "./latin1.ts";
 
 type AnyTable = GlobalTable<unknown, unknown>;
 type ReadRecord = Pick<ConsumerRecord, "partition" | "offset" | "key" | "value">;
 
 interface TableValues {
-  /** By the bytes of the encoded key, as a latin1 string. `textOf` makes that string from bytes, and `encodedText` from a key and its codec. */
+  /** By the bytes of the encoded key, as a latin1 string. `toLatin1` makes that string from bytes, and `encodedText` from a key and its codec. */
   readonly values: Map<string, unknown>;
   /** The next offset to read for the table, by partition. */
   readonly positions: Map<number, number>;
@@ -29,19 +29,19 @@ export class GlobalValues {
 
   /** @param value null deletes the key */
   set(table: AnyTable, key: Uint8Array, value: Uint8Array | null): void {
-    if (value === null) this.#stateOf(table).values.delete(textOf(key));
-    else this.#stateOf(table).values.set(textOf(key), table.topic.value.decode(value));
+    if (value === null) this.#stateOf(table).values.delete(toLatin1(key));
+    else this.#stateOf(table).values.set(toLatin1(key), table.topic.value.decode(value));
   }
 
   /** Applies a record that the table's own consumer has read. */
-  read(table: AnyTable, { partition, offset, key, value }: ReadRecord): void {
+  applyRecord(table: AnyTable, { partition, offset, key, value }: ReadRecord): void {
     const { positions, early } = this.#stateOf(table);
     positions.set(partition, offset + 1);
     if (key === null) return;
-    const earlyOffset = early.get(textOf(key));
+    const earlyOffset = early.get(toLatin1(key));
     // `applyEarly` has already applied a later record of this key, which this one must not overwrite.
     if (earlyOffset !== undefined && earlyOffset > offset) return;
-    early.delete(textOf(key));
+    early.delete(toLatin1(key));
     this.set(table, key, value);
   }
 
@@ -52,7 +52,7 @@ export class GlobalValues {
       if (table.topic.name !== topic) continue;
       const { partition, offset, key, value } = record;
       if (key === null || offset < (positions.get(partition) ?? 0)) continue;
-      early.set(textOf(key), offset);
+      early.set(toLatin1(key), offset);
       this.set(table, key, value);
     }
   }

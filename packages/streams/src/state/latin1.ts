@@ -7,12 +7,12 @@ const NOT_ASCII = /[^\0-\x7f]/;
 const MAX_COPIED_LENGTH = 12;
 
 /** Converts bytes to a latin1 string, one character for each byte, which can serve as a Map key or be embedded in JSON. */
-export function textOf(bytes: Uint8Array): string {
+export function toLatin1(bytes: Uint8Array): string {
   return asBuffer(bytes).toString("latin1");
 }
 
-/** The inverse of {@link textOf}. */
-export function bytesOf(text: string): Uint8Array {
+/** The inverse of {@link toLatin1}. */
+export function fromLatin1(text: string): Uint8Array {
   return Buffer.from(text, "latin1");
 }
 
@@ -21,7 +21,7 @@ export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** A codec's `encode`, optionally with a `latin1` shortcut that returns the encoded bytes as a string (see {@link textOf}) without allocating them. */
+/** A codec's `encode`, optionally with a `latin1` shortcut that returns the encoded bytes as a string (see {@link toLatin1}) without allocating them. */
 interface Encode<T> {
   (value: T): Uint8Array;
   readonly latin1?: (value: T) => string;
@@ -29,7 +29,7 @@ interface Encode<T> {
 
 /** Creates an `encode` from a function that returns the encoded bytes as a latin1 string. Keys are looked up by that string, so a lookup allocates no bytes. */
 export function latin1Encoder<T>(latin1: (value: T) => string): (value: T) => Uint8Array {
-  return Object.assign((value: T) => bytesOf(latin1(value)), { latin1 }) satisfies Encode<T>;
+  return Object.assign((value: T) => fromLatin1(latin1(value)), { latin1 }) satisfies Encode<T>;
 }
 
 /** Encodes a value and returns the bytes as a latin1 string. For a string that is retained, such as a Map key, use {@link retainedText}. */
@@ -37,15 +37,15 @@ export function encodedText<T>(codec: Codec<T>, value: T): string {
   const encode: Encode<T> | undefined = codec.encode;
   if (encode?.latin1 !== undefined) return encode.latin1(value);
   const written = encoded(codec, value);
-  if (typeof written !== "string") return textOf(written);
-  return isAscii(written) ? written : textOf(Buffer.from(written));
+  if (typeof written !== "string") return toLatin1(written);
+  return isAscii(written) ? written : toLatin1(Buffer.from(written));
 }
 
 /** As {@link encodedText}, for a string that is retained. If the codec returns its input unchanged, the string is copied: it may be a slice, such as
  * `line.split(",")[0]`, which would keep the whole line in memory. */
 export function retainedText<T>(codec: Codec<T>, value: T): string {
   const text = encodedText(codec, value);
-  return text === value && text.length > MAX_COPIED_LENGTH ? textOf(bytesOf(text)) : text;
+  return text === value && text.length > MAX_COPIED_LENGTH ? toLatin1(fromLatin1(text)) : text;
 }
 
 /** Whether each character of the text is one byte in UTF-8. */

@@ -3,7 +3,7 @@ import { DiskError, type Host, type StoreOperation } from "@ottla/host";
 import { DamagedStateError, isDamage } from "./damage.ts";
 import { batchKey, RETAINED_BATCH_MARKERS, type StateDirectory, type StateDirectoryHost, openStateDirectory } from "./state-directory.ts";
 import { RESTORED_FILE_PREFIX, type RestoredFile, RestoredValues } from "./restored-values.ts";
-import { idOf, type StorePartition, type StorePartitionWrites, type Position, type State } from "./state.ts";
+import { storePartitionId, type StorePartition, type StorePartitionWrites, type ChangelogPosition, type LocalState } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
 
 /** The maximum number of processes of one program on one machine. */
@@ -19,11 +19,11 @@ const BATCH_BYTES = 1 << 20;
 /** During a restore, the value file is synced each time it has grown by this much, which bounds the work that a crash loses. */
 const SYNC_EVERY_BYTES = 64 << 20;
 /** A position that matches no changelog, because its topic id is empty. A partition with this position is cleared and then restored from the start. */
-const UNUSABLE: Position = { changelog: "", offset: 0, writtenMs: 0 };
+const UNUSABLE: ChangelogPosition = { changelog: "", offset: 0, writtenMs: 0 };
 
 /** A changelog position as it is stored in LevelDB, in JSON. */
-interface StoredPosition extends Position {
-  /** Set if the partition has a value file with checksums. Holds the file's description and the real position. The fields inherited from `Position` are
+interface StoredPosition extends ChangelogPosition {
+  /** Set if the partition has a value file with checksums. Holds the file's description and the real position. The fields inherited from `ChangelogPosition` are
    * then {@link UNUSABLE}, so that older versions of Ottla, which cannot read the file, restore the partition again. */
   readonly checked?: RestoredPartition;
   /** Like `checked`, but for a value file without checksums, which an older version of Ottla wrote. */
@@ -32,7 +32,7 @@ interface StoredPosition extends Position {
 
 interface RestoredPartition {
   readonly file: RestoredFile;
-  readonly position: Position;
+  readonly position: ChangelogPosition;
 }
 
 type StateHost = StateDirectoryHost & Pick<Host, "random">;
@@ -45,11 +45,11 @@ type StateHost = StateDirectoryHost & Pick<Host, "random">;
  *
  * During a restore, a partition's values of 256 bytes or more may go to its "value file", and LevelDB holds only pointers to them. That saves LevelDB's
  * compactions from rewriting the values. */
-export class LevelState implements State {
+export class LevelState implements LocalState {
   #name: string;
   readonly #host: StateHost;
   #directory: StateDirectory;
-  readonly #positions = new Map<string, Position>();
+  readonly #positions = new Map<string, ChangelogPosition>();
   /** The value files, by the id of their store partition. */
   readonly #valueFiles = new Map<string, RestoredValues>();
   #reportDamage: (error: DamagedStateError) => void = () => {};
@@ -115,7 +115,7 @@ export class LevelState implements State {
     const asStateError = (error: unknown): unknown => this.#asStateError(error);
     const prefix = prefixOf(part);
     const end = endOf(prefix);
-    const id = idOf(part);
+    const id = storePartitionId(part);
     const valueOf = (stored: Uint8Array): Uint8Array => this.#valueFiles.get(id)?.valueOf(stored) ?? stored;
     return {
       get(key) {
@@ -140,13 +140,13 @@ export class LevelState implements State {
     };
   }
 
-  positionOf(part: StorePartition): Position | null {
-    return this.#positions.get(idOf(part)) ?? null;
+  positionOf(part: StorePartition): ChangelogPosition | null {
+    return this.#positions.get(storePartitionId(part)) ?? null;
   }
 
   /** Prepares the restore of an empty partition, from `position` up to the changelog offset `until`. The entries come later, through {@link write}. */
-  async prepareRestore(part: StorePartition, position: Position, until: number): Promise<void> {
-    const id = idOf(part);
+  async prepareRestore(part: StorePartition, position: ChangelogPosition, until: number): Promise<void> {
+    const id = storePartitionId(part);
     if (until >= MIN_END_OFFSET_FOR_VALUE_FILE)
       this.#valueFiles.set(id, await this.#explainFailure(RestoredValues.create(this.#host, this.#directory.path, until)));
     await this.#explainFailure(this.#batch([this.#positionWrite(id, position)]));
@@ -158,7 +158,7 @@ export class LevelState implements State {
     const operations: StoreOperation[] = [];
     const written: Promise<void>[] = [];
     for (const { writes, position, ...part } of parts) {
-      const id = idOf(part);
+      const id = storePartitionId(part);
       const valueFile = this.#valueFileWhileRestoring(id);
       const prefix = prefixOf(part);
       // Large values go to the file. For each write, `added.stored` has what LevelDB gets: the value, or a pointer into the file.
@@ -175,7 +175,7 @@ export class LevelState implements State {
     }
     await this.#explainFailure(Promise.all([...splitIntoBatches(operations).map((batch) => this.#batch(batch)), ...written]));
     for (const { position, ...part } of parts) {
-      const id = idOf(part);
+      const id = storePartitionId(part);
       const valueFile = this.#valueFileWhileRestoring(id);
       this.#positions.set(id, position);
       if (valueFile !== undefined) await this.#syncIfDue(id, valueFile, position);
@@ -183,7 +183,7 @@ export class LevelState implements State {
   }
 
   /** Syncs the value file if it has grown enough or the restore is complete, and then stores the partition's position. */
-  async #syncIfDue(id: string, valueFile: RestoredValues, position: Position): Promise<void> {
+  async #syncIfDue(id: string, valueFile: RestoredValues, position: ChangelogPosition): Promise<void> {
     const isComplete = position.offset >= valueFile.until;
     // The restored partition has no large values, so its file is not needed.
     if (isComplete && valueFile.isEmpty) {
@@ -201,8 +201,8 @@ export class LevelState implements State {
 
   async clear(part: StorePartition): Promise<void> {
     const prefix = prefixOf(part);
-    const valueFile = this.#valueFiles.get(idOf(part));
-    this.#valueFiles.delete(idOf(part));
+    const valueFile = this.#valueFiles.get(storePartitionId(part));
+    this.#valueFiles.delete(storePartitionId(part));
     // Wait for a background sync, which could otherwise overwrite the UNUSABLE position below with the old one.
     await valueFile?.positionSaved.catch(() => {});
     // If the process dies before all entries are deleted, the next process finds this position and clears the partition again.
@@ -215,8 +215,8 @@ export class LevelState implements State {
       await this.#batch(old);
       old = [];
     }
-    await this.#batch([...old, { type: "delete", key: Buffer.from(POSITION_PREFIX + idOf(part)) }]);
-    this.#positions.delete(idOf(part));
+    await this.#batch([...old, { type: "delete", key: Buffer.from(POSITION_PREFIX + storePartitionId(part)) }]);
+    this.#positions.delete(storePartitionId(part));
   }
 
   /** Deletes a damaged state and starts with an empty one. */
@@ -291,7 +291,7 @@ export class LevelState implements State {
   }
 
   /** The operation that stores the position of a partition, as a {@link StoredPosition}. */
-  #positionWrite(id: string, position: Position): StoreOperation {
+  #positionWrite(id: string, position: ChangelogPosition): StoreOperation {
     const valueFile = this.#valueFiles.get(id);
     const withFile = valueFile && { file: valueFile.description, position };
     const stored: StoredPosition =
@@ -348,7 +348,7 @@ function startingWith(prefix: string): { from: Buffer; until: Buffer } {
 const POSITION_PREFIX = "@position/";
 
 function prefixOf(part: StorePartition): Buffer {
-  return Buffer.from(`${idOf(part)}/`);
+  return Buffer.from(`${storePartitionId(part)}/`);
 }
 
 /** Joins prefix and key like `Buffer.concat`, in half the time. */

@@ -1,12 +1,12 @@
-import { idOf, type StorePartition, type StorePartitionWrites, type Position, type State } from "./state.ts";
+import { storePartitionId, type StorePartition, type StorePartitionWrites, type ChangelogPosition, type LocalState } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
 
-/** A `State` (one process's local copy of the program's state stores) that is kept only in memory; `testProgram` uses it. */
-export class MemoryState implements State {
+/** A `LocalState` (one process's local copy of the program's state stores) that is kept only in memory; `testProgram` uses it. */
+export class MemoryState implements LocalState {
   /** Identifies the process in the program's consumer group. */
   name = "memory";
   /** For each store partition: its entries by hexadecimal key, and the position in its changelog up to which they are applied. */
-  readonly #partitions = new Map<string, { readonly entries: Map<string, Uint8Array>; position: Position | null }>();
+  readonly #partitions = new Map<string, { readonly entries: Map<string, Uint8Array>; position: ChangelogPosition | null }>();
 
   rename(name: string): Promise<void> {
     this.name = name;
@@ -28,12 +28,12 @@ export class MemoryState implements State {
     };
   }
 
-  positionOf(part: StorePartition): Position | null {
+  positionOf(part: StorePartition): ChangelogPosition | null {
     return this.#getOrCreate(part).position;
   }
 
   /** Called before an empty partition is restored from its changelog. It only stores the position at which the restore begins. */
-  prepareRestore(part: StorePartition, position: Position): Promise<void> {
+  prepareRestore(part: StorePartition, position: ChangelogPosition): Promise<void> {
     return this.write([{ ...part, writes: [], position }]);
   }
 
@@ -49,7 +49,7 @@ export class MemoryState implements State {
   }
 
   clear(part: StorePartition): Promise<void> {
-    this.#partitions.delete(idOf(part));
+    this.#partitions.delete(storePartitionId(part));
     return Promise.resolve();
   }
 
@@ -58,7 +58,7 @@ export class MemoryState implements State {
   }
 
   #getOrCreate(part: StorePartition) {
-    const id = idOf(part);
+    const id = storePartitionId(part);
     let found = this.#partitions.get(id);
     if (found === undefined) this.#partitions.set(id, (found = { entries: new Map(), position: null }));
     return found;

@@ -7,12 +7,12 @@ export interface StorePartition {
 }
 
 /** Identifies the partition of a store, in memory and in the keys on disk. */
-export function idOf({ store, partition }: StorePartition): string {
+export function storePartitionId({ store, partition }: StorePartition): string {
   return `${store}/${partition}`;
 }
 
 /** How much of its changelog the local copy of a store partition contains. */
-export interface Position {
+export interface ChangelogPosition {
   /** The topic id of the changelog. The offset means nothing in another cluster, or after the topic was deleted and created again. */
   readonly changelog: string;
   /** The next offset to apply. */
@@ -23,11 +23,11 @@ export interface Position {
 
 export interface StorePartitionWrites extends StorePartition {
   readonly writes: readonly Write[];
-  readonly position: Position;
+  readonly position: ChangelogPosition;
 }
 
 /** The local copy of the stores of one process. It can always be restored from the changelogs in the cluster. */
-export interface State extends AsyncDisposable {
+export interface LocalState extends AsyncDisposable {
   /** Identifies the process in the program's consumer group. It is kept with the state, so that a restarted process has the same name. */
   readonly name: string;
   /** Called when another running process has the same name, because the state directory was copied. */
@@ -35,9 +35,9 @@ export interface State extends AsyncDisposable {
   /** Read access to the keys and values that {@link write} has stored for this partition. */
   committedEntries(part: StorePartition): CommittedEntries;
   /** null if there is no local copy of this partition. */
-  positionOf(part: StorePartition): Position | null;
+  positionOf(part: StorePartition): ChangelogPosition | null;
   /** Called before an empty partition is restored from its changelog, from `position` to the offset `until`. The entries follow through {@link write}. */
-  prepareRestore(part: StorePartition, position: Position, until: number): Promise<void>;
+  prepareRestore(part: StorePartition, position: ChangelogPosition, until: number): Promise<void>;
   /** Applies committed changes and stores the new positions. */
   write(parts: readonly StorePartitionWrites[]): Promise<void>;
   clear(part: StorePartition): Promise<void>;

@@ -1,4 +1,4 @@
-import { idOf, type State, type StorePartition } from "./state.ts";
+import { storePartitionId, type LocalState, type StorePartition } from "./state.ts";
 
 /** How many entries one call of `measure` reads, which takes a few milliseconds. */
 const ENTRIES_PER_SLICE = 5_000;
@@ -6,7 +6,7 @@ const ENTRIES_PER_SLICE = 5_000;
 /** Measures the sizes of a process's stores incrementally. Each call scans a bounded number of entries, so a large state needs more calls but causes no more
  * load than a small one. */
 export class StoreSizes {
-  readonly #state: Pick<State, "committedEntries">;
+  readonly #state: Pick<LocalState, "committedEntries">;
   readonly #slice: number;
   /** The size in bytes of each partition, as of its last complete scan. */
   readonly #partitionBytes = new Map<string, number>();
@@ -15,7 +15,7 @@ export class StoreSizes {
   /** The partitions that were scanned completely since `measure` last returned true. */
   readonly #scanned = new Set<string>();
 
-  constructor(state: Pick<State, "committedEntries">, slice = ENTRIES_PER_SLICE) {
+  constructor(state: Pick<LocalState, "committedEntries">, slice = ENTRIES_PER_SLICE) {
     this.#state = state;
     this.#slice = slice;
   }
@@ -26,7 +26,7 @@ export class StoreSizes {
   async measure(partitions: readonly StorePartition[]): Promise<boolean> {
     let left = this.#slice;
     for (const partition of partitions) {
-      const id = idOf(partition);
+      const id = storePartitionId(partition);
       if (this.#scanned.has(id)) continue;
       const scan = this.#currentScan?.id === id ? this.#currentScan : { id, from: null, bytes: 0 };
       this.#currentScan = scan;
@@ -49,7 +49,7 @@ export class StoreSizes {
     const sizes = new Map<string, number>();
     for (const partition of partitions) {
       const { store } = partition;
-      sizes.set(store, (sizes.get(store) ?? 0) + (this.#partitionBytes.get(idOf(partition)) ?? NaN));
+      sizes.set(store, (sizes.get(store) ?? 0) + (this.#partitionBytes.get(storePartitionId(partition)) ?? NaN));
     }
     return Object.fromEntries([...sizes].filter(([, bytes]) => !Number.isNaN(bytes)));
   }

@@ -1,6 +1,6 @@
 import { bytes, type Codec, json, string } from "@ottla/client";
 import { expect, test } from "vitest";
-import { windowedKey } from "../program/codecs.ts";
+import { windowedStoreCodec } from "../program/codecs.ts";
 import { type CommittedEntries, Store } from "./store.ts";
 
 /** Changes so many values, commits them and reads them again.
@@ -16,7 +16,7 @@ function readAgain(count: number, valueBytes: number): number {
   const keys = Array.from({ length: count }, (_, at) => `${at}`);
   for (const key of keys) store.set(key, "x".repeat(valueBytes));
   for (const { key, value } of store.changes()) if (value !== null) disk.set(Buffer.from(key).toString(), value);
-  store.committed();
+  store.onCommitted();
   for (const key of keys) expect(store.get(key)).toHaveLength(valueBytes);
   return reads;
 }
@@ -58,7 +58,7 @@ test("keys are stored as their codec writes them, and found again after a restar
     texts.map((text) => Buffer.from(text)),
   );
   await check(
-    windowedKey(string()),
+    windowedStoreCodec(string()),
     texts.map((text, at) => ({ key: text, start: at * 60_000, end: 2 ** 40 + at })),
   );
 });

@@ -1,6 +1,6 @@
 import type { Codec } from "@ottla/client";
 import type { Change } from "../program/record.ts";
-import { bytesOf, retainedText, textOf } from "./latin1.ts";
+import { fromLatin1, retainedText, toLatin1 } from "./latin1.ts";
 
 /** The name of a store, and how its keys and values are encoded. */
 export interface StoreDefinition<V = unknown, K = unknown> {
@@ -43,14 +43,14 @@ export class Store<V = unknown, K = unknown> {
   readonly #definition: StoreDefinition<V, K>;
   readonly #committedEntries: CommittedEntries;
   /** Uncommitted changes by `id`; null for a deleted key. An `id` is an encoded key as latin1 text, one character for each byte.
-   * `retainedText` encodes a key as an `id`; `textOf` and `bytesOf` convert between bytes and `id`. */
+   * `retainedText` encodes a key as an `id`; `toLatin1` and `fromLatin1` convert between bytes and `id`. */
   readonly #changed = new Map<string, V | null>();
   /** The recent generation of the cache. Dropping a whole generation is faster than removing the first entry of a Map again and again. */
   #recent = new Map<string, V | null>();
   #older = new Map<string, V | null>();
   /** The estimated size of an encoded entry, key included: the average of those that {@link changes} last encoded. */
   #valueBytes = ASSUMED_VALUE_BYTES;
-  /** The undo log since {@link mark}; null if that was never called. */
+  /** The undo log since {@link setSavepoint}; null if that was never called. */
   #undoLog: { readonly id: string; readonly before: V | null | undefined }[] | null = null;
 
   constructor(definition: StoreDefinition<V, K>, committedEntries: CommittedEntries) {
@@ -81,28 +81,28 @@ export class Store<V = unknown, K = unknown> {
     const { key: keys, value: values } = this.#definition;
     const seen = new Set<string>();
     for await (const [bytes, stored] of this.#committedEntries.scan(from, until)) {
-      const id = textOf(bytes);
+      const id = toLatin1(bytes);
       const changed = this.#changed.get(id);
       if (changed !== undefined) seen.add(id);
       const value = changed === undefined ? values.decode(stored) : changed;
       if (value !== null) yield [keys.decode(bytes), value];
     }
     // Keys that exist only in the uncommitted changes come last, and are not sorted.
-    const [first, end] = [from && textOf(from), until && textOf(until)];
+    const [first, end] = [from && toLatin1(from), until && toLatin1(until)];
     for (const [id, value] of this.#changed) {
       const isWithin = (first === null || id >= first) && (end === null || id < end);
-      if (value !== null && !seen.has(id) && isWithin) yield [keys.decode(bytesOf(id)), value];
+      if (value !== null && !seen.has(id) && isWithin) yield [keys.decode(fromLatin1(id)), value];
     }
   }
 
-  /** Sets the savepoint to which {@link undo} rolls back. */
-  mark(): void {
+  /** Sets the savepoint to which {@link rollBack} rolls back. */
+  setSavepoint(): void {
     if (this.#undoLog === null) this.#undoLog = [];
     else if (this.#undoLog.length > 0) this.#undoLog.length = 0;
   }
 
-  /** Rolls back all changes since {@link mark}. */
-  undo(): void {
+  /** Rolls back all changes since {@link setSavepoint}. */
+  rollBack(): void {
     for (const { id, before } of this.#undoLog?.reverse() ?? [])
       // undefined: the key had no uncommitted change. null: its uncommitted change was a deletion.
       if (before === undefined) this.#changed.delete(id);
@@ -128,7 +128,7 @@ export class Store<V = unknown, K = unknown> {
     const { value: values } = this.#definition;
     let bytes = 0;
     const writes = Array.from(this.#changed, ([id, value]) => {
-      const key = bytesOf(id);
+      const key = fromLatin1(id);
       const written = value === null ? null : values.encode(value);
       bytes += key.length + (written?.length ?? 0);
       return { key, value: written };
@@ -138,7 +138,7 @@ export class Store<V = unknown, K = unknown> {
   }
 
   /** Moves the changes into the cache. Call it once their transaction is committed and `committedEntries` includes them. */
-  committed(): void {
+  onCommitted(): void {
     for (const [id, value] of this.#changed) this.#cache(id, value);
     this.#changed.clear();
   }
@@ -155,7 +155,7 @@ export class Store<V = unknown, K = unknown> {
   }
 
   #read(id: string): V | null {
-    const stored = this.#committedEntries.get(bytesOf(id));
+    const stored = this.#committedEntries.get(fromLatin1(id));
     return stored === undefined ? null : this.#definition.value.decode(stored);
   }
 

@@ -1,7 +1,7 @@
 import type { Codec } from "@ottla/client";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type Stores } from "../program/step.ts";
-import { synchronous } from "../program/synchronous.ts";
+import { checkedSync } from "../program/synchronous.ts";
 import type { Lookup, TableParts } from "../program/table.ts";
 
 /** A table whose values are computed from those of another one, as by `map` and `filter`. It has no store: lookups compute the value again.
@@ -17,7 +17,7 @@ export function computedTable<V, W, K>(
   // change both sides. `former` says where earlier values are stored, for lookups by time.
   const { name, keys, topicKeys = keys, changesTwice = false, former = [] } = table;
   // `synchronous` throws if the user's function has returned a promise.
-  const transformed = (value: V | null, key: K): W | null => (value === null ? null : synchronous(transform(value, key), kind));
+  const transformed = (value: V | null, key: K): W | null => (value === null ? null : checkedSync(transform(value, key), kind));
   const step = new Step({
     kind,
     inputs: [table.step],

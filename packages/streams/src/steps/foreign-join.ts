@@ -1,10 +1,10 @@
 import { json } from "@ottla/client";
 import { checkedKey } from "../program/keys.ts";
-import { synchronous } from "../program/synchronous.ts";
+import { checkedSync } from "../program/synchronous.ts";
 import type { Change, StreamRecord, Windowed } from "../program/record.ts";
-import { Step, type StepContext, type Stores, upstreamStores, type TopicUse, type Worker, writeTo } from "../program/step.ts";
+import { Step, type StepContext, type Stores, upstreamStores, type TopicUse, type StepProcessor, writeTo } from "../program/step.ts";
 import type { Lookup, TableParts } from "../program/table.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { inheritedWindows } from "./computed-table.ts";
@@ -108,7 +108,7 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
       const [matches, values] = [context.store(store), table.lookup(context)];
       /** @param isWanted true to subscribe, false to unsubscribe */
       const sendSubscription = (record: StreamRecord, key: K, foreign: N, isWanted: boolean): void =>
-        forward({ ...record, key: foreign, value: { key: textOf(table.keys.encode(key)), partition, isWanted } satisfies Subscription });
+        forward({ ...record, key: foreign, value: { key: toLatin1(table.keys.encode(key)), partition, isWanted } satisfies Subscription });
 
       /** Ends the subscriptions of expired windows. A windowed table deletes those without emitting a change, so `take` never sees the deletion. */
       async function unsubscribeDeleted(): Promise<void> {
@@ -120,7 +120,7 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
           matches.set(key, null);
           const record = { key, value: null, timestamp: time?.now ?? 0, headers: [] };
           // `attempt` runs a function outside the processing of an input record, and undoes its changes and output if a step fails.
-          if (foreign !== null) attempt(() => sendSubscription(record, key, other.keys.decode(bytesOf(foreign)), false));
+          if (foreign !== null) attempt(() => sendSubscription(record, key, other.keys.decode(fromLatin1(foreign)), false));
         }
       }
       // The stream time of this step. `unsubscribeDeleted` runs whenever it has advanced.
@@ -143,7 +143,7 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinParts<V, W, R, K, N>, 
 }
 
 /** Runs the join in one task: stores the answer for each row, and emits a change of the result when the row or its answer changes. */
-class ForeignJoin<V, W, R, K, N> implements Worker {
+class ForeignJoin<V, W, R, K, N> implements StepProcessor {
   readonly #options: ForeignJoinParts<V, W, R, K, N>;
   readonly #context: StepContext;
   readonly #matches: Store<Match, K>;
@@ -177,8 +177,8 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
       if (wasAnswered || hasWindows)
         this.#matches.set(key, {
           ...(storedMatch ?? { foreign: null, value: null }),
-          ...(wasAnswered && { former: textOf(table.values.encode(before)) }),
-          ...(hasWindows && { waiting: textOf(table.values.encode(after)) }),
+          ...(wasAnswered && { former: toLatin1(table.values.encode(before)) }),
+          ...(hasWindows && { waiting: toLatin1(table.values.encode(after)) }),
         });
       return;
     }
@@ -194,7 +194,7 @@ class ForeignJoin<V, W, R, K, N> implements Worker {
     const { foreign, value } = record.value;
     const waiting = storedMatch?.waiting;
     // If the row's window has been deleted meanwhile, use the value that was saved as `waiting`.
-    const current = this.#values.get(key) ?? (waiting === undefined ? null : this.#options.table.values.decode(bytesOf(waiting)));
+    const current = this.#values.get(key) ?? (waiting === undefined ? null : this.#options.table.values.decode(fromLatin1(waiting)));
     // Ignore the answer if the row no longer has this foreign key, or if the same answer is stored already.
     if (foreignKeyOf(this.#options, current, key)?.text !== foreign) return;
     if (isAnswered(storedMatch, foreign) && storedMatch?.value === value) return;
@@ -226,9 +226,9 @@ function resultOf<V, W, R, K, N>(
 ): R | null {
   if (match === null || (match.value === null && !isOuter)) return null;
   // A row that waits for an answer and has no former value has no result yet.
-  const value = match.former !== undefined ? table.values.decode(bytesOf(match.former)) : isAnswerPending(match) ? null : current;
+  const value = match.former !== undefined ? table.values.decode(fromLatin1(match.former)) : isAnswerPending(match) ? null : current;
   if (value === null) return null;
-  return synchronous(pair(value, match.value === null ? null : other.values.decode(bytesOf(match.value))), kind);
+  return checkedSync(pair(value, match.value === null ? null : other.values.decode(fromLatin1(match.value))), kind);
 }
 
 /** The foreign key of a row, and in `text` its encoding as latin1 text, for comparing and storing. Null if the row is deleted or has no foreign key. */
@@ -238,5 +238,5 @@ function foreignKeyOf<V, W, R, K, N>(
   key: K,
 ): { readonly key: N; readonly text: string } | null {
   const foreign = value === null ? null : checkedKey(choose(value, key), kind);
-  return foreign === null ? null : { key: foreign, text: textOf(other.keys.encode(foreign)) };
+  return foreign === null ? null : { key: foreign, text: toLatin1(other.keys.encode(foreign)) };
 }

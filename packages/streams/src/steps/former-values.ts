@@ -1,12 +1,12 @@
 import { type Codec, json } from "@ottla/client";
-import { windowedKey } from "../program/codecs.ts";
+import { windowedStoreCodec } from "../program/codecs.ts";
 import type { Change, StreamRecord, Windowed } from "../program/record.ts";
 import { Step } from "../program/step.ts";
 import type { TableParts } from "../program/table.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
-import { sweeper } from "./sweeper.ts";
+import { createExpirySweeper } from "./sweeper.ts";
 
 /** How long former values are kept, in stream time. A former value is a value of a table's key that has since been replaced. A record that is at most this
  * much older than the stream time still finds the value that the key had at the record's timestamp. */
@@ -51,7 +51,7 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
   const store: StoreDefinition<Page, Windowed<K>> = {
     name: `${name}-former`,
     meaning: "former values",
-    key: windowedKey(keys),
+    key: windowedStoreCodec(keys),
     value: json(),
   };
   const times = streamTimeStore(store.name);
@@ -68,7 +68,7 @@ export function withFormerValues<V, K>(table: TableParts<V, K>): TableParts<V, K
       /** The next value of `deleteBeforeMs`, and when it was computed. It takes effect after {@link MAX_TRANSIT_MS}. */
       let pending = { deleteBeforeMs, atMs: clock.monotonicMs() };
       /** Each call removes the expired values from the next few pages of the store. */
-      const sweep = sweeper(pages, (page, { start }) => withoutExpired(deleteBeforeMs, page, start));
+      const sweep = createExpirySweeper(pages, (page, { start }) => withoutExpired(deleteBeforeMs, page, start));
       const onAdvance = async (): Promise<void> => {
         const atMs = clock.monotonicMs();
         if (atMs >= pending.atMs + MAX_TRANSIT_MS) {
@@ -130,7 +130,7 @@ class FormerPages<V, K> {
    * @param until the time of the change */
   add(key: K, until: number, before: V | null): void {
     let { values, next = 1 } = this.#page(key, 0) ?? { values: [] };
-    let value = before === null ? null : textOf(this.#values.encode(before));
+    let value = before === null ? null : toLatin1(this.#values.encode(before));
     // A change may arrive out of order. The table applies it all the same, so its value holds from `until` on. Remove the entries that end at or after
     // `until`. The earliest of them has the value that the key had just before `until`, so that value is stored instead of `before`.
     for (let last = values.at(-1); last !== undefined && last.until >= until; last = values.at(-1)) {
@@ -170,7 +170,7 @@ class FormerPages<V, K> {
     const page = low === next ? latest : this.#page(key, low);
     const former = page?.values.find(({ until }) => until > atMs);
     if (former === undefined) return undefined;
-    return former.value === null ? null : this.#values.decode(bytesOf(former.value));
+    return former.value === null ? null : this.#values.decode(fromLatin1(former.value));
   }
 
   #page(key: K, start: number): Page | null {

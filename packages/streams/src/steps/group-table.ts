@@ -1,19 +1,19 @@
 import { type Codec, json } from "@ottla/client";
-import { type GroupParts, type ResultParts, checkedResult, withCopies } from "../program/aggregation.ts";
+import { type GroupParts, type ResultParts, checkedResult, copyingNext } from "../program/aggregation.ts";
 import { changeCodec } from "../program/codecs.ts";
 import { checkedKey } from "../program/keys.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type Stores, upstreamStores, writeTo } from "../program/step.ts";
 import type { TableParts } from "../program/table.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { materialized } from "./stored-table.ts";
 
 /** Implements `Table.groupBy`: repartitions the changes of a table by another key, through an internal topic.
  * `TableParts` and `GroupParts` are the internals of a table and of a grouping.
  * A `Step` is a processor: it gets records in `take`, and emits with `forward`. */
-export function regrouped<V, K, N>(table: TableParts<V, K>, key: (value: V, key: K) => N | null, keys: Codec<N>): GroupParts<V, N> {
+export function repartitionTable<V, K, N>(table: TableParts<V, K>, key: (value: V, key: K) => N | null, keys: Codec<N>): GroupParts<V, N> {
   const { name, values } = table;
   return {
     name,
@@ -42,7 +42,8 @@ function changesByGroup<V, K, N>(input: Step, key: (value: V, key: K) => N | nul
         if (rowKey === null) return;
         const groupOf = (one: V | null): N | null => (one === null ? null : checkedKey(key(one, rowKey), "groupBy"));
         const [from, to] = [groupOf(value.before), groupOf(value.after)];
-        if (from !== null && to !== null && textOf(keys.encode(from)) === textOf(keys.encode(to))) return forward({ ...record, key: to });
+        if (from !== null && to !== null && toLatin1(keys.encode(from)) === toLatin1(keys.encode(to)))
+          return forward({ ...record, key: to });
         if (from !== null) forward({ ...record, key: from, value: { ...value, after: null } });
         if (to !== null) forward({ ...record, key: to, value: { ...value, before: null } });
       },
@@ -80,8 +81,8 @@ export function groupTable<A, V, K>(options: ResultParts<A, K> & AddAndSubtract<
     stores: [store],
     open(context) {
       const groups = context.store(store);
-      // The user's `add` and `subtract` may modify the previous result. If that result is still needed, `withCopies` passes them a copy.
-      const nextResult = withCopies(context, { values, next: applyChange });
+      // The user's `add` and `subtract` may modify the previous result. If that result is still needed, `copyingNext` passes them a copy.
+      const nextResult = copyingNext(context, { values, next: applyChange });
       return {
         take(record: StreamRecord<Change<V>, K>) {
           const { key, value } = record;
@@ -127,10 +128,10 @@ function groupCodec<A>(results: Codec<A>): Codec<Group<A>> {
   const text = json<{ members: number; result: string }>();
   return {
     name: results.name,
-    encode: ({ members, result }) => text.encode({ members, result: textOf(results.encode(result)) }),
+    encode: ({ members, result }) => text.encode({ members, result: toLatin1(results.encode(result)) }),
     decode(bytes) {
       const { members, result } = text.decode(bytes);
-      return { members, result: results.decode(bytesOf(result)) };
+      return { members, result: results.decode(fromLatin1(result)) };
     },
   };
 }

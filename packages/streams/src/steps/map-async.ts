@@ -1,7 +1,7 @@
 import type { Codec } from "@ottla/client";
 import { deadline, Limiter } from "@ottla/host";
 import { type StreamRecord, withValue } from "../program/record.ts";
-import type { StepContext, Worker } from "../program/step.ts";
+import type { StepContext, StepProcessor } from "../program/step.ts";
 import { retainedText } from "../state/latin1.ts";
 
 export interface AsyncOptions<V, K, W> {
@@ -18,7 +18,7 @@ export interface AsyncOptions<V, K, W> {
 export function mapAsync<V, K, W>(
   { later, forward, clock }: StepContext,
   { keys, change, concurrency, timeoutMs }: AsyncOptions<V, K, W>,
-): Worker {
+): StepProcessor {
   /** The last call for each key. */
   const calls = new Map<string, Promise<unknown>>();
   let lastForwarded: Promise<unknown> = Promise.resolve();

@@ -1,4 +1,4 @@
-import { startBytes } from "../program/codecs.ts";
+import { windowKeyPrefix } from "../program/codecs.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import type { StepContext } from "../program/step.ts";
 import type { WindowedTable } from "../program/table.ts";
@@ -106,8 +106,8 @@ export class OpenWindows<A, K> {
     const from = this.time.doneUntil(marker);
     const end = Math.ceil(until / everyMs) * everyMs;
     if (end <= from) return [from, from];
-    // The keys in the store begin with the start of their window, which `startBytes` encodes.
-    for await (const [key, result] of this.#results.scan(startBytes(from), startBytes(end))) each(key, result);
+    // The keys in the store begin with the start of their window, which `windowKeyPrefix` encodes.
+    for await (const [key, result] of this.#results.scan(windowKeyPrefix(from), windowKeyPrefix(end))) each(key, result);
     this.time.setDone(marker, end);
     return [from, end];
   }

@@ -1,11 +1,11 @@
 import { type Codec, json } from "@ottla/client";
-import { stateCodec, startBytes, windowedKey } from "../program/codecs.ts";
+import { stateCodec, windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import { Step, type StepContext } from "../program/step.ts";
-import { synchronous } from "../program/synchronous.ts";
+import { checkedSync } from "../program/synchronous.ts";
 import { copyOf } from "../state/copy.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 
@@ -73,7 +73,7 @@ export function processStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Cod
   const schedule: StoreDefinition<Scheduled, Windowed<K>> = {
     name: `${name}-alarms`,
     meaning: "alarms",
-    key: windowedKey(keys),
+    key: windowedStoreCodec(keys),
     value: json(),
   };
   const times = streamTimeStore(name);
@@ -144,7 +144,7 @@ class ProcessWorker<V, S, W, K> {
       // The user's functions may set alarms that are already due, so the scan repeats until it finds nothing.
       const due: [Windowed<K>, Scheduled][] = [];
       // Store keys begin with their time, so this range has everything up to and including the stream time.
-      for await (const each of this.#schedule.scan(null, startBytes(this.#time.now + 1))) due.push(each);
+      for await (const each of this.#schedule.scan(null, windowKeyPrefix(this.#time.now + 1))) due.push(each);
       if (due.length === 0) return;
       due.sort(([one], [other]) => one.start - other.start || one.end - other.end);
       for (const [at, item] of due) {
@@ -172,8 +172,8 @@ class ProcessWorker<V, S, W, K> {
     this.#schedule.set(
       { key, start: timestamp, end },
       {
-        value: textOf(this.#codecs.values.encode(value)),
-        ...(headers.length > 0 && { headers: headers.map((header) => [header.key, header.value && textOf(header.value)] as const) }),
+        value: toLatin1(this.#codecs.values.encode(value)),
+        ...(headers.length > 0 && { headers: headers.map((header) => [header.key, header.value && toLatin1(header.value)] as const) }),
         ...(source !== null && { topic: source.topic, offset: source.offset }),
       },
     );
@@ -181,8 +181,8 @@ class ProcessWorker<V, S, W, K> {
 
   #processDeferred({ key, start: timestamp }: Windowed<K>, deferred: DeferredRecord): void {
     const { topic, offset = 0 } = deferred;
-    const headers = (deferred.headers ?? []).map(([name, value]) => ({ key: name, value: value === null ? null : bytesOf(value) }));
-    const bytes = bytesOf(deferred.value);
+    const headers = (deferred.headers ?? []).map(([name, value]) => ({ key: name, value: value === null ? null : fromLatin1(value) }));
+    const bytes = fromLatin1(deferred.value);
     const origin = { topic: topic ?? "", partition: this.#context.partition, offset, leaderEpoch: 0 };
     const source = topic === undefined ? null : { ...origin, timestamp, key: this.#codecs.keys.encode(key), value: bytes, headers };
     this.#context.attempt(() => {
@@ -221,7 +221,7 @@ class ProcessWorker<V, S, W, K> {
       },
     };
     // Throws if the user's function returns a promise.
-    synchronous(run(moment), `process "${this.#options.name}"`);
+    checkedSync(run(moment), `process "${this.#options.name}"`);
     const after = { state: moment.state, alarms: [...alarmTimes].sort((one, other) => one - other) };
     const hasDeferredRecords = waitsUntil > this.#time.now;
     if (hasDeferredRecords) this.#entries.set(key, { ...after, waitsUntil });
@@ -236,10 +236,10 @@ function entryCodec<S>(states: Codec<S>): Codec<Entry<S>> {
   const text = json<Entry<string>>();
   return {
     name: states.name,
-    encode: ({ state, ...rest }) => text.encode({ state: state === null ? null : textOf(states.encode(state)), ...rest }),
+    encode: ({ state, ...rest }) => text.encode({ state: state === null ? null : toLatin1(states.encode(state)), ...rest }),
     decode(bytes) {
       const { state, ...rest } = text.decode(bytes);
-      return { state: state === null ? null : states.decode(bytesOf(state)), ...rest };
+      return { state: state === null ? null : states.decode(fromLatin1(state)), ...rest };
     },
   };
 }

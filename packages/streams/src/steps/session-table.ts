@@ -1,16 +1,16 @@
 import { json } from "@ottla/client";
-import type { Merging, AggregationDefinition } from "../program/aggregation.ts";
-import { startBytes, windowedKey, windowedText } from "../program/codecs.ts";
+import type { SessionMerger, AggregationDefinition } from "../program/aggregation.ts";
+import { windowKeyPrefix, windowedStoreCodec, windowedTopicCodec } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { Change, StreamRecord, Windowed } from "../program/record.ts";
-import { Step, type StepContext, type Stores, type Worker } from "../program/step.ts";
+import { Step, type StepContext, type Stores, type StepProcessor } from "../program/step.ts";
 import { Table } from "../program/table.ts";
 import type { SessionWindows } from "../program/windows.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";
-import { sweeper } from "./sweeper.ts";
+import { createExpirySweeper } from "./sweeper.ts";
 
 interface Session {
   readonly start: number;
@@ -19,7 +19,7 @@ interface Session {
   readonly result: string;
 }
 
-export interface SessionTableOptions<A, V, K> extends AggregationDefinition<A, V, K>, Merging<A> {
+export interface SessionTableOptions<A, V, K> extends AggregationDefinition<A, V, K>, SessionMerger<A> {
   readonly windows: SessionWindows;
 }
 
@@ -40,12 +40,12 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
   const ends: StoreDefinition<number, Windowed<K>> = {
     name: `${name}-ends`,
     meaning: "ends of sessions",
-    key: windowedKey(keys),
+    key: windowedStoreCodec(keys),
     value: json(),
   };
   const times = streamTimeStore(name);
   const workerOptions = { ...options, values: withNonFiniteNumbers(values) };
-  const resultOf = ({ result }: Session): A => workerOptions.values.decode(bytesOf(result));
+  const resultOf = ({ result }: Session): A => workerOptions.values.decode(fromLatin1(result));
 
   const step = new Step({
     kind,
@@ -81,8 +81,8 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
   return new Table({
     name,
     step,
-    keys: windowedKey(keys),
-    topicKeys: windowedText(keys),
+    keys: windowedStoreCodec(keys),
+    topicKeys: windowedTopicCodec(keys),
     values,
     store: null,
     lookup,
@@ -101,7 +101,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
   });
 }
 
-class SessionWorker<A, V, K> implements Worker {
+class SessionWorker<A, V, K> implements StepProcessor {
   readonly #options: SessionTableOptions<A, V, K>;
   readonly #context: StepContext;
   readonly #sessions: Store<readonly Session[], K>;
@@ -123,7 +123,7 @@ class SessionWorker<A, V, K> implements Worker {
     this.#sessions = sessionsByKey;
     this.#unemitted = unemitted;
     this.#time = time;
-    this.#sweep = sweeper(sessionsByKey, (sessions) => {
+    this.#sweep = createExpirySweeper(sessionsByKey, (sessions) => {
       const current = sessions.filter((session) => !this.#isClosed(session));
       return current.length === 0 ? null : current.length === sessions.length ? sessions : current;
     });
@@ -152,7 +152,7 @@ class SessionWorker<A, V, K> implements Worker {
     const after = [aggregate(first ?? null, record), ...later].reduce(merge);
     // With `onClose`, closed sessions stay until `expire` has emitted them; otherwise they are deleted here.
     const others = (this.#unemitted === null ? open : all).filter((session) => !touched.includes(session));
-    this.#sessions.set(key, [...others, { start, end, result: textOf(values.encode(after)) }]);
+    this.#sessions.set(key, [...others, { start, end, result: toLatin1(values.encode(after)) }]);
     if (this.#unemitted !== null) {
       // In the index, replace the ends of the merged sessions with the new end. `expire` emits the result later.
       for (const session of touched) this.#unemitted.set({ key, start: session.end, end: 0 }, null);
@@ -178,7 +178,7 @@ class SessionWorker<A, V, K> implements Worker {
     if (this.#unemitted === null) return await this.#sweep();
     const { gapMs, graceMs } = this.#options.windows;
     // Scan the index up to the latest end that a closed session can have.
-    const scanEnd = startBytes(Math.max(0, this.#time.now - gapMs - graceMs + 1));
+    const scanEnd = windowKeyPrefix(Math.max(0, this.#time.now - gapMs - graceMs + 1));
     for await (const [closed] of this.#unemitted.scan(null, scanEnd)) {
       this.#unemitted.set(closed, null);
       const sessions = this.#sessions.get(closed.key) ?? [];
@@ -199,7 +199,7 @@ class SessionWorker<A, V, K> implements Worker {
   }
 
   #resultOf({ result }: Session): A {
-    return this.#options.values.decode(bytesOf(result));
+    return this.#options.values.decode(fromLatin1(result));
   }
 
   #emit(

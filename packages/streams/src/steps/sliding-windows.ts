@@ -1,9 +1,9 @@
 import { type Codec, json } from "@ottla/client";
 import type { AggregationDefinition } from "../program/aggregation.ts";
-import { startBytes, windowedKey } from "../program/codecs.ts";
+import { windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import type { SlidingWindows } from "../program/windows.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import type { OpenWindows } from "./open-windows.ts";
 import { type StoredRecord, RecordPages } from "./record-pages.ts";
@@ -18,7 +18,7 @@ export function slidingWindows<A, V, K>(windows: SlidingWindows, name: string, k
     name: `${name}-records`,
     // The text is recorded with the store, to detect incompatible changes of the program.
     meaning: `records in sliding windows of ${sizeMs} ms`,
-    key: windowedKey(keys),
+    key: windowedStoreCodec(keys),
     value: json(),
   };
   // `RecordPages` divides time into intervals of this length, and stores a key's records of each interval in pages (arrays of limited size).
@@ -85,7 +85,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
       if (other < timestamp) starts.add(other + 1);
       else if (other <= timestamp + this.#sizeMs) starts.add(this.#startOfWindowEndingAt(other));
     // The encoded bytes are stored as latin1 text, because pages are JSON.
-    const stored = { timestamp, value: textOf(this.#values.encode(value)) };
+    const stored = { timestamp, value: toLatin1(this.#values.encode(value)) };
     this.#decoded.set(stored, value);
     // Update those of the windows that are still open. A new window is computed from all records in it; an existing one only adds this record.
     for (const start of starts)
@@ -106,8 +106,8 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     const { store } = this.#records;
     // A page spans `sizeMs + 1`, and a new record looks back another `sizeMs + 1` (see `#near`). So pages are kept that much longer than windows.
     const lagMs = 2 * this.#sizeMs + 2;
-    // The key of a page begins with its start time, which `startBytes` encodes.
-    const scanBound = (ms: number): Buffer => startBytes(Math.max(0, ms - lagMs));
+    // The key of a page begins with its start time, which `windowKeyPrefix` encodes.
+    const scanBound = (ms: number): Buffer => windowKeyPrefix(Math.max(0, ms - lagMs));
     for await (const [pageKey] of store.scan(scanBound(fromMs), scanBound(untilMs))) store.set(pageKey, null);
   }
 
@@ -134,7 +134,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
   /** The record for the user's `add` function. Headers are not stored, so it has none. */
   #recordOf(key: K, stored: StoredRecord): StreamRecord<V, K> {
     const { timestamp } = stored;
-    const value = this.#decoded.get(stored) ?? this.#values.decode(bytesOf(stored.value));
+    const value = this.#decoded.get(stored) ?? this.#values.decode(fromLatin1(stored.value));
     return { key, value, timestamp, headers: [] };
   }
 }

@@ -1,11 +1,11 @@
-import { type AggregationDefinition, withCopies } from "../program/aggregation.ts";
+import { type AggregationDefinition, copyingNext } from "../program/aggregation.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type StepContext, type StepOptions, type Stores } from "../program/step.ts";
 import type { TableParts } from "../program/table.ts";
 import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
-import { sweeper } from "./sweeper.ts";
+import { createExpirySweeper } from "./sweeper.ts";
 
 /** The table of an aggregation without windows, such as `count`: it stores one result for each key. `TableParts` are the internals of a
  * table: the step (processor node) that emits its changes, its codecs, and the ways to read its values. */
@@ -13,8 +13,8 @@ export function resultTable<A, V, K>({ kind, name, input, keys, ...result }: Agg
   const { values } = result;
   // A store's `meaning` describes its content. State that was written under another description is incompatible.
   const store = { name, meaning: kind, key: keys, value: withNonFiniteNumbers(values) };
-  // `withCopies` returns the aggregation's update function. The user's code gets a copy of the previous result if that result is still needed.
-  return { ...storedTable({ kind, inputs: [input], store, createUpdater: (context) => withCopies(context, result) }), values };
+  // `copyingNext` returns the aggregation's update function. The user's code gets a copy of the previous result if that result is still needed.
+  return { ...storedTable({ kind, inputs: [input], store, createUpdater: (context) => copyingNext(context, result) }), values };
 }
 
 /** The same table with its values in a store, so that each change contains the correct former value. */
@@ -63,7 +63,7 @@ export function storedTable<V, K, R>({
         source &&
         context.openTime(
           times,
-          sweeper(entries, (value, key) => (source.get(key) === null ? null : value)),
+          createExpirySweeper(entries, (value, key) => (source.get(key) === null ? null : value)),
         );
       return {
         take(record: StreamRecord<R, K>) {

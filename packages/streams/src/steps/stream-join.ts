@@ -1,9 +1,9 @@
 import { type Codec, json } from "@ottla/client";
-import { startBytes, windowedKey } from "../program/codecs.ts";
+import { windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
 import { Step, type StepContext } from "../program/step.ts";
-import { synchronous } from "../program/synchronous.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { checkedSync } from "../program/synchronous.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { type StoredRecord, RecordPages } from "./record-pages.ts";
@@ -42,7 +42,7 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
   const definition = (side: string): StoreDefinition<readonly WaitingRecord[], Windowed<unknown>> => ({
     name: `${name}-${side}`,
     meaning: `records to join within ${withinMs} ms`,
-    key: windowedKey(keys as Codec<unknown>),
+    key: windowedStoreCodec(keys as Codec<unknown>),
     value: json(),
   });
   const [left, right, times] = [definition("left"), definition("right"), streamTimeStore(name)];
@@ -111,7 +111,7 @@ class JoinWorker<V, W, R, K> {
     const [own, others] = input === 0 ? this.#pagesBySide : ([this.#pagesBySide[1], this.#pagesBySide[0]] as const);
     const matches = this.#match(others, key, timestamp);
     const encoded = ((input === 0 ? sides[0] : sides[1]).values as Codec<V | W>).encode(value);
-    own.add(key, { timestamp, value: textOf(encoded), isMatched: matches.length > 0 });
+    own.add(key, { timestamp, value: toLatin1(encoded), isMatched: matches.length > 0 });
     for (const match of matches) {
       const other = this.#valueOf(1 - input, match);
       const [left, right] = input === 0 ? [value, other] : [other, value];
@@ -131,7 +131,7 @@ class JoinWorker<V, W, R, K> {
     if (expiredBeforeMs <= 0) return;
     // The keys of pages begin with the start of their interval, so the scan finds the pages that start before `expiredBeforeMs`.
     for (const [side, { store }] of this.#pagesBySide.entries())
-      for await (const [pageKey, page] of store.scan(null, startBytes(expiredBeforeMs))) {
+      for await (const [pageKey, page] of store.scan(null, windowKeyPrefix(expiredBeforeMs))) {
         store.set(pageKey, null);
         if (sides[side]?.emitsUnmatched !== true) continue;
         // If emitting a record throws, here or in a later step, `attempt` undoes the state changes and the output of that one record.
@@ -170,10 +170,10 @@ class JoinWorker<V, W, R, K> {
   }
 
   #valueOf(side: number, { value }: WaitingRecord): V | W {
-    return (this.#options.sides[side === 0 ? 0 : 1].values as Codec<V | W>).decode(bytesOf(value));
+    return (this.#options.sides[side === 0 ? 0 : 1].values as Codec<V | W>).decode(fromLatin1(value));
   }
 
   #emit(record: StreamRecord<unknown, K>, left: V | null, right: W | null): void {
-    this.#context.forward({ ...record, value: synchronous(this.#options.pair(left, right), this.#options.kind) });
+    this.#context.forward({ ...record, value: checkedSync(this.#options.pair(left, right), this.#options.kind) });
   }
 }

@@ -2,7 +2,7 @@ import type { GlobalTable } from "../program/global-table.ts";
 import { checkedKey } from "../program/keys.ts";
 import { type StreamRecord, withValue } from "../program/record.ts";
 import { Step } from "../program/step.ts";
-import { synchronous } from "../program/synchronous.ts";
+import { checkedSync } from "../program/synchronous.ts";
 import type { TableParts } from "../program/table.ts";
 import type { StepTime } from "../state/step-time.ts";
 
@@ -43,7 +43,7 @@ export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey }:
           times ??= context.otherTimes(former.map((values) => values.times));
           for (const time of times) time.observe(record.timestamp);
           const match = record.key === null ? null : lookup.get(record.key, record.timestamp);
-          if (match !== null || isOuter) context.forward(withValue(record, synchronous(pair(record.value, match), kind)));
+          if (match !== null || isOuter) context.forward(withValue(record, checkedSync(pair(record.value, match), kind)));
         },
       };
     },
@@ -66,7 +66,7 @@ export function globalTableJoin({ kind, input, isOuter, pair, table, key }: Glob
       take(record: StreamRecord) {
         const chosen = checkedKey(key(record.value, record), kind);
         const match = chosen === null ? null : globals.get(table, chosen);
-        if (match !== null || isOuter) forward(withValue(record, synchronous(pair(record.value, match), kind)));
+        if (match !== null || isOuter) forward(withValue(record, checkedSync(pair(record.value, match), kind)));
       },
     }),
   });

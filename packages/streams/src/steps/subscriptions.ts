@@ -1,8 +1,8 @@
 import { type Codec, json } from "@ottla/client";
 import type { StreamRecord } from "../program/record.ts";
-import { Step, type StepContext, type TopicUse, type Worker } from "../program/step.ts";
+import { Step, type StepContext, type TopicUse, type StepProcessor } from "../program/step.ts";
 import type { Lookup, TableParts } from "../program/table.ts";
-import { bytesOf, textOf } from "../state/latin1.ts";
+import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 
 /** The message of a foreign-key join (KIP-213) with which a row of the left table subscribes to its foreign key. It goes to the other table's partition for
@@ -66,7 +66,7 @@ export function answerSubscriptions<W, N>({ name, other, subscriptions, answers,
     open: ({ send }) => ({
       take(record: StreamRecord<AddressedAnswer>) {
         const { partition, key, answer } = record.value;
-        send(answers, { ...record, key: answers.key.decode(bytesOf(key)), value: answer }, partition);
+        send(answers, { ...record, key: answers.key.decode(fromLatin1(key)), value: answer }, partition);
       },
     }),
   });
@@ -77,7 +77,7 @@ interface AddressedAnswer extends Pick<Subscription, "key" | "partition"> {
   readonly answer: SubscriptionAnswer;
 }
 
-class AnswerWorker<W, N> implements Worker {
+class AnswerWorker<W, N> implements StepProcessor {
   readonly #context: StepContext;
   readonly #other: TableParts<W, N>;
   /** Has two kinds of entries: `{ foreign, key }` holds the partition of a subscriber, and `{ foreign, key: null }` the number of subscribers of that foreign
@@ -102,7 +102,7 @@ class AnswerWorker<W, N> implements Worker {
 
   #subscribe(record: StreamRecord<Subscription, N>, foreignKey: N): void {
     const { key, partition, isWanted } = record.value;
-    const foreign = textOf(this.#other.keys.encode(foreignKey));
+    const foreign = toLatin1(this.#other.keys.encode(foreignKey));
     const { before } = this.#subscribers.change({ foreign, key }, () => (isWanted ? partition : null));
     const wasSubscribed = before !== null;
     const countKey = { foreign, key: null };
@@ -128,7 +128,7 @@ class AnswerWorker<W, N> implements Worker {
 
   /** Sends the new value of a foreign key to all its subscribers. The scan for them is asynchronous, so it runs between records. */
   #answerAll(record: StreamRecord<unknown, N>, foreignKey: N): void {
-    const foreign = textOf(this.#other.keys.encode(foreignKey));
+    const foreign = toLatin1(this.#other.keys.encode(foreignKey));
     if (this.#subscribers.get({ foreign, key: null }) === null) return;
     void this.#context.later(this.#subscribersOf(foreign), (keys) => {
       const answer = { foreign, value: this.#valueOf(foreignKey) };
@@ -151,7 +151,7 @@ class AnswerWorker<W, N> implements Worker {
 
   #valueOf(foreignKey: N): string | null {
     const value = this.#values.get(foreignKey);
-    return value === null ? null : textOf(this.#other.values.encode(value));
+    return value === null ? null : toLatin1(this.#other.values.encode(value));
   }
 
   #sendAnswer(record: StreamRecord, value: AddressedAnswer): void {
@@ -165,7 +165,7 @@ const KEY_SEPARATOR = 1;
 function subscriptionKeyBytes(foreign: string, ...rest: readonly number[]): Buffer {
   const length = Buffer.allocUnsafe(4);
   length.writeUInt32BE(foreign.length);
-  return Buffer.concat([length, bytesOf(foreign), Buffer.from(rest)]);
+  return Buffer.concat([length, fromLatin1(foreign), Buffer.from(rest)]);
 }
 
 /** Encodes the length of the foreign key in 4 bytes, then the foreign key, and for a subscriber also `KEY_SEPARATOR` and the subscriber's key. So all
@@ -173,9 +173,9 @@ function subscriptionKeyBytes(foreign: string, ...rest: readonly number[]): Buff
 const subscriptionKeyCodec: Codec<SubscriptionKey> = {
   name: "foreign key",
   encode: ({ foreign, key }) =>
-    key === null ? subscriptionKeyBytes(foreign) : Buffer.concat([subscriptionKeyBytes(foreign, KEY_SEPARATOR), bytesOf(key)]),
+    key === null ? subscriptionKeyBytes(foreign) : Buffer.concat([subscriptionKeyBytes(foreign, KEY_SEPARATOR), fromLatin1(key)]),
   decode(bytes) {
-    const text = textOf(bytes);
+    const text = toLatin1(bytes);
     const end = 4 + Buffer.from(bytes.buffer, bytes.byteOffset, 4).readUInt32BE();
     return { foreign: text.slice(4, end), key: text.length === end ? null : text.slice(end + 1) };
   },

@@ -2,7 +2,7 @@ import { json } from "@ottla/client";
 import { checkSameKeyCodec } from "../program/keys.ts";
 import { type Change, type StreamRecord, withValue } from "../program/record.ts";
 import { Step, type Stores, upstreamTopics } from "../program/step.ts";
-import { synchronous } from "../program/synchronous.ts";
+import { checkedSync } from "../program/synchronous.ts";
 import type { Lookup, TableParts, WindowedTable } from "../program/table.ts";
 import { retainedText } from "../state/latin1.ts";
 import { inheritedWindows } from "./computed-table.ts";
@@ -21,7 +21,7 @@ export function joinTables<V, W, R, K>(
   retainForEachOther(left.windowed ?? [], right.windowed ?? []);
   const { name, keys, topicKeys = keys } = left;
   // `synchronous` throws if the user's function returns a promise.
-  const pair = (value: V | null, match: W | null): R | null => synchronous(pairOf(value, match), kind);
+  const pair = (value: V | null, match: W | null): R | null => checkedSync(pairOf(value, match), kind);
   const step = new Step({
     kind,
     inputs: [left.step, right.step],

@@ -1,8 +1,8 @@
-import { type AggregationDefinition, withCopies } from "../program/aggregation.ts";
-import { startBytes, windowedKey, windowedText } from "../program/codecs.ts";
+import { type AggregationDefinition, copyingNext } from "../program/aggregation.ts";
+import { windowKeyPrefix, windowedStoreCodec, windowedTopicCodec } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { StreamRecord, Windowed } from "../program/record.ts";
-import { Step, type Stores, type Worker } from "../program/step.ts";
+import { Step, type Stores, type StepProcessor } from "../program/step.ts";
 import { Table, type WindowedTable, type WindowResult } from "../program/table.ts";
 import { latestRecordTime, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
@@ -39,7 +39,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
   const store: StoreDefinition<A, Windowed<K>> = {
     name,
     meaning: `${kind} in ${meaning}`,
-    key: windowedKey(keys),
+    key: windowedStoreCodec(keys),
     value: withNonFiniteNumbers(values),
   };
   // This store keeps the stream time of the step (a processor node in Kafka Streams), and two markers. Windows that start before `EMITTED_UNTIL` have been
@@ -52,7 +52,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
     kind,
     inputs: [input],
     stores: [store, ...shape.stores, times],
-    open(context): Worker {
+    open(context): StepProcessor {
       const onAdvance = async (): Promise<void> => {
         const [fromMs, untilMs] = await windows.closeDueWindows();
         if (untilMs > fromMs) await worker.onWindowsDeleted?.(fromMs, untilMs);
@@ -65,8 +65,8 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
         settledMs: (latestMs) => (onClose ? shape.endOf(latestMs + 1) + shape.graceMs + 1 : latestMs),
       });
       const windows = new OpenWindows(shape, context, context.store(store), time, windowed.neededBy);
-      // The user's function may mutate the previous result. `withCopies` wraps the aggregation's `next`, to give it a copy if the original is still needed.
-      const worker = shape.open(context, windows, withCopies(context, aggregation));
+      // The user's function may mutate the previous result. `copyingNext` wraps the aggregation's `next`, to give it a copy if the original is still needed.
+      const worker = shape.open(context, windows, copyingNext(context, aggregation));
       return {
         take(record: StreamRecord<V, K>) {
           const { key, value, timestamp } = record;
@@ -82,7 +82,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
     name,
     step,
     keys: store.key,
-    topicKeys: windowedText(keys),
+    topicKeys: windowedTopicCodec(keys),
     values,
     store,
     lookup(stores) {
@@ -91,7 +91,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
       return { get: (key) => (onClose && key.start >= (timeStore.get(EMITTED_UNTIL) ?? 0) ? null : kept.get(key)) };
     },
     scan: (stores, fromMs, toMs) =>
-      stores.store(store).scan(startBytes(Math.max(0, fromMs)), toMs === Infinity ? null : startBytes(Math.max(0, toMs + 1))),
+      stores.store(store).scan(windowKeyPrefix(Math.max(0, fromMs)), toMs === Infinity ? null : windowKeyPrefix(Math.max(0, toMs + 1))),
     groupKeys: keys,
     windowed: [windowed],
     windowsOf(stores, key: K, fromMs, toMs) {

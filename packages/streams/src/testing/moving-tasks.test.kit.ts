@@ -130,7 +130,7 @@ export class MovingTasks {
       return this.#deliver(outputs);
     }
     await this.#state.write(changes);
-    task.committed();
+    task.onCommitted();
     this.#deliver(outputs);
     if (this.#random?.(5) === 0) this.#tasks.delete(place);
   }
@@ -152,7 +152,7 @@ export class MovingTasks {
   }
 
   #inputsOf({ stage, partition }: Place): ConsumerRecord[][] {
-    return [...stage.reads.keys()].flatMap((topic) => {
+    return [...stage.sourceSteps.keys()].flatMap((topic) => {
       const waiting = this.#waiting.get(`${topic}-${partition}`) ?? [];
       return waiting.length === 0 ? [] : [waiting];
     });

@@ -128,7 +128,7 @@ export class TestProgram {
   ): Promise<void> {
     this.#time = Math.max(this.#time, record.timestamp);
     for (const task of this.#tasks) {
-      if (!task.stage.reads.has(topic)) continue;
+      if (!task.stage.sourceSteps.has(topic)) continue;
       task.process(topic, { headers: [], ...record, topic, partition: 0, offset: this.#offset++, leaderEpoch: 0 });
       await this.#commit(task, loops);
     }
@@ -142,7 +142,7 @@ export class TestProgram {
     await this.#state.write(
       task.changes().map((changed) => ({ ...changed, partition: 0, position: { changelog: "", offset: 0, writtenMs: 0 } })),
     );
-    task.committed();
+    task.onCommitted();
     for (const output of this.#outbox.take()) await this.#deliver(output, loops);
   }
 

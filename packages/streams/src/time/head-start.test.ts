@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import type { RunningTask } from "../run/running-task.ts";
-import { HeadStart } from "./head-start.ts";
+import { HeadStartLimiter } from "./head-start.ts";
 
 const taskWith = (recordCount: number): RunningTask => ({ recordCount, isAhead: false }) as RunningTask;
 
 test("tasks that are too many records ahead pause until the slowest one has reached their time", () => {
-  const start = new HeadStart(10_000);
+  const start = new HeadStartLimiter(10_000);
   const [fast, slow] = [taskWith(0), taskWith(0)];
   const look = (fastMs: number, slowMs: number, slowestMs: number): boolean[] => {
     start.update(
@@ -27,7 +27,7 @@ test("tasks that are too many records ahead pause until the slowest one has reac
 });
 
 test("no task pauses while the others are idle", () => {
-  const start = new HeadStart(10);
+  const start = new HeadStartLimiter(10);
   const task = taskWith(0);
   for (const slowestMs of [0, Infinity]) {
     task.recordCount += 100_000;

@@ -7,7 +7,7 @@ const MAX_AHEAD_RECORDS = 200_000;
 const RECORDS_PER_SAMPLE = 1_000;
 
 /** Limits the head start of this process: pauses its tasks while it is too many records ahead of the slowest process of the program. */
-export class HeadStart {
+export class HeadStartLimiter {
   readonly #maxAheadRecords: number;
   /** Progress samples, the oldest first: how many records this process had processed when it reached a stream time. */
   #progress: { readonly timeMs: number; readonly count: number }[] = [{ timeMs: -Infinity, count: 0 }];

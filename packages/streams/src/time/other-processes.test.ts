@@ -5,21 +5,24 @@ import { stream } from "../index.ts";
 import { planOf } from "../program/plan.ts";
 import type { NoteLog } from "./note-log.ts";
 import { findOtherProcesses } from "./other-processes.ts";
-import { Writers } from "./writers.ts";
+import { HeldTopicWriters } from "./writers.ts";
 
 test("a process that was restarted with an earlier version is recognized by its member id, although its name is the same", async () => {
   const areOlder = async (...memberIds: string[]): Promise<boolean> => {
     const members = memberIds.map((memberId) => ({ memberId, instanceId: "one", assigned: [] }) as unknown as GroupMember);
     const admin = { describeGroups: () => Promise.resolve([{ members }]), listTopics: () => Promise.resolve([]) };
     const log = { members: new Set(["first", "second"]), isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
-    const layout = { inputs: new Map(), ownTopics: new Map(), readTopics: new Map(), changelogs: new Map(), fullName: () => "" };
+    const layout = { inputs: new Map(), ownTopicIds: new Map(), externalTopicIds: new Map(), changelogs: new Map(), fullName: () => "" };
     const found = await findOtherProcesses({
       ottla: { admin: () => admin } as unknown as Ottla,
       clock: nodeHost().clock,
       id: "p",
       layout,
       log,
-      writers: new Writers(planOf(stream("orders", { name: "", encode: () => Buffer.alloc(0), decode: () => 0 }).to("out")), layout),
+      writers: new HeldTopicWriters(
+        planOf(stream("orders", { name: "", encode: () => Buffer.alloc(0), decode: () => 0 }).to("out")),
+        layout,
+      ),
       signal: new AbortController().signal,
     });
     return found.hasOlderVersion;

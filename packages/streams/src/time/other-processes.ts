@@ -1,10 +1,10 @@
 import type { Ottla } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
-import type { Layout } from "../run/layout.ts";
+import type { TopicLayout } from "../run/layout.ts";
 import { membersOf } from "../run/members.ts";
 import { ownedTasks } from "../run/placement.ts";
 import type { NoteLog } from "./note-log.ts";
-import type { Writers } from "./writers.ts";
+import type { HeldTopicWriters } from "./writers.ts";
 
 /** Each process announces itself in the note topic, where processes publish the progress of their tasks. If the announcement of a group member is missing,
  * this process may not have read that topic to its end yet. It checks again up to `MAX_CHECKS` times, `RECHECK_MS` apart. */
@@ -28,9 +28,9 @@ export async function findOtherProcesses(o: {
   /** The id of the program, which is also the name of its consumer group. */
   readonly id: string;
   /** The program's topics. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** Knows the topics that each stage (sub-topology) reads, and the names of its tasks. */
-  readonly writers: Writers;
+  readonly writers: HeldTopicWriters;
   /** Reads the note topic; its `members` are the group members that have announced themselves. */
   readonly log: NoteLog;
   readonly signal: AbortSignal;

@@ -2,13 +2,13 @@ import { type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { type Input, partitionName } from "../run/input.ts";
-import type { Layout } from "../run/layout.ts";
+import type { TopicLayout } from "../run/layout.ts";
 import type { RunningTask } from "../run/running-task.ts";
-import { HeadStart } from "./head-start.ts";
+import { HeadStartLimiter } from "./head-start.ts";
 import { NoteLog } from "./note-log.ts";
 import { findOtherProcesses, type OtherProcesses } from "./other-processes.ts";
 import { type KnownTasks, noteOf, type TaskNote, progressOfStage } from "./task-notes.ts";
-import { Writers } from "./writers.ts";
+import { HeldTopicWriters } from "./writers.ts";
 
 /** How often an idle process exchanges progress notes (see {@link TaskNote}) with the other processes. */
 const EXCHANGE_MS = 100;
@@ -27,7 +27,7 @@ export interface SharedTimeOptions {
   /** The program's steps, grouped into stages (sub-topologies in Kafka Streams). */
   readonly plan: Plan;
   /** The topics and partitions of the program in the cluster. */
-  readonly layout: Layout;
+  readonly layout: TopicLayout;
   /** Whether the program has the option `idleAfter`, with which stream time advances without records. */
   readonly isIdleTimeOn: boolean;
   /** Aborts when this process stops running its tasks. */
@@ -54,11 +54,11 @@ interface PendingWatermark {
 export class SharedTime implements AsyncDisposable {
   readonly #options: SharedTimeOptions;
   /** Knows which stages and tasks write the {@link heldTopics}. */
-  readonly #writers: Writers;
+  readonly #writers: HeldTopicWriters;
   /** Publishes and reads the notes; null if the program has no {@link heldTopics}, so that no task has to wait. */
   readonly #log: NoteLog | null;
   /** Sets `isAhead` on tasks, which pauses them, while this process is too many records ahead of the slowest one. */
-  readonly #headStart = new HeadStart();
+  readonly #headStart = new HeadStartLimiter();
   readonly #watermarks = new WeakMap<Input, PendingWatermark[]>();
   /** The notes of this process's tasks. */
   #ownNotes: ReadonlyMap<RunningTask, TaskNote> = new Map();
@@ -73,7 +73,7 @@ export class SharedTime implements AsyncDisposable {
   constructor(options: SharedTimeOptions) {
     const { plan, layout } = options;
     this.#options = options;
-    this.#writers = new Writers(plan, layout);
+    this.#writers = new HeldTopicWriters(plan, layout);
     this.#log = this.heldTopics.size === 0 ? null : new NoteLog(options);
   }
 
@@ -141,7 +141,7 @@ export class SharedTime implements AsyncDisposable {
           const isDone = next.isDone && next.offset === input.position;
           const isOutdated = next.isDone && !isDone;
           // Tell the task that it has all records of the topic up to `untilMs`. For an outdated watermark, make `exchange` request end offsets again.
-          if (!isOutdated) task.complete(name, next.untilMs, isDone);
+          if (!isOutdated) task.markCompleteUntil(name, next.untilMs, isDone);
           else this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
         }
       }
@@ -164,7 +164,7 @@ export class SharedTime implements AsyncDisposable {
         "read_uncommitted",
       ),
     ]);
-    const known: KnownTasks = { notes, ends, stopped: this.#stopped };
+    const known: KnownTasks = { notes, endOffsets: ends, stopped: this.#stopped };
     const stageProgress = new Map([...this.#writers.stages].map((stage) => [stage, progressOfStage(stage, this.#writers, known)]));
     for (const { input, name } of heldInputs) {
       const writer = this.#writers.writerOf(name);
@@ -176,7 +176,9 @@ export class SharedTime implements AsyncDisposable {
       this.#watermarks.set(input, first === undefined ? [{ offset, untilMs, isDone }] : [first, { offset, untilMs, isDone }]);
     }
     // Among the tasks that read no held topic, pause those that are too far ahead of the slowest one.
-    const sourceStages = [...stageProgress].filter(([{ reads }]) => ![...reads.keys()].some((topic) => this.heldTopics.has(topic)));
+    const sourceStages = [...stageProgress].filter(
+      ([{ sourceSteps }]) => ![...sourceSteps.keys()].some((topic) => this.heldTopics.has(topic)),
+    );
     const ownSourceTimes = new Map<RunningTask, number>(
       [...this.#ownNotes].flatMap(([task, { timeMs }]) =>
         sourceStages.some(([stage]) => stage === task.task.stage) ? [[task, timeMs]] : [],

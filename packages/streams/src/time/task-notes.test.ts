@@ -14,7 +14,7 @@ import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { noteOf, type TaskNote, progressOfStage } from "./task-notes.ts";
 import { heldTopics } from "./writers.ts";
 
-const stageReading = (topic: string): Stage => ({ steps: [], reads: new Map([[topic, []]]), stores: [], convertingLoops: new Map() });
+const stageReading = (topic: string): Stage => ({ steps: [], sourceSteps: new Map([[topic, []]]), stores: [], convertingLoops: new Map() });
 const [first, second] = [stageReading("orders"), stageReading("by-country")];
 const writers = {
   writerOf: (topic: string) => (topic === "by-country" ? first : undefined),
@@ -24,7 +24,7 @@ const working = (timeMs: number): TaskNote => ({ timeMs, ends: null });
 const done = (timeMs: number, ends: Readonly<Record<string, number>>): TaskNote => ({ timeMs, ends });
 
 function known(notes: Readonly<Record<string, TaskNote>>, ends: Readonly<Record<string, number>> = {}, stopped: readonly string[] = []) {
-  return { notes: new Map(Object.entries(notes)), ends: new Map(Object.entries(ends)), stopped: new Set(stopped) };
+  return { notes: new Map(Object.entries(notes)), endOffsets: new Map(Object.entries(ends)), stopped: new Set(stopped) };
 }
 
 const until = (untilMs: number) => ({ isDone: false, untilMs });
@@ -70,7 +70,7 @@ test("a task is not done while it has results of windows to emit that closed wit
 async function taskOf(program: Program, topic: string, records: readonly number[], worked: number) {
   const plan = planOf(program);
   const held = new Set(heldTopics(plan).keys());
-  const stage = plan.stages.find(({ reads }) => reads.has(topic))!;
+  const stage = plan.stages.find(({ sourceSteps }) => sourceSteps.has(topic))!;
   const state = new MemoryState();
   const task = new Task({
     stage,
@@ -98,7 +98,7 @@ async function taskOf(program: Program, topic: string, records: readonly number[
     value: Buffer.from("1"),
   }));
   input.add({ records: [waitingBatch(batch)], highWatermark: records.length });
-  running.work(worked, Infinity);
+  running.processRecords(worked, Infinity);
   await task.runDueWork();
   return { task, note: () => noteOf(running, { heldTopics: held, isIdleTimeOn: false, previousNoteMs: 0 }) };
 }
@@ -112,7 +112,7 @@ test("a task that has read everything is done only after it has emitted the wind
   const perHour = stream(perMinute).keyBy(String).group().window(tumbling("1h")).count();
   const { task, note } = await taskOf(perHour.to("out"), "counts-input", [10_000, 90_000], 2);
   expect(note().ends).toBeNull();
-  task.complete("counts-input", 0, true);
+  task.markCompleteUntil("counts-input", 0, true);
   expect(note()).toEqual({ timeMs: 0, ends: null });
   await task.runDueWork();
   expect(note().ends).toEqual({ "counts-input-0": 2 });

@@ -1,7 +1,7 @@
 import type { Stage } from "../program/plan.ts";
 import { partitionName } from "../run/input.ts";
 import type { RunningTask, TaskInput } from "../run/running-task.ts";
-import type { Writers } from "./writers.ts";
+import type { HeldTopicWriters } from "./writers.ts";
 
 /** The progress of a task, which its process publishes so that downstream tasks know how far they may advance their stream time. */
 export interface TaskNote {
@@ -19,7 +19,7 @@ export interface KnownTasks {
   /** The tasks that cannot run because an input topic was deleted. No task waits for them. */
   readonly stopped: ReadonlySet<string>;
   /** End offsets of partitions, requested after the notes were read. */
-  readonly ends: ReadonlyMap<string, number>;
+  readonly endOffsets: ReadonlyMap<string, number>;
 }
 
 /** How far a stage has written its output. A stage is a group of connected steps (a sub-topology in Kafka Streams), with one task for each partition. */
@@ -32,16 +32,16 @@ export interface StageProgress {
 
 /** Computes the progress of a stage: that of its slowest task, or, if all are done, the time that its input has reached.
  * @param writers knows the stage that writes each of the {@link NoteContext.heldTopics}, and the names of each stage's tasks */
-export function progressOfStage(stage: Stage, writers: Pick<Writers, "writerOf" | "tasksOf">, known: KnownTasks): StageProgress {
-  const { notes, stopped, ends } = known;
-  const upstreamStages = [...stage.reads.keys()].flatMap((topic) => {
+export function progressOfStage(stage: Stage, writers: Pick<HeldTopicWriters, "writerOf" | "tasksOf">, known: KnownTasks): StageProgress {
+  const { notes, stopped, endOffsets } = known;
+  const upstreamStages = [...stage.sourceSteps.keys()].flatMap((topic) => {
     const writer = writers.writerOf(topic);
     return writer === undefined ? [] : [progressOfStage(writer, writers, known)];
   });
   // When the upstream stage is done, this task may still have to emit the results of windows that close as a consequence.
   const isDone = ({ ends: readEnds, timeMs }: TaskNote): boolean =>
     readEnds !== null &&
-    Object.entries(readEnds).every(([partition, end]) => ends.get(partition) === end) &&
+    Object.entries(readEnds).every(([partition, end]) => endOffsets.get(partition) === end) &&
     upstreamStages.every((upstream) => upstream.isDone && timeMs >= upstream.untilMs);
   const working = writers.tasksOf(stage).filter((task) => !stopped.has(task));
   const untilMs = working.flatMap((task) => {
@@ -65,7 +65,7 @@ export interface NoteContext {
 /** Creates the note of a task for the other processes, between two transactions. */
 export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTimeOn, previousNoteMs }: NoteContext): TaskNote {
   // `reachedMs` pairs each input of the task with the latest timestamp among its processed records and its next record.
-  const isReadToEnd = ({ input }: TaskInput): boolean => input.isEmpty && input.position >= input.end;
+  const isReadToEnd = ({ input }: TaskInput): boolean => input.isEmpty && input.position >= input.endOffset;
   // If stream time has advanced since the last transaction, windows may have closed whose results are not written yet, so the previous time is repeated.
   if (task.hasTimeAdvanced) return { timeMs: previousNoteMs, ends: null };
   // A task that has read all its input may still write results, if its own stream time is held back for upstream tasks.
@@ -76,7 +76,7 @@ export function noteOf({ task, reachedMs }: RunningTask, { heldTopics, isIdleTim
   const hasMore = isIdleTimeOn && pendingMs > 0 && pendingMs < Infinity;
   // The time up to which each input is complete. Internal topics outside `heldTopics`, and other inputs that are read to their end, set no limit.
   const limits = reachedMs.map(([source, ms]) => {
-    if (heldTopics.has(source.name)) return task.completeMs(source.name);
+    if (heldTopics.has(source.name)) return task.completeUntilMs(source.name);
     return source.isInternal || isReadToEnd(source) ? Infinity : ms;
   });
   let timeMs = Math.min(...limits);

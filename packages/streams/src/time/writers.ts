@@ -1,20 +1,20 @@
 import type { Plan, Stage } from "../program/plan.ts";
-import type { Layout } from "../run/layout.ts";
+import type { TopicLayout } from "../run/layout.ts";
 import { ownedTasks, type TaskId } from "../run/placement.ts";
 import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 
 /** Maps each held topic to the stage (sub-topology) that writes it, and each stage to the names of its tasks. A held topic is an internal topic
  * whose reading tasks do not advance their stream time past the stream time of the tasks that write it. */
-export class Writers {
+export class HeldTopicWriters {
   /** The names of the held topics, without the id of the streams program that is part of their full names. */
   readonly heldTopics: ReadonlySet<string>;
   /** The stages that write held topics. */
   readonly stages: ReadonlySet<Stage>;
-  readonly #layout: Pick<Layout, "inputs">;
+  readonly #layout: Pick<TopicLayout, "inputs">;
   readonly #writers: ReadonlyMap<string, Stage>;
   readonly #tasks = new Map<Stage, string[]>();
 
-  constructor(plan: Pick<Plan, "stages" | "topicNames">, layout: Pick<Layout, "inputs">) {
+  constructor(plan: Pick<Plan, "stages" | "topicNames">, layout: Pick<TopicLayout, "inputs">) {
     this.#layout = layout;
     this.#writers = heldTopics(plan);
     this.heldTopics = new Set(this.#writers.keys());
@@ -61,7 +61,7 @@ export function heldTopics({ stages, topicNames }: Pick<Plan, "stages" | "topicN
   const links = stages.flatMap((writer) =>
     writer.steps.flatMap(({ writes }): StageLink[] => {
       const topic = writes?.isInternal === true ? topicNames.get(writes) : undefined;
-      const reader = topic === undefined ? undefined : stages.find(({ reads }) => reads.has(topic));
+      const reader = topic === undefined ? undefined : stages.find(({ sourceSteps }) => sourceSteps.has(topic));
       return topic === undefined || reader === undefined ? [] : [{ topic, writer, reader }];
     }),
   );

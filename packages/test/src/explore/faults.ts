@@ -50,7 +50,7 @@ const brokerFaults: readonly Fault[] = [
     note(`broker ${machine.nodeId} hangs for ${forMs} ms`);
     machine.freeze();
     // The simulated network (`links`) stalls the connections of a frozen process, and closes them after a while.
-    cluster.links.processFrozen(machine.hostName);
+    cluster.links.onProcessFrozen(machine.hostName);
     await delay(clock, forMs);
     machine.thaw();
     cluster.links.apply(); // ends the stall
@@ -75,7 +75,7 @@ const processFaults: readonly Fault[] = [
     if (process === undefined || !process.isRunning) return;
     note(`${process.name} hangs for ${forMs} ms`);
     process.machine.freeze();
-    cluster.links.processFrozen(process.machine.hostName);
+    cluster.links.onProcessFrozen(process.machine.hostName);
     await delay(clock, forMs);
     process.machine.thaw();
     cluster.links.apply();

@@ -205,10 +205,10 @@ export class SeedRun {
 /** An observer of the brokers' log files that does nothing: the invariants of the logs are checked by Ottla's own simulator runs, not here. */
 const noopObserver = {
   appended: () => {},
-  batchesRemoved: () => {},
-  directoryRemoved: () => {},
-  compacted: () => {},
-  durable: () => {},
+  onBatchesRemoved: () => {},
+  onDirectoryRemoved: () => {},
+  onCompacted: () => {},
+  onSynced: () => {},
   syncedAfterFailure: () => {},
 };
 

@@ -89,7 +89,7 @@ export class SimulatedProcess {
   /** Begins a new process on the machine and returns its host (clock, network, disk). Its timers, messages and connection attempts all pass through the
    * gate, so that none reaches the program once the gate is closed. */
   #hostOf(gate: Gate): Host {
-    const machine = this.machine.begin();
+    const machine = this.machine.startProcess();
     const clock = new ProcessClock(machine.clock, gate);
     // `traffic` holds back the messages of a `heldSession`, and `traffic.pass()` the outcome of a dial or probe: after a crash it never resolves.
     // Its second gate is for interrupting the network, and stays open here.

@@ -76,7 +76,7 @@ export class BrokerCluster implements AsyncDisposable {
     // The brokers pass each client connection through these hooks, which count it and inject `faults`.
     // `withFaults` is for Kafka's clients, `sessionWithFaults` for `@ottla/client`.
     const clientConnections: ClientConnections = {
-      opened: (connection) => clients.opened(connection),
+      onOpened: (connection) => clients.track(connection),
       withFaults: (connection) => watchedConnection(connection, watched),
       sessionWithFaults: (session) => withInjectedFaults(session, watched),
     };

@@ -6,7 +6,7 @@ export class OpenClients {
     return this.#count === 0;
   }
 
-  opened({ closed }: { readonly closed: Promise<unknown> }): void {
+  track({ closed }: { readonly closed: Promise<unknown> }): void {
     this.#count++;
     void closed.then(() => this.#count--);
   }

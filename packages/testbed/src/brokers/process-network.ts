@@ -17,7 +17,7 @@ import type { Traffic } from "./traffic.ts";
 /** Hooks for the connections of clients. */
 export interface ClientConnections {
   /** Called with each connection of a Kafka client, and each session of a client that speaks gRPC. */
-  opened(connection: { readonly closed: Promise<unknown> }): void;
+  onOpened(connection: { readonly closed: Promise<unknown> }): void;
   /** Called with each connection of a Kafka client; returns a wrapper that injects the pending faults. */
   withFaults(connection: FramedConnection): FramedConnection;
   /** Called with each session of a client that speaks gRPC; returns a wrapper that injects the pending faults. */
@@ -59,13 +59,13 @@ export class ProcessNetwork implements Network {
   }
 
   async listen(at: Address, services: readonly Service[], options: ListenOptions): Promise<Listener> {
-    const { clients, brokers, nodePort, opened, sessionWithFaults } = this.#options;
+    const { clients, brokers, nodePort, onOpened, sessionWithFaults } = this.#options;
     const traffic = at.port === nodePort ? brokers : clients;
     const gatedServices = services.map((service) => ({
       ...service,
       accept: (session: Session) => {
         const isClientSession = traffic === clients;
-        if (isClientSession) opened(session);
+        if (isClientSession) onOpened(session);
         const heldBack = heldSession(session, traffic);
         const accept = (): ReturnType<Service["accept"]> => service.accept(isClientSession ? sessionWithFaults(heldBack) : heldBack);
         // While a test holds back the traffic, a new session also waits to be accepted.
@@ -76,9 +76,9 @@ export class ProcessNetwork implements Network {
   }
 
   async listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
-    const { clients, opened, withFaults } = this.#options;
+    const { clients, onOpened, withFaults } = this.#options;
     const onConnection = (connection: FramedConnection): void => {
-      opened(connection);
+      onOpened(connection);
       accept(withFaults(heldConnection(connection, clients)));
     };
     return this.#track(await this.#sockets.listenFramed(at, onConnection, options));

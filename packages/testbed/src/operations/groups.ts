@@ -1,13 +1,13 @@
 import { type Admin, type GroupDescription, type PartitionLag, ProtocolError } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 import { getsNewRecords, unfinishedRecords } from "./share-groups.ts";
-import { seconds, until } from "./waiting.ts";
+import { seconds, pollUntil } from "./waiting.ts";
 
 /** Waits until the members of a group are assigned their partitions and fetch them.
  * @param members the minimum number of members */
-export async function ready(cluster: BrokerCluster, group: string, members: number, timeoutMs: number): Promise<void> {
+export async function waitForGroupReady(cluster: BrokerCluster, group: string, members: number, timeoutMs: number): Promise<void> {
   let description: GroupDescription | undefined;
-  await until(
+  await pollUntil(
     timeoutMs,
     async (signal) => {
       description = await describe(cluster, group, signal);
@@ -20,10 +20,10 @@ export async function ready(cluster: BrokerCluster, group: string, members: numb
 }
 
 /** Waits until a consumer group has committed all records of its topics, or a share group has finished all of them. */
-export async function caughtUp(cluster: BrokerCluster, group: string, timeoutMs: number): Promise<void> {
+export async function waitUntilCaughtUp(cluster: BrokerCluster, group: string, timeoutMs: number): Promise<void> {
   const admin = cluster.ottla.admin();
   let behind: string[] | null = null;
-  await until(
+  await pollUntil(
     timeoutMs,
     async (signal) => {
       const description = await describe(cluster, group, signal);

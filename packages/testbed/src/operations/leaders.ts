@@ -1,6 +1,6 @@
 import type { PartitionDescription } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
-import { seconds, until } from "./waiting.ts";
+import { seconds, pollUntil } from "./waiting.ts";
 
 /** Returns the node id of a partition's leader, once there is one. If the leader is also the group coordinator, the leadership is first moved to another
  * broker, so that a test can kill the leader without the coordinator. */
@@ -8,7 +8,7 @@ export function leaderOf(cluster: BrokerCluster, topic: string, index: number, t
   const admin = cluster.ottla.admin();
   let isMoving = false;
   // Polls the first function until it returns a value. The second gives the message for a timeout.
-  return until(
+  return pollUntil(
     timeoutMs,
     async (signal) => {
       const [described] = await admin.describeTopics([topic], { signal });

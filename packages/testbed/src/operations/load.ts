@@ -20,7 +20,7 @@ const format: InputFormat = {
 const GUESSED_PARTITIONS_MAX = 100;
 
 /** Writes the records of files that `ottla capture` has created. They keep their old timestamps, so retention is turned off to keep them from expiring. */
-export class Loader {
+export class CaptureLoader {
   readonly #cluster: BrokerCluster;
   /** The topics whose retention is turned off for loaded records. */
   readonly #retentionOff = new Set<string>();

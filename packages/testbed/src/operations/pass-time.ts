@@ -13,7 +13,7 @@ interface TimeJump {
 
 /** Implements `passTime` of a test cluster: treats existing records, committed offsets and open transactions as older, and removes those that have then
  * expired. No clock is changed, so new records get real timestamps. */
-export class PassedTime {
+export class TimeSkipper {
   readonly #cluster: BrokerCluster;
   #jumps: TimeJump[] = [];
 

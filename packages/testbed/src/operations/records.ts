@@ -32,7 +32,7 @@ export async function send(
 
 /** Waits until a topic has at least `count` records, and returns all its records, the oldest first.
  * @throws Error on timeout, listing the records that did arrive */
-export async function received(cluster: BrokerCluster, topic: string, count: number, timeoutMs: number): Promise<PlainRecord[]> {
+export async function waitForTopicRecords(cluster: BrokerCluster, topic: string, count: number, timeoutMs: number): Promise<PlainRecord[]> {
   const hasAll = count === 0 || (await arriveInTime(cluster, topic, count, timeoutMs));
   if (!hasAll) throw new Error(await timeoutMessage((signal) => explainMissing(cluster, topic, count, timeoutMs, signal)));
   const records = await readAll(cluster, topic, AbortSignal.timeout(READ_TIMEOUT_MS));

@@ -1,6 +1,6 @@
 import type { Admin, TopicDescription } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
-import { until } from "./waiting.ts";
+import { pollUntil } from "./waiting.ts";
 
 /** How long a broker that was down may take to rejoin the in-sync replicas. */
 const IN_SYNC_MS = 10_000;
@@ -39,8 +39,8 @@ async function restoreLeaders({ ottla }: BrokerCluster): Promise<void> {
   const admin = ottla.admin();
   const isInSync = ({ partitions }: TopicDescription): boolean =>
     partitions.every(({ replicas, inSyncReplicas }) => inSyncReplicas.length === replicas.length);
-  // `until` polls the first function while it returns undefined. The second function gives the message of the timeout error.
-  await until(
+  // `pollUntil` polls the first function while it returns undefined. The second function gives the message of the timeout error.
+  await pollUntil(
     IN_SYNC_MS,
     async (signal) => ((await admin.describeTopics(undefined, { signal })).every(isInSync) ? true : undefined),
     async () => "A restarted broker has not rejoined the in-sync replicas in time",

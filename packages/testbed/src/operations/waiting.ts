@@ -7,7 +7,7 @@ const EXPLAIN_MS = 1000;
  * @param check returns undefined to keep waiting; it is called at least once, and its signal aborts on timeout
  * @param explain returns the message of the timeout error
  * @throws Error on timeout */
-export async function until<T>(
+export async function pollUntil<T>(
   timeoutMs: number,
   check: (signal: AbortSignal) => Promise<T | undefined>,
   explain: (signal: AbortSignal) => Promise<string>,

@@ -1,11 +1,11 @@
 import { memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
-import { Attempts } from "./attempts.ts";
+import { AttemptThrottle } from "./attempts.ts";
 import type { Identity } from "./identity.ts";
 
 function rig() {
   const { clock, random } = memoryHost();
-  const attempts = new Attempts(clock, random, 100, new AbortController().signal);
+  const attempts = new AttemptThrottle(clock, random, 100, new AbortController().signal);
   const timed = async (address: string, attempt: () => Promise<{ identity: Identity }>): Promise<number> => {
     const startedMs = clock.monotonicMs();
     await clock.run(attempts.run(address, "alice", attempt).catch(() => {}));

@@ -35,7 +35,7 @@ interface AddressAttempts extends RunningAttempts {
 }
 
 /** Throttles the authentication attempts of addresses from which passwords are guessed. Other addresses are not affected. */
-export class Attempts {
+export class AttemptThrottle {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #delayMs: number;

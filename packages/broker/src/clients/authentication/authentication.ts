@@ -3,18 +3,18 @@ import type { Credentials } from "@ottla/metadata";
 import { configOfListener, type NodeConfig, scramMechanisms } from "@ottla/protocol";
 import { principalOfCertificate } from "./principal-of-certificate.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
-import { Attempts } from "./attempts.ts";
-import type { Exchange, Reply } from "./exchange.ts";
+import { AttemptThrottle } from "./attempts.ts";
+import type { Exchange, SaslReply } from "./exchange.ts";
 import { AuthenticationFailed } from "./failure.ts";
 import { certificateIdentity, type Identity, identityOf } from "./identity.ts";
 import { KnownCredentials } from "./known-credentials.ts";
 import { OauthBearerExchange } from "./oauthbearer.ts";
-import { Passwords } from "./passwords.ts";
+import { PasswordVerifier } from "./passwords.ts";
 import { PlainExchange } from "./plain.ts";
 import { ScramExchange } from "./scram.ts";
-import { sentCredentials, type SentCredentials } from "./sent-credentials.ts";
+import { parseAuthorizationHeader, type SentCredentials } from "./sent-credentials.ts";
 import { TokenKeys, type ReadTokenKeys } from "./token-keys.ts";
-import { Tokens } from "./tokens.ts";
+import { TokenVerifier } from "./tokens.ts";
 
 const NONCE_BYTES = 24;
 /** How long an authentication attempt waits for the users of `sasl.initial.users` to be created, and how often it checks for them. */
@@ -41,7 +41,7 @@ export interface ConnectingClient {
 }
 
 /** The identity of a client that has authenticated, and whether its authentication is still valid. */
-export interface Proof {
+export interface AuthenticationResult {
   readonly identity: Identity;
   /** True once its token has expired, its password was changed or its user was deleted. */
   hasEnded(): boolean;
@@ -51,10 +51,10 @@ export interface Proof {
 export class Authentication {
   readonly #options: AuthenticationOptions;
   /** Throttles the attempts of addresses from which passwords are guessed. */
-  readonly #guessThrottle: Attempts;
+  readonly #guessThrottle: AttemptThrottle;
   readonly #credentials: KnownCredentials;
-  readonly #passwords: Passwords;
-  readonly #tokens: Tokens;
+  readonly #passwords: PasswordVerifier;
+  readonly #tokens: TokenVerifier;
   readonly #closed = new AbortController();
   /** By listener, mechanism and outcome. */
   readonly #counts = new Map<string, { labels: Record<string, string>; succeeded: number; failed: number }>();
@@ -63,10 +63,10 @@ export class Authentication {
     const { config, clock, random, deriveKey, clientWarnings } = options;
     const { signal } = this.#closed;
     this.#options = options;
-    this.#guessThrottle = new Attempts(clock, random, config.connectionFailedAuthenticationDelayMs, signal);
+    this.#guessThrottle = new AttemptThrottle(clock, random, config.connectionFailedAuthenticationDelayMs, signal);
     this.#credentials = new KnownCredentials(() => options.credentials(), random);
-    this.#passwords = new Passwords(this.#credentials, deriveKey, random);
-    this.#tokens = new Tokens(config, clock, new TokenKeys({ config, clock, clientWarnings, read: options.readTokenKeys, signal }));
+    this.#passwords = new PasswordVerifier(this.#credentials, deriveKey, random);
+    this.#tokens = new TokenVerifier(config, clock, new TokenKeys({ config, clock, clientWarnings, read: options.readTokenKeys, signal }));
   }
 
   /** The mechanisms that Kafka's clients may use at a listener. */
@@ -107,8 +107,8 @@ export class Authentication {
   /** Authenticates a client of gRPC or HTTP by a password or a token.
    * @param given the value of an `authorization` header, or the credentials in it
    * @throws AuthenticationFailed */
-  logIn(given: SentCredentials | string, client: ConnectingClient): Promise<Proof> {
-    const sent = typeof given === "string" ? sentCredentials(given) : given;
+  logIn(given: SentCredentials | string, client: ConnectingClient): Promise<AuthenticationResult> {
+    const sent = typeof given === "string" ? parseAuthorizationHeader(given) : given;
     const user = sent !== null && "user" in sent ? sent.user : null;
     return this.#attempt(sent !== null && "token" in sent ? "Bearer" : "Basic", client, user, async () => {
       if (sent === null)
@@ -140,7 +140,7 @@ export class Authentication {
     }
   }
 
-  /** Whether a user who has authenticated with a password has been deleted since. `proof` is not a {@link Proof} here, but the method that was used. */
+  /** Whether a user who has authenticated with a password has been deleted since. `proof` is not a {@link AuthenticationResult} here, but the method that was used. */
   isDeleted({ principal, proof }: Identity): boolean {
     return proof === "password" && this.#options.credentials().of(principal.replace(/^User:/, "")) === undefined;
   }
@@ -178,7 +178,7 @@ export class Authentication {
     this.#closed.abort(new Error("the node is stopping"));
   }
 
-  #proofOf(identity: Identity, isPasswordChanged: () => boolean = () => false): Proof {
+  #proofOf(identity: Identity, isPasswordChanged: () => boolean = () => false): AuthenticationResult {
     return { identity, hasEnded: () => this.hasEnded(identity) || isPasswordChanged() };
   }
 
@@ -194,7 +194,7 @@ export class Authentication {
   /** Runs one step of an authentication, throttled by the client's address, and counts its outcome.
    * A result whose identity is null is not counted: its SASL exchange needs more steps.
    * @param user the user whose password the step checks; null if it checks no password */
-  async #attempt<T extends Pick<Reply, "identity">>(
+  async #attempt<T extends Pick<SaslReply, "identity">>(
     mechanism: string,
     client: ConnectingClient,
     user: string | null,

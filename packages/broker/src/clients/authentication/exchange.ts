@@ -1,7 +1,7 @@
 import type { Identity } from "./identity.ts";
 
 /** The server's answer to a message of the client. */
-export interface Reply {
+export interface SaslReply {
   readonly bytes: Uint8Array;
   /** Set once the client has authenticated. */
   readonly identity: Identity | null;
@@ -13,13 +13,13 @@ export interface Exchange {
   userOf(message: Uint8Array): string | null;
   /** Processes the next message of the client. Must not be called again once it has returned an identity or thrown.
    * @throws AuthenticationFailed */
-  next(message: Uint8Array): Promise<Reply>;
+  next(message: Uint8Array): Promise<SaslReply>;
 }
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Decodes UTF-8; null if the bytes are not valid. */
-export function textOf(bytes: Uint8Array): string | null {
+export function decodeUtf8(bytes: Uint8Array): string | null {
   try {
     return utf8.decode(bytes);
   } catch {

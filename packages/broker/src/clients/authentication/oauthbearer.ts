@@ -1,12 +1,12 @@
-import { decodeName, type Exchange, type Reply, textOf } from "./exchange.ts";
+import { decodeName, type Exchange, type SaslReply, decodeUtf8 } from "./exchange.ts";
 import { AuthenticationFailed } from "./failure.ts";
-import type { Tokens } from "./tokens.ts";
+import type { TokenVerifier } from "./tokens.ts";
 
 /** OAUTHBEARER (RFC 7628): the client sends a token that an identity provider has signed. */
 export class OauthBearerExchange implements Exchange {
-  readonly #tokens: Tokens;
+  readonly #tokens: TokenVerifier;
 
-  constructor(tokens: Tokens) {
+  constructor(tokens: TokenVerifier) {
     this.#tokens = tokens;
   }
 
@@ -16,9 +16,9 @@ export class OauthBearerExchange implements Exchange {
   }
 
   /** Checks the client's only message, and returns the identity that its token proves. */
-  async next(message: Uint8Array): Promise<Reply> {
+  async next(message: Uint8Array): Promise<SaslReply> {
     // The message is a GS2 header and key-value pairs (RFC 7628), each terminated by the character U+0001.
-    const [header, ...pairs] = (textOf(message) ?? "").split("\u0001");
+    const [header, ...pairs] = (decodeUtf8(message) ?? "").split("\u0001");
     const bearer = pairs.map((pair) => /^auth=bearer +(\S+)$/i.exec(pair)?.[1]).find((each) => each !== undefined);
     // The GS2 header: "n" or "y" (no channel binding), then an optional authorization id, as in "n,," or "n,a=ann,".
     const gs2 = /^[ny],(?:a=([^,]*))?,$/.exec(header ?? "");

@@ -10,7 +10,7 @@ const CACHED_MAX = 10_000;
 
 /** Checks the passwords of clients against the salted credentials of the cluster. A correct password is cached as a keyed hash until the
  * credential changes, so that thousands of clients can reconnect at once. */
-export class Passwords {
+export class PasswordVerifier {
   readonly #credentials: KnownCredentials;
   readonly #deriveKey: DeriveKey;
   readonly #limiter = new Limiter(THREADS_MAX);

@@ -1,23 +1,23 @@
-import { type Exchange, type Reply, textOf } from "./exchange.ts";
+import { type Exchange, type SaslReply, decodeUtf8 } from "./exchange.ts";
 import { AuthenticationFailed } from "./failure.ts";
 import { identityOf } from "./identity.ts";
-import type { Passwords } from "./passwords.ts";
+import type { PasswordVerifier } from "./passwords.ts";
 
 /** PLAIN (RFC 4616): the client sends name and password. The error texts are for the broker's log; "it" in them is the client. */
 export class PlainExchange implements Exchange {
-  readonly #passwords: Passwords;
+  readonly #passwords: PasswordVerifier;
 
-  constructor(passwords: Passwords) {
+  constructor(passwords: PasswordVerifier) {
     this.#passwords = passwords;
   }
 
   /** The user that the message names, so that the caller can limit the attempts per user. */
   userOf(message: Uint8Array): string | null {
-    return textOf(message)?.split("\0")[1] ?? null;
+    return decodeUtf8(message)?.split("\0")[1] ?? null;
   }
 
-  async next(message: Uint8Array): Promise<Reply> {
-    const [authorizationId, user, password, ...more] = textOf(message)?.split("\0") ?? [];
+  async next(message: Uint8Array): Promise<SaslReply> {
+    const [authorizationId, user, password, ...more] = decodeUtf8(message)?.split("\0") ?? [];
     if (authorizationId === undefined || user === undefined || password === undefined || more.length > 0)
       throw new AuthenticationFailed("malformed", "its PLAIN message is not a name and a password with a NUL before each");
     if (user === "" || password === "") throw new AuthenticationFailed("malformed", "it sends no user name or an empty password");

@@ -1,7 +1,7 @@
 import type { PeerCertificate } from "@ottla/host";
 import type { PrincipalRule } from "@ottla/protocol";
 import { AuthenticationFailed } from "./failure.ts";
-import { patternOf } from "./principal-patterns.ts";
+import { compileRulePattern } from "./principal-patterns.ts";
 
 /** The names of a certificate's user, without `User:`. */
 export interface CertificateUserNames {
@@ -35,7 +35,7 @@ export function principalOfCertificate(
 
 /** The user name that a rule derives from a subject; null if its pattern does not match. */
 function applyRule(rule: PrincipalRule, subject: string): string | null {
-  const pattern = patternOf(rule);
+  const pattern = compileRulePattern(rule);
   if ("problem" in pattern)
     throw new AuthenticationFailed(
       "rule", // the kind of failure, by which log lines are rate-limited

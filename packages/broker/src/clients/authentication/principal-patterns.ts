@@ -10,7 +10,7 @@ export interface UnusablePattern {
 const patterns = new WeakMap<PrincipalRule, RE2JS | UnusablePattern>();
 
 /** Compiles the pattern of a rule of `ssl.principal.mapping.rules`. RE2 matches it in linear time, so that no client can block a node with a long subject. */
-export function patternOf(rule: PrincipalRule): RE2JS | UnusablePattern {
+export function compileRulePattern(rule: PrincipalRule): RE2JS | UnusablePattern {
   let pattern = patterns.get(rule);
   if (pattern === undefined) {
     pattern = compile(rule.pattern);

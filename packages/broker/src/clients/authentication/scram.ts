@@ -1,6 +1,6 @@
 import { hashOf, hmacOf, sameSecret } from "@ottla/host";
 import type { ScramMechanism } from "@ottla/protocol";
-import { decodeName, type Exchange, type Reply, textOf } from "./exchange.ts";
+import { decodeName, type Exchange, type SaslReply, decodeUtf8 } from "./exchange.ts";
 import { AuthenticationFailed, wrongPassword } from "./failure.ts";
 import { identityOf } from "./identity.ts";
 import type { FoundCredential, KnownCredentials } from "./known-credentials.ts";
@@ -35,12 +35,12 @@ export class ScramExchange implements Exchange {
     return this.#challenge?.user ?? null;
   }
 
-  async next(message: Uint8Array): Promise<Reply> {
-    const text = textOf(message) ?? "";
+  async next(message: Uint8Array): Promise<SaslReply> {
+    const text = decodeUtf8(message) ?? "";
     return this.#challenge === null ? this.#begin(text) : this.#finish(this.#challenge, text);
   }
 
-  #begin(text: string): Reply {
+  #begin(text: string): SaslReply {
     // The client-first-message, such as "n,,n=ann,r=NONCE". `bare` is the part after the header; a nonce is printable ASCII without commas.
     // The header contains the flag for channel binding and the authorization id. Extensions may follow the nonce.
     const match = /^((?:n|y),(?:a=([^,]*))?,)(n=([^,]+),r=([!-+\--~]+)(?:,.*)?)$/s.exec(text);
@@ -59,7 +59,7 @@ export class ScramExchange implements Exchange {
     return { bytes: Buffer.from(reply), identity: null };
   }
 
-  #finish({ credential, isReal, user, header, nonce, signed }: Challenge, text: string): Reply {
+  #finish({ credential, isReal, user, header, nonce, signed }: Challenge, text: string): SaslReply {
     // The client-final-message: "c=<GS2 header in base64>,r=<nonce>,p=<proof>", with optional extensions before the proof.
     const match = /^(c=([^,]+),r=([^,]+)(?:,.*)?),p=([A-Za-z0-9+/=]+)$/s.exec(text);
     const [, withoutProof = "", binding = "", repeated = "", proof = ""] = match ?? [];

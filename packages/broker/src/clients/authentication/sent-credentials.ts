@@ -3,7 +3,7 @@ export type SentCredentials = { readonly user: string; readonly password: string
 
 /** Reads the header `authorization`: Basic with name and password, or Bearer with a token.
  * @returns null for anything else */
-export function sentCredentials(header: string): SentCredentials | null {
+export function parseAuthorizationHeader(header: string): SentCredentials | null {
   const [, scheme = "", value = ""] = /^(\w+) +(\S+)$/.exec(header.trim()) ?? [];
   if (scheme.toLowerCase() === "bearer") return { token: value };
   if (scheme.toLowerCase() !== "basic") return null;

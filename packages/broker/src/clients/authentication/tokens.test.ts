@@ -7,7 +7,7 @@ import { recordingLogger } from "../kafka/wire.test.kit.ts";
 import { AuthenticationFailed } from "./failure.ts";
 import { OauthBearerExchange } from "./oauthbearer.ts";
 import { TokenKeys } from "./token-keys.ts";
-import { Tokens } from "./tokens.ts";
+import { TokenVerifier } from "./tokens.ts";
 
 const [one, other] = await Promise.all([generateKeyPair("ES256"), generateKeyPair("ES256")]);
 
@@ -17,7 +17,7 @@ async function keySet(...keys: (readonly [id: string, key: CryptoKey])[]): Promi
 
 interface Rig {
   readonly host: MemoryHost;
-  readonly tokens: Tokens;
+  readonly tokens: TokenVerifier;
   /** What the URL answers; an error when it is null, and nothing at all while it hangs. */
   keys: string | null;
   hangs: boolean;
@@ -41,7 +41,13 @@ async function rigOf(config: Partial<NodeConfig> = {}, logger = silentLogger): P
     read,
     signal: new AbortController().signal,
   });
-  const rig: Rig = { host, tokens: new Tokens(whole, clock, keys), keys: await keySet(["one", one.publicKey]), hangs: false, reads: 0 };
+  const rig: Rig = {
+    host,
+    tokens: new TokenVerifier(whole, clock, keys),
+    keys: await keySet(["one", one.publicKey]),
+    hangs: false,
+    reads: 0,
+  };
   return rig;
 }
 

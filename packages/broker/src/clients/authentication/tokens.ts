@@ -24,7 +24,7 @@ const whyRequired: Readonly<Record<string, string>> = {
 };
 
 /** Checks the tokens (JWT) of clients. The texts of refusals are for the broker's log; "its token" in them means the client's token. */
-export class Tokens {
+export class TokenVerifier {
   readonly #config: NodeConfig;
   readonly #clock: Clock;
   readonly #keys: TokenKeys;

@@ -28,7 +28,7 @@ export async function call(
   } catch (cause) {
     if (context.signal.aborted) return null;
     const { code: errorCode, message: errorMessage } = asCallError(cause, name, parts.logger);
-    metrics.failed(name, errorCode);
+    metrics.countError(name, errorCode);
     return [pb.CallResponse.encode({ correlationId, errorCode, errorMessage, answer: { case: undefined } })];
   }
 }

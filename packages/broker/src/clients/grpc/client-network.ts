@@ -10,7 +10,7 @@ import {
 } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { services } from "@ottla/protocol";
-import { rejection } from "./handshake.ts";
+import { sessionRejection } from "./handshake.ts";
 import { type RelayedClient, relayedAttributes } from "./relayed-client.ts";
 
 /** Maps each service for clients to its relayed counterpart, through which a broker forwards the requests of its own clients to another broker. */
@@ -55,7 +55,7 @@ export class ClientNetwork implements Network {
    * @param _address ignored: it is the broker's address for clients, but brokers reach each other at `node.listeners` */
   async dial(_address: Address, clientService: string, { attributes, signal }: DialOptions): Promise<Session> {
     const { nodeId, client, hasEnded } = this.#options;
-    if (hasEnded()) throw rejection("SASL_AUTHENTICATION_FAILED", "its token has expired, or its user was deleted");
+    if (hasEnded()) throw sessionRejection("SASL_AUTHENTICATION_FAILED", "its token has expired, or its user was deleted");
     const service = relayedServices[clientService];
     if (service === undefined) throw new NetworkError({ kind: "refused", message: `Brokers do not relay ${clientService}` });
     const broker = attributes["ottla-node-id"] === undefined ? nodeId : Number(attributes["ottla-node-id"]);
@@ -102,7 +102,7 @@ export class ClientNetwork implements Network {
     } catch (error) {
       if (!(error instanceof NetworkError) || error.reason.code !== "UNSUPPORTED_ENDPOINT_TYPE") throw error;
       // UNSUPPORTED_ENDPOINT_TYPE means that the other broker does not know the service.
-      throw rejection(
+      throw sessionRejection(
         "UNSUPPORTED_ENDPOINT_TYPE",
         `Broker ${broker} runs an earlier release, which does not accept requests relayed by other brokers; upgrade it`,
       );

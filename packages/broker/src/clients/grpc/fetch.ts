@@ -22,7 +22,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
       minBytes,
       maxBytes,
       // Reading starts at a random partition, so that the first one of the request does not always get most of `maxBytes`.
-      begin: "any",
+      startPartition: "any",
       rack,
       // A fetch that only waits for records no longer counts against the limit on concurrent requests.
       onWait: () => request.releaseSlot(),
@@ -33,7 +33,7 @@ export async function fetch({ operations, metrics }: HandlerParts, frame: Uint8A
       })),
     },
   );
-  for (const { error } of answer.partitions) if (error !== null) metrics.failed("Fetch", error.code);
+  for (const { error } of answer.partitions) if (error !== null) metrics.countError("Fetch", error.code);
   // Releases the memory that is reserved for the records, once the response is sent or dropped.
   request.whenSent(answer.release, answer.bytes);
   return fetchFrame(correlationId, partitions, answer.partitions);

@@ -6,10 +6,10 @@ import type { Identity } from "../authentication/identity.ts";
 import type { AuthSession, ClientIdentity, ClientProtocol, HandlerParts, Transport } from "../client-protocol.ts";
 import { call } from "./call.ts";
 import { fetch } from "./fetch.ts";
-import { dialledAddress, negotiateVersion, rejection, requireNode } from "./handshake.ts";
+import { dialledAddress, negotiateVersion, sessionRejection, requireNode } from "./handshake.ts";
 import { identify } from "./identify.ts";
 import { produce } from "./produce.ts";
-import { relayedClient, transportOf } from "./relayed-client.ts";
+import { parseRelayedClient, relayedTransport } from "./relayed-client.ts";
 
 /** What the gRPC services need from the part of the broker that manages client connections. A session is one gRPC stream of a client. */
 export interface SessionHandling {
@@ -36,7 +36,7 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
   const protocolWith = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
     requestsMax,
     inOrder: false,
-    arrivingBytes: null, // no memory budget for requests that are being received: the gRPC transport limits that memory itself
+    largeFrameBudget: null, // no memory budget for requests that are being received: the gRPC transport limits that memory itself
     answer(frame, request) {
       if (request.connection.authSession?.hasEnded(request.arrivedMs))
         throw new ProtocolError(
@@ -45,7 +45,7 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
         );
       return answer(frame, request);
     },
-    failed({ context: { peer } }, error) {
+    onRequestFailed({ context: { peer } }, error) {
       if (error instanceof ProtocolError) return { code: error.error, message: error.message };
       logger.error({ err: error, peer }, `A request of client ${peer} failed unexpectedly`);
       return { code: "INTERNAL", message: "The request failed unexpectedly; see the broker's log" };
@@ -60,7 +60,7 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
   const clusterIdOrReject = (): string => {
     const cluster = clusterId();
     if (typeof cluster === "string") return cluster;
-    throw rejection("BROKER_NOT_AVAILABLE", `Node ${nodeId} ${cluster.notYet}; try again or ask another node`);
+    throw sessionRejection("BROKER_NOT_AVAILABLE", `Node ${nodeId} ${cluster.notYet}; try again or ask another node`);
   };
   /** Starts to serve a session.
    * @param identity the authenticated user; null if the client need not authenticate */
@@ -104,8 +104,8 @@ export function grpcServices(broker: HandlerParts, { clusterId, serve }: Session
     name,
     accept(session) {
       const cluster = clusterIdOrReject();
-      const { identity, clientId, peer } = relayedClient(session.attributes);
-      serveAs(identity, protocol, transportOf(session, peer), { clientId, dialled: null });
+      const { identity, clientId, peer } = parseRelayedClient(session.attributes);
+      serveAs(identity, protocol, relayedTransport(session, peer), { clientId, dialled: null });
       return sessionAttributes(PROTOCOL_VERSIONS.max, cluster);
     },
   });

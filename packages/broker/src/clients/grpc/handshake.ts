@@ -7,13 +7,13 @@ export function negotiateVersion(attributes: Attributes): number {
   const text = attributes["ottla-protocol"] ?? "";
   const match = /^(\d{1,5})-(\d{1,5})$/.exec(text);
   if (match === null)
-    throw rejection(
+    throw sessionRejection(
       "INVALID_REQUEST",
       `The metadata ottla-protocol must be the range of supported versions as "min-max", such as "1-1"; it is "${text}"`,
     );
   const highest = Math.min(Number(match[2]), PROTOCOL_VERSIONS.max);
   if (highest >= Math.max(Number(match[1]), PROTOCOL_VERSIONS.min)) return highest;
-  throw rejection(
+  throw sessionRejection(
     "UNSUPPORTED_PROTOCOL",
     `The client speaks versions ${text} of the protocol, but this node speaks ${PROTOCOL_VERSIONS.min}-${PROTOCOL_VERSIONS.max}`,
   );
@@ -24,7 +24,10 @@ export function negotiateVersion(attributes: Attributes): number {
 export function requireNode(attributes: Attributes, nodeId: number): void {
   const expected = attributes["ottla-node-id"];
   if (expected === undefined || expected === String(nodeId)) return;
-  throw rejection("WRONG_NODE", `This is node ${nodeId}, not node ${expected}: dial the address that node ${expected} has registered`);
+  throw sessionRejection(
+    "WRONG_NODE",
+    `This is node ${nodeId}, not node ${expected}: dial the address that node ${expected} has registered`,
+  );
 }
 
 /** The address that the client dialled, from `:authority`; null when the client did not send it. */
@@ -36,6 +39,6 @@ export function dialledAddress(attributes: Attributes): Address | null {
 }
 
 /** The error with which a broker refuses to open a session. */
-export function rejection(code: string, message: string): NetworkError {
+export function sessionRejection(code: string, message: string): NetworkError {
   return new NetworkError({ kind: "rejected", code, message });
 }

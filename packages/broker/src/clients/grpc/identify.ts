@@ -3,7 +3,7 @@ import { hostOf } from "../../operations/context.ts";
 import type { Authentication } from "../authentication/authentication.ts";
 import { AuthenticationFailed } from "../authentication/failure.ts";
 import type { Identity } from "../authentication/identity.ts";
-import { rejection } from "./handshake.ts";
+import { sessionRejection } from "./handshake.ts";
 
 /** Authenticates the client of a session. Returns a promise only if the client sends a password or a token, because those take time to check.
  * @returns null if the client need not authenticate
@@ -26,8 +26,8 @@ export function identify(authentication: Authentication, session: Session): Iden
 function rejectionFor(error: unknown): unknown {
   if (!(error instanceof AuthenticationFailed)) return error;
   // `retryMessage` is set if the password could not be checked, so the client should retry.
-  if (error.retryMessage !== null) return rejection("BROKER_NOT_AVAILABLE", error.retryMessage);
+  if (error.retryMessage !== null) return sessionRejection("BROKER_NOT_AVAILABLE", error.retryMessage);
   const why =
     error.kind === "missing" ? "the node requires a user with a password, a token or a certificate" : "the credentials are not valid";
-  return rejection("SASL_AUTHENTICATION_FAILED", why);
+  return sessionRejection("SASL_AUTHENTICATION_FAILED", why);
 }

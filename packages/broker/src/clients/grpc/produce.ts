@@ -50,7 +50,7 @@ async function respond(
     assert(partition !== undefined && outcome !== undefined, `${outcomes.length} outcomes for ${partitions.length} batches`);
     const refused = "error" in outcome;
     const error = refused ? outcome.error : await outcome.acknowledged;
-    if (error !== null) metrics.failed("Produce", error.code);
+    if (error !== null) metrics.countError("Produce", error.code);
     failure ??= error;
     responses.push({
       topicId: partition.topicId,

@@ -1,7 +1,7 @@
 import type { Attributes, Session } from "@ottla/host";
 import type { Identity } from "../authentication/identity.ts";
 import type { Transport } from "../client-protocol.ts";
-import { rejection } from "./handshake.ts";
+import { sessionRejection } from "./handshake.ts";
 
 /** A client that is connected to another broker, over HTTP for example, and whose requests that broker relays after authenticating it. */
 export interface RelayedClient {
@@ -24,7 +24,7 @@ export function relayedAttributes({ identity, clientId, peer }: RelayedClient): 
 
 /** Reads the attributes that {@link relayedAttributes} has written.
  * @throws NetworkError INVALID_REQUEST */
-export function relayedClient(attributes: Attributes): RelayedClient {
+export function parseRelayedClient(attributes: Attributes): RelayedClient {
   try {
     const client: unknown = JSON.parse(Buffer.from(attributes[ATTRIBUTE] ?? "", "base64url").toString());
     const { identity, clientId, peer } = client as { identity: (Omit<Identity, "expiresMs"> & { expiresMs: number | null }) | null } & Omit<
@@ -33,7 +33,7 @@ export function relayedClient(attributes: Attributes): RelayedClient {
     >;
     return { identity: identity && { ...identity, expiresMs: identity.expiresMs ?? Infinity }, clientId, peer };
   } catch (cause) {
-    throw rejection(
+    throw sessionRejection(
       "INVALID_REQUEST",
       `The attribute ${ATTRIBUTE} does not identify the client whose requests are relayed: ${String(cause)}`,
     );
@@ -41,7 +41,7 @@ export function relayedClient(attributes: Attributes): RelayedClient {
 }
 
 /** Wraps the session with the relaying broker as a transport whose peer is the client itself. */
-export function transportOf(session: Session, peer: string): Transport {
+export function relayedTransport(session: Session, peer: string): Transport {
   const { frames, closed } = session;
   return { peer, frames, closed, send: (frame) => session.send(frame), close: (reason) => session.close(reason) };
 }

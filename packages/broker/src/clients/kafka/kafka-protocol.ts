@@ -17,7 +17,7 @@ export function kafkaProtocol(broker: KafkaParts, arrivingBytes: Budget): Client
   return {
     requestsMax: IN_FLIGHT_MAX,
     inOrder: true,
-    arrivingBytes,
+    largeFrameBudget: arrivingBytes,
     answer(frame, request) {
       const unknownVersion = unknownApiVersionsRequest(frame, broker.apis);
       if (unknownVersion !== null) return versionsForUnknownRequest(broker.apis, unknownVersion);
@@ -33,7 +33,7 @@ export function kafkaProtocol(broker: KafkaParts, arrivingBytes: Budget): Client
       return api.answer(broker, request, header, frame);
     },
     // Called when `answer` throws; the connection is then closed. Returns no reason for the client, because this protocol cannot send one.
-    failed({ name, context: { peer, clientId } }, error) {
+    onRequestFailed({ name, context: { peer, clientId } }, error) {
       const fields = { peer, clientId, request: name };
       const text = `Closed the connection of Kafka client ${peer}`;
       // `clientWarnings` is a rate-limited logger. Its first argument is the kind of warning, to which the limit applies.

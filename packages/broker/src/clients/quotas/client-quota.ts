@@ -3,7 +3,7 @@ import type { ClusterImage, QuotaLimit, Quotas } from "@ottla/metadata";
 import { ANONYMOUS, type QuotaKind } from "@ottla/protocol";
 import type { Quota, RequestContext } from "../../operations/context.ts";
 import type { Budget } from "../budget.ts";
-import type { Rates } from "./rates.ts";
+import type { QuotaUsage } from "./rates.ts";
 
 /** The longest single pause. During a longer one the client would consider the broker dead. Any excess usage that remains after the pause still counts, so
  * the client's next request is paused again. */
@@ -17,8 +17,8 @@ export interface ClientQuotaOptions {
   readonly answerBytes: Budget;
   readonly clock: Clock;
   readonly image: ClusterImage;
-  /** Measures the usage of each quota, across all connections that share it. `rates.use` charges an amount, and returns how long to pause, in ms. */
-  readonly rates: Rates;
+  /** Measures the usage of each quota, across all connections that share it. `rates.charge` charges an amount, and returns how long to pause, in ms. */
+  readonly rates: QuotaUsage;
   /** Returns the client's current identity. The client id may change with each request.
    * `alias` is a second name of a user with a certificate: the principal name that Kafka would give that user. */
   client(): Pick<RequestContext, "principal" | "alias" | "clientId">;
@@ -45,27 +45,27 @@ export class ClientQuota implements Quota {
   countConnection(address: string): void {
     const { image, rates } = this.#options;
     const limit = image.quotas.size === 0 ? null : image.quotas.ofAddress(address);
-    if (limit !== null) this.#pause("connection_creation_rate", rates.use(limit, 1));
+    if (limit !== null) this.#pause("connection_creation_rate", rates.charge(limit, 1));
   }
 
   /** Whether the client has a quota of this kind. */
-  limits(kind: QuotaKind): boolean {
+  hasLimit(kind: QuotaKind): boolean {
     return this.#limitOf(kind) !== null;
   }
 
   /** Charges the amount to the client's quota, and pauses the connection if the quota is exceeded. */
-  use(kind: QuotaKind, amount: number): void {
+  charge(kind: QuotaKind, amount: number): void {
     const limit = this.#limitOf(kind);
-    if (limit !== null) this.#pause(kind, this.#options.rates.use(limit, amount));
+    if (limit !== null) this.#pause(kind, this.#options.rates.charge(limit, amount));
   }
 
-  /** Like {@link use}, but if the quota is already exceeded it only pauses, charges nothing and returns false. The caller then rejects the request. */
+  /** Like {@link charge}, but if the quota is already exceeded it only pauses, charges nothing and returns false. The caller then rejects the request. */
   useIfAllowed(kind: QuotaKind, amount: number): boolean {
     const limit = this.#limitOf(kind);
     if (limit === null) return true;
     const { rates } = this.#options;
     const pauseMs = rates.pauseMs(limit);
-    this.#pause(kind, pauseMs > 0 ? pauseMs : rates.use(limit, amount));
+    this.#pause(kind, pauseMs > 0 ? pauseMs : rates.charge(limit, amount));
     return pauseMs === 0;
   }
 
@@ -90,15 +90,15 @@ export class ClientQuota implements Quota {
     const { quotas } = this.#options.image;
     if (quotas.size === 0) return null;
     const { principal, alias, clientId } = this.#options.client();
-    if (quotas !== this.#quotas || quotas.changes !== this.#quotasRevision || clientId !== this.#clientId) {
+    if (quotas !== this.#quotas || quotas.revision !== this.#quotasRevision || clientId !== this.#clientId) {
       this.#limits.clear();
       this.#quotas = quotas;
-      this.#quotasRevision = quotas.changes;
+      this.#quotasRevision = quotas.revision;
       this.#clientId = clientId;
     }
     let limit = this.#limits.get(kind);
     if (limit === undefined) {
-      limit = quotas.ofClient(kind, userNameOf(principal ?? ANONYMOUS), clientId, alias && userNameOf(alias));
+      limit = quotas.limitForClient(kind, userNameOf(principal ?? ANONYMOUS), clientId, alias && userNameOf(alias));
       this.#limits.set(kind, limit);
     }
     return limit;

@@ -16,7 +16,7 @@ interface Usage {
 }
 
 /** Counts how much of their quotas clients use on this broker. All connections that share a limit share one entry. */
-export class Rates {
+export class QuotaUsage {
   readonly #clock: Clock;
   readonly #usage = new Map<string, Usage>();
   /** The total time for which clients were throttled, by kind of quota. */
@@ -29,7 +29,7 @@ export class Rates {
 
   /** Counts an amount that a client with this limit has used.
    * @returns the milliseconds for which the clients that share the limit should pause to stay within the limit on average */
-  use(limit: QuotaLimit, amount: number): number {
+  charge(limit: QuotaLimit, amount: number): number {
     const usage = this.#current(limit);
     usage.used += amount;
     return pauseOf(usage);
@@ -57,13 +57,13 @@ export class Rates {
   }
 
   /** Returns the usage of a limit, updated to the current time. `sharedBy` is a key for the set of clients that share the limit. */
-  #current({ perSecond, sharedBy }: QuotaLimit): Usage {
+  #current({ perSecond, allowanceKey }: QuotaLimit): Usage {
     const atMs = this.#clock.monotonicMs();
-    const usage = this.#usage.get(sharedBy);
+    const usage = this.#usage.get(allowanceKey);
     if (usage === undefined) {
       if (this.#usage.size >= this.#sweepAbove) this.#sweep(atMs);
       const fresh = { used: 0, atMs, perSecond };
-      this.#usage.set(sharedBy, fresh);
+      this.#usage.set(allowanceKey, fresh);
       return fresh;
     }
     usage.used = levelAt(usage, atMs);

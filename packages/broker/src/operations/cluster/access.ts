@@ -18,12 +18,12 @@ export function describeAcls(
   _: RequestContext,
   { filter }: pb.DescribeAclsCall,
 ): pb.DescribeAclsAnswer {
-  return { enabled: access.isOn, superUsers: [...config.superUsers], acls: image.acls.matching(filter ?? matchAll) };
+  return { enabled: access.hasAuthorizer, superUsers: [...config.superUsers], acls: image.acls.matching(filter ?? matchAll) };
 }
 
 /** Explains whether the ACLs allow an operation, and why. An empty `principal` stands for the calling client. */
 export function explainAccess({ access }: BrokerParts, context: RequestContext, call: pb.ExplainAccessCall): pb.ExplainAccessAnswer {
-  return call.principal === "" ? access.explainOwn(context, call) : access.explain(call);
+  return call.principal === "" ? access.explainForCaller(context, call) : access.explain(call);
 }
 
 /** Describes the named users, or all. Users that do not exist are left out. */

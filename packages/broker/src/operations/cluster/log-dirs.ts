@@ -10,7 +10,7 @@ export async function describeLogDirs(
   _: RequestContext,
   call: pb.DescribeLogDirsCall,
 ): Promise<pb.DescribeLogDirsAnswer> {
-  const { freeBytes, totalBytes } = await parts.space().catch((error: unknown) => {
+  const { freeBytes, totalBytes } = await parts.diskSpace().catch((error: unknown) => {
     throw asProtocolError(error);
   });
   const wanted = call.partitions.map(({ topicId, partition }) => parts.partitions.get(uuidFromBytes(topicId), partition));

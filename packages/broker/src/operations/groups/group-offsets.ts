@@ -13,7 +13,7 @@ import { relay } from "../relay.ts";
 import { checkProducer } from "../transactions/transactions.ts";
 
 // The controllers store committed offsets. Brokers check the rights and relay the request.
-// `parts` holds the broker's components; `parts.access.isOn` says whether ACLs are enforced.
+// `parts` holds the broker's components; `parts.access.hasAuthorizer` says whether ACLs are enforced.
 
 /** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
 export async function commitOffsets(
@@ -104,12 +104,12 @@ export async function fetchOffsets(
   { group, partitions, member }: FetchOffsetsRequest,
 ): Promise<pb.FetchOffsetsAnswer> {
   requireRight(parts, context, requiredRights.fetchOffsets, "group", group);
-  for (const { topicId } of parts.access.isOn ? partitions : []) {
+  for (const { topicId } of parts.access.hasAuthorizer ? partitions : []) {
     const refusal = authorizationErrorByTopicId(parts, context, requiredRights.fetchOffsets, uuidFromBytes(topicId));
     if (refusal !== null) throw refusal;
   }
   const answer = await relay(parts, context, "fetchOffsets", { group, partitions }, { member });
-  if (!parts.access.isOn || partitions.length > 0) return answer;
+  if (!parts.access.hasAuthorizer || partitions.length > 0) return answer;
   const maySee = ({ topicId }: pb.FetchedOffset): boolean => {
     const name = parts.image.topic(uuidFromBytes(topicId))?.name;
     return name !== undefined && mayList(parts, context, requiredRights.fetchOffsets, "topic", name);

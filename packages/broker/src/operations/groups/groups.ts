@@ -6,12 +6,12 @@ import { relay } from "../relay.ts";
 import { supportsGroupMembers } from "./members.ts";
 
 // `relay` sends a command to the controllers, which keep the groups, and returns their answer.
-// `access.isOn` is false if no authorizer is configured.
+// `access.hasAuthorizer` is false if no authorizer is configured.
 
 /** Lists the groups that the client may describe. */
 export async function listGroups(parts: BrokerParts, context: RequestContext, call: pb.ListGroupsCall): Promise<pb.ListGroupsAnswer> {
   const answer = await relay(parts, context, "listGroups", call);
-  if (!parts.access.isOn) return answer;
+  if (!parts.access.hasAuthorizer) return answer;
   return { groups: answer.groups.filter(({ group }) => mayList(parts, context, requiredRights.listGroups, "group", group)) };
 }
 
@@ -79,7 +79,7 @@ export async function findGroups(
 
 /** The authorization error if a member is assigned a topic that the client may not describe; otherwise null. As in Kafka, the whole group is then refused. */
 function assignedTopicError(parts: BrokerParts, context: RequestContext, members: readonly pb.GroupMemberRecord[]): ProtocolError | null {
-  if (!parts.access.isOn) return null;
+  if (!parts.access.hasAuthorizer) return null;
   for (const { consumer } of members)
     for (const { topicId } of [...(consumer?.assigned ?? []), ...(consumer?.target ?? [])]) {
       const refusal = authorizationErrorByTopicId(parts, context, requiredRights.describeGroups, uuidFromBytes(topicId));

@@ -44,7 +44,7 @@ export async function consumerHeartbeat(
   context: RequestContext,
   call: pb.ConsumerHeartbeatCall,
 ): Promise<pb.ConsumerHeartbeatAnswer> {
-  if (parts.access.isOn) requireConsumerRights(parts, context, call);
+  if (parts.access.hasAuthorizer) requireConsumerRights(parts, context, call);
   parts.memberConnections.recordHeartbeat(parts, context, call);
   const { group, memberId, memberEpoch, instanceId, waitMs } = call;
   const { subscription, held, tasks, rack, rebalanceTimeoutMs } = call;

@@ -10,9 +10,9 @@ export interface DescribedProducer {
   /** -1 if the producer has written nothing in this epoch. */
   readonly lastSequence: number;
   /** The number of the last ended transaction (a producer's transactions are numbered within each epoch); -1 if there is none. */
-  readonly lastEnded: number;
+  readonly lastEndedTransaction: number;
   /** The offset at which its open transaction begins; -1 if it has none. */
-  readonly openSince: number;
+  readonly transactionStartOffset: number;
   /** When the producer last wrote, by the broker's wall clock. */
   readonly lastActiveMs: number;
 }
@@ -33,8 +33,8 @@ export function describeProducers(
       epoch,
       lastActiveMs,
       lastSequence: batches.at(-1)?.lastSequence ?? -1,
-      lastEnded: ended?.number ?? -1,
-      openSince: partition.producers.openSince(producerId),
+      lastEndedTransaction: ended?.number ?? -1,
+      transactionStartOffset: partition.producers.openSince(producerId),
     }));
   } catch (error) {
     return asProtocolError(error);

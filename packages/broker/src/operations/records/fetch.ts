@@ -14,7 +14,7 @@ export interface FetchRequest {
   readonly minBytes: number;
   readonly maxBytes: number;
   /** Which partition is read first, which matters when the limits do not allow all: the first in the request, or a random one. */
-  readonly begin: "first" | "any";
+  readonly startPartition: "first" | "any";
   /** The client's rack, as in broker.rack: the client may read from a follower there (KIP-392). Empty if it reads only from leaders. */
   readonly rack: string;
   readonly partitions: readonly FetchPartition[];
@@ -75,7 +75,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
   const { partitions } = request;
   // The partition that is read first gets most of `maxBytes`, so start at a random one for fairness. Kafka's fetch sessions rotate their partitions
   // themselves.
-  const first = request.begin === "any" && partitions.length > 1 ? parts.random.below(partitions.length) : 0;
+  const first = request.startPartition === "any" && partitions.length > 1 ? parts.random.below(partitions.length) : 0;
   for (;;) {
     context.signal.throwIfAborted();
     // The rights are checked again after each wait, because the client may have lost them meanwhile.
@@ -96,7 +96,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     // leader may have taken over and have more records.
     if (views.some(({ isBeyondEnd }) => isBeyondEnd)) {
       // Waits until this broker has the controllers' latest metadata; false if they cannot be reached in time.
-      const isCurrent = await parts.controllerLink.caughtUp();
+      const isCurrent = await parts.controllerLink.waitUntilCaughtUp();
       views = await viewAll();
       // If the leadership cannot be confirmed, the client gets a retriable error instead, and keeps its position.
       if (!isCurrent) views = views.map(makeBeyondEndRetriable);
@@ -115,7 +115,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
     if (bytes >= minBytes || leftMs <= 0 || views.length === 0 || fetched.some((one, i) => mustReturnNow(one, views[i]))) {
       // Counts the bytes in the traffic statistics of each topic, and against the client's quota.
       for (let i = 0; i < fetched.length; i++) views[i]?.partition?.traffic.fetched(fetched[i]?.bytes ?? 0);
-      context.quota.use(requiredRights.fetch.quota, bytes);
+      context.quota.charge(requiredRights.fetch.quota, bytes);
       return { partitions: fetched, bytes, release: () => reservation.shrinkTo(0) };
     }
     reservation.shrinkTo(0);
@@ -126,7 +126,7 @@ export async function fetch(parts: BrokerParts, context: RequestContext, request
 
 /** Whether the fetch must return at once because of what it has found for this partition. */
 function mustReturnNow({ error, diverging, preferredReplica }: FetchedPartition, view: PartitionView | undefined): boolean {
-  return diverging !== null || preferredReplica >= 0 || (error !== null && view?.isTemporary !== true);
+  return diverging !== null || preferredReplica >= 0 || (error !== null && view?.isErrorTemporary !== true);
 }
 
 /** Reserves memory for the largest possible answer. */
@@ -140,9 +140,9 @@ function reserveMemory(
   let largestBatch = 0;
   let wanted = 0;
   for (let i = 0; i < views.length; i++) {
-    const { partition, end } = views[i] ?? {};
+    const { partition, readableEndOffset } = views[i] ?? {};
     const asked = partitions[i];
-    if (!partition || asked === undefined || end === undefined || end <= asked.fetchOffset) continue;
+    if (!partition || asked === undefined || readableEndOffset === undefined || readableEndOffset <= asked.fetchOffset) continue;
     largestBatch = Math.max(largestBatch, partition.settings.maxMessageBytes, 1);
     wanted += Math.max(0, asked.maxBytes);
   }

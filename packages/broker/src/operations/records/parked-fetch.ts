@@ -1,9 +1,9 @@
-import type { Reader } from "../../partition/environment.ts";
+import type { WaitingFetch } from "../../partition/environment.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import type { PartitionView } from "./partition-view.ts";
 
 /** A fetch that waits for records. Its partitions wake it when there is something to read. */
-export class ParkedFetch implements Reader {
+export class ParkedFetch implements WaitingFetch {
   /** The state of each partition as it was when the fetch read it. */
   readonly #views: readonly PartitionView[];
   /** The partitions in which a read_committed fetch waits for an open transaction to end. */
@@ -17,20 +17,20 @@ export class ParkedFetch implements Reader {
     this.#inTransaction = views.filter(
       ({ isolation, lastStableOffset, highWatermark }) => isolation === "read_committed" && lastStableOffset < highWatermark,
     );
-    // `isTemporary` marks the error OFFSET_NOT_AVAILABLE: a new leader's high watermark has not passed the records of earlier epochs yet. When it does,
-    // the leader calls `committed` with 0 bytes. So in that case any call must wake the fetch.
-    this.#missingBytes = views.some(({ isTemporary }) => isTemporary) ? 0 : missingBytes;
+    // `isErrorTemporary` marks the error OFFSET_NOT_AVAILABLE: a new leader's high watermark has not passed the records of earlier epochs yet. When it does,
+    // the leader calls `onCommitted` with 0 bytes. So in that case any call must wake the fetch.
+    this.#missingBytes = views.some(({ isErrorTemporary }) => isErrorTemporary) ? 0 : missingBytes;
   }
 
   /** Called by a partition when its high watermark has risen by `bytes` of records. */
-  committed(bytes: number): void {
+  onCommitted(bytes: number): void {
     this.#missingBytes -= bytes;
     // The end marker of a transaction has few bytes, but makes all of its records readable.
     if (this.#missingBytes <= 0 || this.#inTransaction.some(hasTransactionEnded)) this.#wake();
   }
 
   /** Called by a partition when its state has changed, such as its leadership. */
-  changed(): void {
+  onPartitionChanged(): void {
     this.#wake();
   }
 

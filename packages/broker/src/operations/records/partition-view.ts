@@ -12,7 +12,7 @@ export interface PartitionView {
   readonly partition: Partition | null;
   readonly error: ProtocolError | null;
   /** Whether the error is OFFSET_NOT_AVAILABLE because this replica does not know yet what is committed. The fetch then waits instead of failing at once. */
-  readonly isTemporary: boolean;
+  readonly isErrorTemporary: boolean;
   /** Whether the error is OFFSET_OUT_OF_RANGE because the client is ahead of this log, as opposed to before its start. */
   readonly isBeyondEnd: boolean;
   /** The leader epoch in which this replica leads or follows; -1 if it has no role. */
@@ -21,7 +21,7 @@ export interface PartitionView {
   readonly lastStableOffset: number;
   readonly isolation: Isolation;
   /** The offset up to which this client may read here, exclusive; -1 when it should read nothing here. */
-  readonly end: number;
+  readonly readableEndOffset: number;
   /** The broker at which the client should read instead, because it is in the client's rack; -1 for none. */
   readonly preferredReplica: number;
   /** Where the client's records diverge from this log (KIP-595); null if they do not. */
@@ -57,20 +57,20 @@ export function viewPartition(
     if (diverging !== null) return { ...view, diverging };
     // Redirect the client to a follower in its rack, if there is one (else -1). `partition.leader` holds what this leader knows about its followers.
     const nearest = partition.leader === null ? -1 : nearestReplica(parts, context, partition.leader, rack, wanted.fetchOffset);
-    return nearest < 0 ? view : { ...view, end: -1, preferredReplica: nearest };
+    return nearest < 0 ? view : { ...view, readableEndOffset: -1, preferredReplica: nearest };
   } catch (cause) {
     const error = asProtocolError(cause);
     const isTemporary = partition !== null && error.error === "OFFSET_NOT_AVAILABLE";
     return {
       partition: isTemporary ? partition : null,
       error,
-      isTemporary,
+      isErrorTemporary: isTemporary,
       isBeyondEnd: error.error === "OFFSET_OUT_OF_RANGE" && wanted.fetchOffset >= (partition?.log.startOffset ?? 0),
       epoch: partition?.roleEpoch ?? -1,
       highWatermark: partition?.readableTo ?? -1,
       lastStableOffset: -1,
       isolation,
-      end: -1,
+      readableEndOffset: -1,
       preferredReplica: -1,
       diverging: null,
     };
@@ -82,13 +82,13 @@ function viewOf(partition: Partition, readable: ReadableRange, isolation: Isolat
   return {
     partition,
     error: null,
-    isTemporary: false,
+    isErrorTemporary: false,
     isBeyondEnd: false,
     epoch,
     highWatermark,
     lastStableOffset,
     isolation,
-    end: readableEnd(readable, isolation),
+    readableEndOffset: readableEnd(readable, isolation),
     preferredReplica: -1,
     diverging: null,
   };

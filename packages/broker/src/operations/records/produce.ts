@@ -1,6 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
-import type { Appended } from "../../partition/environment.ts";
+import type { AppendedBatch } from "../../partition/environment.ts";
 import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
@@ -36,7 +36,7 @@ export interface RefusedBatch {
   readonly leader: pb.LeaderHint | undefined;
 }
 
-export type ProducedPartition = RefusedBatch | (Appended & { readonly logStartOffset: number });
+export type ProducedPartition = RefusedBatch | (AppendedBatch & { readonly logStartOffset: number });
 
 /** Longest wait for an acknowledgement, whatever timeout the client asks for. */
 const TIMEOUT_MAX_MS = 300_000;
@@ -49,7 +49,7 @@ export function produce(
   context: RequestContext,
   request: ProduceRequest,
 ): ProducedPartition[] | Promise<ProducedPartition[]> {
-  context.quota.use(requiredRights.produce.quota, request.bytes);
+  context.quota.charge(requiredRights.produce.quota, request.bytes);
   const timeoutMs = Math.min(request.timeoutMs, TIMEOUT_MAX_MS);
   // Remembers the refused batches of idempotent producers, so that a producer's later batch is not appended ahead of a refused one.
   const { refusedBatches } = parts.partitions;
@@ -98,7 +98,7 @@ export function produce(
         refusedBefore: refusedBatches.lookupFor(topic, index),
         transaction,
       });
-      refusedBatches.accepted(topic, index, records);
+      refusedBatches.onAccepted(topic, index, records);
       return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.log.startOffset };
     } catch (cause) {
       refusedBatches.add(topic, index, records);

@@ -12,7 +12,7 @@ const NO_ABORTED: readonly AbortedTransaction[] = [];
 
 /** Reads the records for a fetch, one partition after the other, beginning at index `first`, until the records add up to `maxBytes`.
  * @param parts the components of the broker
- * @param views for each of `partitions`, its state as the fetch saw it before reading. A view's `end` is the offset up to which this client may read. */
+ * @param views for each of `partitions`, its state as the fetch saw it before reading. A view's `readableEndOffset` is the offset up to which this client may read. */
 export async function readPartitions(
   parts: BrokerParts,
   partitions: readonly FetchPartition[],
@@ -46,12 +46,12 @@ function readOne(
   limit: number,
   mayExceedLimit: boolean,
 ): FetchedPartition | Promise<FetchedPartition> {
-  const { partition, end } = view;
+  const { partition, readableEndOffset } = view;
   if (view.error !== null || partition === null) return errorResult(parts, wanted, view.error);
   // Answer without records if the client's records diverge from this log (KIP-595), if there is nothing new for it to read, or if the limit is used up.
-  if (view.diverging !== null || wanted.fetchOffset >= end || (limit <= 0 && !mayExceedLimit))
+  if (view.diverging !== null || wanted.fetchOffset >= readableEndOffset || (limit <= 0 && !mayExceedLimit))
     return successResult(view, wanted.fetchOffset, null);
-  const options = { from: wanted.fetchOffset, until: end, maxBytes: Math.max(1, limit) };
+  const options = { from: wanted.fetchOffset, until: readableEndOffset, maxBytes: Math.max(1, limit) };
   const recent = partition.log.readCached(options);
   if (recent !== null) {
     const read = ifWithinLimit(recent, limit, mayExceedLimit);

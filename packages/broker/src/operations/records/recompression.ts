@@ -10,7 +10,7 @@ import {
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
 import { missingKeyError } from "../../partition/errors.ts";
 import type { Partition } from "../../partition/partition.ts";
-import { Slots } from "../../slots.ts";
+import { Semaphore } from "../../slots.ts";
 import type { BrokerParts } from "../context.ts";
 
 /** Limit on the batches that are recompressed at the same time. Each may take 64 MiB of memory. */
@@ -29,7 +29,7 @@ interface PreparedBatch {
  * own, because every waiting batch counts against the broker's memory budget for requests. */
 export class Recompression {
   readonly #parts: Pick<BrokerParts, "clock" | "codecs" | "logger">;
-  readonly #slots = new Slots(RECOMPRESSING_MAX);
+  readonly #slots = new Semaphore(RECOMPRESSING_MAX);
   /** The last pending append of each partition. */
   readonly #queues = new Map<Partition, Promise<unknown>>();
   #warnedAtMs = -Infinity;

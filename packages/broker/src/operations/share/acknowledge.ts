@@ -32,7 +32,7 @@ export async function shareAcknowledge(
     }),
   );
   // `keepsAll` renews the locks of all records that the member holds on this broker. `leaves` releases those records.
-  if (keepsAll) parts.shareGroups.renew(group, memberId);
+  if (keepsAll) parts.shareGroups.renewLocks(group, memberId);
   if (leaves) parts.shareGroups.leave(group, memberId);
   return { partitions: answers.flatMap((answer) => answer ?? []) };
 }

@@ -45,8 +45,8 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
         checked.push(sharePartition);
         ({ lockMs, deliveryLimit } = sharePartition);
         const isAbandoned = (): boolean => context.signal.aborted || memberLeft.aborted;
-        const acquired = await sharePartition.take(memberId, maxRecords - records, maxBytes - bytes, isAbandoned);
-        // `take` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks later ones
+        const acquired = await sharePartition.acquire(memberId, maxRecords - records, maxBytes - bytes, isAbandoned);
+        // `acquire` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks later ones
         // with its key until the share partition's state is written to the controllers. `mustWrite` means that such a write is due.
         if (sharePartition.mustWrite) parts.shareGroups.writeSoon(sharePartition);
         if (acquired === null) continue;
@@ -77,7 +77,7 @@ export async function shareFetch(parts: BrokerParts, context: RequestContext, ca
     // `draining` aborts when the connection is about to close, or when requests queued behind this one hold memory that other clients need.
     const leftMs = context.draining.aborted || memberLeft.aborted ? 0 : untilMs - parts.clock.monotonicMs();
     if (found.length > 0 || leftMs <= 0 || wanted.length === 0) {
-      context.quota.use(requiredRights.shareFetch.quota, bytes);
+      context.quota.charge(requiredRights.shareFetch.quota, bytes);
       return { partitions: found, lockMs, deliveryLimit };
     }
     await waitForRecords(parts, context, memberLeft, checked, isLeaderNew ? Math.min(leftMs, NEW_LEADER_RETRY_MS) : leftMs);

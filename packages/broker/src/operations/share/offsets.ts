@@ -12,7 +12,7 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
-// `parts` are the broker's components; `parts.access.isOn` says whether it has an authorizer.
+// `parts` are the broker's components; `parts.access.hasAuthorizer` says whether it has an authorizer.
 // `relay` sends a command to the controllers and returns their reply.
 
 /** Returns the progress of a share group in the named partitions. If none are named, it covers all topics that the client may describe.
@@ -24,7 +24,7 @@ export async function describeShareOffsets(
 ): Promise<pb.DescribeShareOffsetsAnswer> {
   requireShareGroups(parts);
   requireRight(parts, context, requiredRights.describeShareOffsets, "group", call.group);
-  for (const { topicId } of parts.access.isOn ? call.partitions : []) {
+  for (const { topicId } of parts.access.hasAuthorizer ? call.partitions : []) {
     const refusal = authorizationErrorByTopicId(parts, context, requiredRights.describeShareOffsets, uuidFromBytes(topicId));
     if (refusal !== null) throw refusal;
   }
@@ -34,7 +34,7 @@ export async function describeShareOffsets(
     // The live delivery counters, which this broker has only for share partitions that it has open.
     activity: parts.shareGroups.find(call.group, uuidFromBytes(offset.topicId), offset.partition)?.activity,
   }));
-  if (!parts.access.isOn || call.partitions.length > 0) return { partitions };
+  if (!parts.access.hasAuthorizer || call.partitions.length > 0) return { partitions };
   const maySee = ({ topicId }: pb.ShareOffset): boolean => {
     const name = parts.image.topic(uuidFromBytes(topicId))?.name;
     return name !== undefined && mayList(parts, context, requiredRights.describeShareOffsets, "topic", name);

@@ -41,7 +41,7 @@ export async function metadata(parts: BrokerParts, context: RequestContext, call
   const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;
   // An unknown topic may have been created through another broker just now, so this broker first applies everything that the controllers have committed.
   // `current` tells the client that this has succeeded, so that a topic which is still unknown really does not exist.
-  const current = missing.some(unknown) && (await parts.controllerLink.caughtUp());
+  const current = missing.some(unknown) && (await parts.controllerLink.waitUntilCaughtUp());
   // If a leader has just died, wait briefly for its successor instead of returning the dead one.
   await parts.lostBrokers.waitForNewLeaders(() => leadersOf(parts, call, names, topicIds));
   // `mapInTurns` is like `Array.map`, but spreads a long list over several turns of the event loop, so that other requests are not blocked.
@@ -69,7 +69,7 @@ async function authorizationErrors(
   names: readonly string[],
 ): Promise<Map<string, ProtocolError>> {
   const denied = new Map<string, ProtocolError>();
-  if (!parts.access.isOn) return denied;
+  if (!parts.access.hasAuthorizer) return denied;
   await mapInTurns(parts.clock, names, (name) => {
     const refusal = authorizationError(parts, context, requiredRights.metadata, "topic", name);
     if (refusal !== null) denied.set(name, refusal);

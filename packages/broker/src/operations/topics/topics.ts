@@ -1,6 +1,6 @@
 import { type Requirement, requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { lowSpace } from "../../partition/errors.ts";
+import { lowSpaceError } from "../../partition/errors.ts";
 import { runForAuthorized, authorizationErrorByTopicId, authorizationError } from "../../access/checks.ts";
 import type { BrokerParts, RequestContext } from "../context.ts";
 import { requireCodec } from "../configs/codec-packages.ts";
@@ -117,5 +117,5 @@ function sum(numbers: readonly number[]): number {
 
 function requireSpace({ directory }: BrokerParts, action: string): void {
   const { freeBytes, limitBytes, low } = directory.freeSpace;
-  if (low) throw lowSpace(action, directory.path, freeBytes, limitBytes);
+  if (low) throw lowSpaceError(action, directory.path, freeBytes, limitBytes);
 }

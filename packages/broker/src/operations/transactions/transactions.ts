@@ -59,8 +59,8 @@ export async function initProducer(
 /** Makes partitions or a group part of a producer's transaction.
  * @returns the transaction's number; a producer's transactions are numbered within each epoch */
 export async function joinTransaction(parts: BrokerParts, context: RequestContext, command: pb.JoinTransactionCommand): Promise<number> {
-  // `access.isOn`: the cluster checks ACLs.
-  if (parts.access.isOn) requireJoinRights(parts, context, command);
+  // `access.hasAuthorizer`: the cluster checks ACLs.
+  if (parts.access.hasAuthorizer) requireJoinRights(parts, context, command);
   requireTransactions(parts);
   checkProducer(command.producer);
   return (await relay(parts, context, "joinTransaction", command, { waitMs: MARKERS_TIMEOUT_MS })).number;
@@ -100,7 +100,7 @@ export async function describeTransactions(
 ): Promise<pb.DescribeTransactionsAnswer> {
   for (const id of call.transactionalIds) requireRight(parts, context, requiredRights.describeTransactions, "transactionalId", id);
   const { transactions } = await allTransactions(parts, context, call);
-  if (!parts.access.isOn) return { transactions };
+  if (!parts.access.hasAuthorizer) return { transactions };
   const maySee = ({ topicId }: pb.TopicPartitions): boolean => {
     const name = parts.image.topic(uuidFromBytes(topicId))?.name;
     return name !== undefined && mayList(parts, context, requiredRights.describeTransactions, "topic", name);

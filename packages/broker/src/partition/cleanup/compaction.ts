@@ -1,5 +1,5 @@
 import type { Codecs } from "@ottla/host";
-import type { Compactable, Compacted, CompactionOptions, CompactionProducers } from "@ottla/log";
+import type { CompactableRange, CompactionResult, CompactionOptions, CompactionProducers } from "@ottla/log";
 import type { TopicSettings } from "@ottla/protocol";
 import type { Leader } from "../leader/leader.ts";
 import type { Replica } from "../replica.ts";
@@ -21,7 +21,7 @@ export function dirtyRatio(replica: Replica, nowMs: number): number | null {
 }
 
 /** The range of offsets that may be compacted now, the clean and dirty bytes, and when the first dirty record was appended. */
-function compactable(replica: Replica, nowMs: number): Compactable {
+function compactable(replica: Replica, nowMs: number): CompactableRange {
   return replica.log.compactable(compactionLimits(replica, nowMs));
 }
 
@@ -47,12 +47,12 @@ export function compactLog(
   leader: () => Leader | null,
   nowMs: number,
   resources: CompactionResources,
-): Promise<Compacted | null> {
+): Promise<CompactionResult | null> {
   const { log, producers, settings } = replica;
   const producerFacts: CompactionProducers = {
     isAborted: (header) => producers.isAborted(header),
     // A producer's last batch is kept, even if it is emptied, because replicas learn the producer's sequence number from it.
-    isLast: (header) => producers.isLast(header),
+    isLast: (header) => producers.isLastOfProducer(header),
   };
   return log.compact({
     ...compactionLimits(replica, nowMs),

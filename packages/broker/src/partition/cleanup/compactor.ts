@@ -1,5 +1,5 @@
 import type { Clock, Codecs, Logger, Random, Timer } from "@ottla/host";
-import { type Compacted, CompactionStoppedError, Pace } from "@ottla/log";
+import { type CompactionResult, CompactionStoppedError, Pace } from "@ottla/log";
 import { type ClusterImage, METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { type BrokerSettings, brokerSettings } from "@ottla/protocol";
 import type { Partition } from "../partition.ts";
@@ -127,7 +127,7 @@ export class Compactor {
     }
   }
 
-  #recordCompaction(partition: string, { from, until, formerBytes, bytes, readBytes }: Compacted, tookMs: number): void {
+  #recordCompaction(partition: string, { from, until, formerBytes, bytes, readBytes }: CompactionResult, tookMs: number): void {
     const { compactions, freedBytes } = this.#counts;
     this.#counts = {
       ...this.#counts,

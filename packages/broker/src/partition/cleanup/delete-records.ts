@@ -45,7 +45,7 @@ export async function deleteRecords(
     requireLeading();
     await deleteUpTo(log, offset);
     // The log start offset has moved, so waiting deletions may be complete now.
-    deletions.review();
+    deletions.resolveCompleted();
     requireLeading();
   }
   // The timeout limits only the wait for other replicas. The leader has deleted its records by now, however long that took.

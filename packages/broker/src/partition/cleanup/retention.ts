@@ -1,5 +1,5 @@
 import type { Clock, Logger, Timer } from "@ottla/host";
-import { Slots } from "../../slots.ts";
+import { Semaphore } from "../../slots.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
@@ -17,7 +17,7 @@ export class Retention {
   readonly #partitions: Partitions;
   readonly #intervalMs: number;
   readonly #logger: Logger;
-  readonly #slots = new Slots(DELETING_MAX);
+  readonly #slots = new Semaphore(DELETING_MAX);
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
@@ -74,10 +74,10 @@ export class Retention {
  * @returns the number of deleted segments */
 export async function deleteExpiredSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { log, producers } = replica;
-  // Only batches that a producer snapshot covers (those below `savedOffset`) may be deleted, or a restart would lose their producers' sequence numbers.
+  // Only batches that a producer snapshot covers (those below `snapshotOffset`) may be deleted, or a restart would lose their producers' sequence numbers.
   // So save a snapshot first, if there may be something to delete.
   if (await needsProducerSnapshot(replica, nowMs)) await producers.save();
-  const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.savedOffset));
+  const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.snapshotOffset));
   if (start <= log.startOffset) return 0;
   // The followers delete first. Otherwise, after a failover, the new leader could return records that consumers already know to be deleted.
   await deletions.deleteAtFollowers(start);
@@ -90,7 +90,7 @@ export async function deleteExpiredSegments({ replica, deletions }: Leader, nowM
  * unnecessary snapshot. */
 async function needsProducerSnapshot({ log, settings, producers, highWatermark }: Replica, nowMs: number): Promise<boolean> {
   const { retentionMs, retentionBytes } = settings;
-  if (log.endOffset === log.startOffset || producers.savedOffset >= highWatermark) return false;
+  if (log.endOffset === log.startOffset || producers.snapshotOffset >= highWatermark) return false;
   if (retentionBytes >= 0 && log.sizeBytes > retentionBytes) return true;
   if (retentionMs < 0) return false;
   // Find the first batch that has not expired. Null means that all have expired, or that the search failed: a damaged segment may have expired too.

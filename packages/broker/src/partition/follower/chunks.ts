@@ -1,7 +1,7 @@
 import { maxBatchBytes, type pb, ProtocolError } from "@ottla/protocol";
 
 /** Reassembles a batch that the leader sends in chunks because it is too large for one replication frame. */
-export class Chunks {
+export class BatchReassembler {
   #batch: { readonly baseOffset: number; readonly bytes: Uint8Array; filled: number } | null = null;
 
   /** Discards an incomplete batch. */
@@ -12,7 +12,7 @@ export class Chunks {
   /** Adds a chunk. `chunkAt` is the position of its bytes in the batch, and `chunkOf` the size of the whole batch.
    * @returns the batch once it is complete, otherwise null
    * @throws ProtocolError CORRUPT_MESSAGE for a chunk that does not follow the one before */
-  join({ chunkAt, chunkOf, baseOffset }: pb.DataPart, bytes: Uint8Array, partition: string): Uint8Array | null {
+  addChunk({ chunkAt, chunkOf, baseOffset }: pb.DataPart, bytes: Uint8Array, partition: string): Uint8Array | null {
     // The limit is maxBatchBytes, which applies to all topics, and not this topic's max.message.bytes: that may have been higher when the batch was appended.
     if (chunkAt === 0 && chunkOf <= maxBatchBytes) this.#batch = { baseOffset, bytes: new Uint8Array(chunkOf), filled: 0 };
     const batch = this.#batch;

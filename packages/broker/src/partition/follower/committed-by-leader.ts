@@ -22,7 +22,7 @@ export class CommittedByLeader {
   }
 
   /** Called when the follower has appended records to its log. */
-  appended(bytes: number): void {
+  onAppended(bytes: number): void {
     this.#newBytes += bytes;
   }
 
@@ -35,7 +35,7 @@ export class CommittedByLeader {
     // `endOffset` may be lower than before, if a damaged log was truncated.
     this.#notifiedEndOffset = endOffset;
     if (!hasRisen) return;
-    for (const reader of this.#replica.readers) reader.committed(this.#newBytes);
+    for (const reader of this.#replica.waitingFetches) reader.onCommitted(this.#newBytes);
     if (endOffset === this.#replica.log.endOffset) this.#newBytes = 0;
   }
 }

@@ -1,10 +1,10 @@
 import { batches, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
-import { Chunks } from "./chunks.ts";
+import { BatchReassembler } from "./chunks.ts";
 import { LogStart } from "./log-start.ts";
 import { CommittedByLeader } from "./committed-by-leader.ts";
-import { resetLog, truncateLog, type ProducersAt, skipLostOffsets } from "./realign.ts";
+import { resetLog, truncateLog, type ProducerSnapshotAt, skipLostOffsets } from "./realign.ts";
 import type { Replica } from "../replica.ts";
-import { Retry } from "./retry.ts";
+import { AttachRetry } from "./retry.ts";
 
 /** The follower's stage in the replication protocol. An attach request tells the leader where the follower's log ends, and asks it to push the records from
  * there on.
@@ -36,9 +36,9 @@ export class Follower {
   /** Whether the last report to the leader said that this replica refuses writes. */
   #reportedRefusal = false;
   /** The producers' state that the leader has sent ahead of its response to the attach request. */
-  #snapshot: ProducersAt | null = null;
+  #snapshot: ProducerSnapshotAt | null = null;
   /** Reassembles a batch that arrives in several frames. */
-  readonly #chunks = new Chunks();
+  readonly #chunks = new BatchReassembler();
   readonly #logStart: LogStart;
   readonly #committed: CommittedByLeader;
   /** The partition's metadata from the controllers: its leader, leader epoch and ISR. */
@@ -46,7 +46,7 @@ export class Follower {
   /** The current truncation or reset of the log, during which nothing may be appended. */
   #logChange: Promise<void> = Promise.resolve();
   /** Schedules the next attach request after a failure, with backoff. */
-  readonly #retry: Retry;
+  readonly #retry: AttachRetry;
   readonly #onFailed: () => void;
 
   /** @param onFailed called when the log must be reopened before the replica can continue */
@@ -57,13 +57,13 @@ export class Follower {
     this.leader = record.leader;
     this.epoch = record.leaderEpoch;
     this.topicId = uuidToBytes(replica.topicId);
-    this.#retry = new Retry(replica, this.leader, () => this.#attachAgain());
+    this.#retry = new AttachRetry(replica, this.leader, () => this.#attachAgain());
     this.#committed = new CommittedByLeader(replica);
     this.#logStart = new LogStart(replica, () => !this.#ended && this.#stage !== "changing log");
   }
 
   /** Resolves when the running truncation or reset of the log has ended, so that another role may use the log; null if none is running. */
-  get busy(): Promise<void> | null {
+  get pendingLogChange(): Promise<void> | null {
     return this.#stage === "changing log" ? this.#logChange : null;
   }
 
@@ -138,7 +138,7 @@ export class Follower {
   }
 
   /** Call this when the session with the leader has ended. */
-  sessionEnded(): void {
+  onSessionEnded(): void {
     if (this.#stage !== "changing log") this.#stage = "detached";
     this.#snapshot = null;
     this.#chunks.drop();
@@ -148,8 +148,8 @@ export class Follower {
    * the session continue. */
   pause(why: Error): void {
     if (this.#ended || this.#stage === "changing log") return;
-    this.sessionEnded();
-    this.#retry.later(why.message);
+    this.onSessionEnded();
+    this.#retry.schedule(why.message);
   }
 
   /** The progress report for the leader. Null while the follower is not attached, with one exception: the leader must learn at once when this replica
@@ -160,7 +160,7 @@ export class Follower {
   }
 
   /** Tells the leader when the disk has become full, or has space again. Must be called regularly. */
-  review(): void {
+  checkLagAndDisk(): void {
     if (this.#stage === "attached" && this.replica.refusesWrites !== this.#reportedRefusal)
       this.replica.environment.peers.reportProgress(this);
   }
@@ -170,14 +170,14 @@ export class Follower {
     return this.replica.log.pendingBytes;
   }
 
-  /** Stores the producer snapshot that the leader sends just before a response that resets the log ({@link attached} with `startAnew`). */
+  /** Stores the producer snapshot that the leader sends just before a response that resets the log ({@link onAttached} with `startAnew`). */
   receiveProducers(offset: number, bytes: Uint8Array): void {
     // The bytes are copied, because a view would keep the whole frame in memory.
     if (this.#stage === "attaching") this.#snapshot = { offset, bytes: bytes.slice() };
   }
 
   /** Handles the response to the attach request when the two logs agree, or when this log must be reset. */
-  attached(answer: pb.AttachedPartition): void {
+  onAttached(answer: pb.AttachedPartition): void {
     if (this.#stage !== "attaching") return;
     if (answer.startAnew) {
       const snapshot = this.#snapshot;
@@ -197,7 +197,7 @@ export class Follower {
   /** Handles the response to the attach request when the logs differ. Invariant P13 (docs/invariants.md): only this response, which compares epochs, decides
    * where the log is truncated.
    * @see KIP-101, KIP-320 */
-  diverged({ epoch, endOffset }: pb.DivergedPartition): void {
+  onDiverged({ epoch, endOffset }: pb.DivergedPartition): void {
     if (this.#stage !== "attaching") return;
     const { log } = this.replica;
     // In the leader's log, `epoch` ends at `endOffset`. If this log has that epoch too, the logs agree up to the lower of the two end offsets.
@@ -223,7 +223,7 @@ export class Follower {
     if (this.#diskFullReason !== null) return this.#refuse(this.#diskFullReason);
     if (part.baseOffset !== log.endOffset) return this.#attachAgain();
     // `chunkOf` is 0 for whole batches. Otherwise the bytes are one chunk of a batch that is larger than a frame.
-    const batchBytes = part.chunkOf === 0 ? bytes : this.#chunks.join(part, bytes, name);
+    const batchBytes = part.chunkOf === 0 ? bytes : this.#chunks.addChunk(part, bytes, name);
     this.replica.traffic.replicatedIn(bytes.length);
     if (batchBytes === null) return;
     for (const { header, bytes: batch } of batches(batchBytes)) {
@@ -235,8 +235,8 @@ export class Follower {
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
-    this.#committed.appended(batchBytes.length);
-    this.#retry.succeeded();
+    this.#committed.onAppended(batchBytes.length);
+    this.#retry.resetBackoff();
     this.updateWatermarks(part.highWatermark, part.logStartOffset);
   }
 
@@ -256,7 +256,7 @@ export class Follower {
   }
 
   /** Call this when the log has grown, has failed, was reopened, or was found to be damaged. */
-  logChanged(): void {
+  onLogChanged(): void {
     if (!this.replica.producers.matchesLog) {
       this.#logFailed();
       // While too many received bytes are unwritten, this broker stops acknowledging data, which stalls all partitions of the session. The failed log has
@@ -307,7 +307,7 @@ export class Follower {
     const [damaged] = log.damagedRanges;
     if (damaged === undefined) return false;
     if (outOfSync) this.#changeLog(() => truncateLog(this.replica, Math.max(damaged.from, log.startOffset), this));
-    else this.#retry.later("its log is damaged, and its leader still relies on it");
+    else this.#retry.schedule("its log is damaged, and its leader still relies on it");
     return outOfSync;
   }
 
@@ -343,6 +343,6 @@ export class Follower {
     environment.logger.error({ partition: name, err: error }, `Cannot align the log of ${name} with that of its leader; trying again`);
     this.#stage = "detached";
     if (!producers.matchesLog) this.#onFailed();
-    else if (!this.#ended) this.#retry.later(error instanceof Error ? error.message : String(error));
+    else if (!this.#ended) this.#retry.schedule(error instanceof Error ? error.message : String(error));
   }
 }

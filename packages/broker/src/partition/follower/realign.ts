@@ -10,7 +10,7 @@ export interface Following {
 }
 
 /** A snapshot of the producers' state at an offset. The leader sends it to a follower whose log is reset to begin at that offset. */
-export interface ProducersAt {
+export interface ProducerSnapshotAt {
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
@@ -42,7 +42,7 @@ export async function truncateLog(replica: Replica, offset: number, { leader, ep
 export async function resetLog(
   replica: Replica,
   { offset, tombstonesRemovedTo }: Pick<pb.AttachedPartition, "offset" | "tombstonesRemovedTo">,
-  snapshot: ProducersAt | null,
+  snapshot: ProducerSnapshotAt | null,
   { leader }: Following,
 ): Promise<void> {
   const { log, producers, environment, name } = replica;

@@ -8,7 +8,7 @@ const STUCK_FROM_PAUSE_MS = 2_000;
 
 /** Retries a follower's attach request (its request that the leader start sending the partition) with exponential backoff. Logs one warning for each reason
  * once the backoff has reached its maximum. */
-export class Retry {
+export class AttachRetry {
   readonly #replica: Replica;
   readonly #leader: number;
   readonly #run: () => void;
@@ -36,7 +36,7 @@ export class Retry {
 
   /** Schedules the next attempt.
    * @param why why the last attempt failed */
-  later(why: string): void {
+  schedule(why: string): void {
     this.#why = why;
     const { environment, name } = this.#replica;
     this.#pauseMs = Math.min(LONGEST_PAUSE_MS, Math.max(FIRST_PAUSE_MS, this.#pauseMs * 2));
@@ -55,7 +55,7 @@ export class Retry {
   }
 
   /** Call this when the follower has made progress. */
-  succeeded(): void {
+  resetBackoff(): void {
     this.#pauseMs = 0;
     this.#lastWarnedReason = "";
   }

@@ -1,6 +1,6 @@
 import { ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../../timeouts.ts";
-import { CommitQueue, type Waiter } from "./commit-queue.ts";
+import { CommitQueue, type ProduceWaiter } from "./commit-queue.ts";
 
 const ACKNOWLEDGED: Promise<ProtocolError | null> = Promise.resolve(null);
 
@@ -23,7 +23,7 @@ export class Acknowledgements {
   }
 
   /** Waits for the acknowledgement of a batch that was just appended. Resolves with null on success, otherwise with the error. */
-  appended(endOffset: number, bytes: number, acks: number, timeoutMs: number): Promise<ProtocolError | null> {
+  waitForAppended(endOffset: number, bytes: number, acks: number, timeoutMs: number): Promise<ProtocolError | null> {
     if (acks !== -1) this.#awaitingCommit.push(endOffset, bytes, null); // without a waiter, only to count the bytes
     return new Promise((resolve) => {
       const queue = acks === -1 ? this.#awaitingCommit : this.#awaitingLeader;
@@ -33,7 +33,7 @@ export class Acknowledgements {
 
   /** Waits for the acknowledgement of a batch that its producer has sent again.
    * @param acknowledgedOffset the offset below which batches with these `acks` are acknowledged already */
-  resent(endOffset: number, acks: number, timeoutMs: number, acknowledgedOffset: number): Promise<ProtocolError | null> {
+  waitForResent(endOffset: number, acks: number, timeoutMs: number, acknowledgedOffset: number): Promise<ProtocolError | null> {
     if (endOffset <= acknowledgedOffset) return ACKNOWLEDGED;
     return new Promise((resolve) => {
       const queue = acks === -1 ? this.#awaitingCommit : this.#awaitingLeader;
@@ -42,13 +42,13 @@ export class Acknowledgements {
   }
 
   /** Acknowledges the acks=1 batches below `offset`, because this replica has now stored them as durably as the flush policy requires. */
-  held(offset: number): void {
+  acknowledgeStored(offset: number): void {
     this.#awaitingLeader.settleBelow(offset, null);
   }
 
   /** Acknowledges the batches below `offset`, the new high watermark.
    * @returns the number of newly committed bytes */
-  committed(offset: number): number {
+  acknowledgeCommitted(offset: number): number {
     return this.#awaitingCommit.settleBelow(offset, null);
   }
 
@@ -70,7 +70,7 @@ export class Acknowledgements {
 
   /** Creates the waiter for a producer, which times out after `timeoutMs`. Invariant P15 (docs/invariants.md): if too few replicas are in sync at that time,
    * the error says so. */
-  #waiter(resolve: (error: ProtocolError | null) => void, endOffset: number, acks: number, timeoutMs: number): Waiter {
+  #waiter(resolve: (error: ProtocolError | null) => void, endOffset: number, acks: number, timeoutMs: number): ProduceWaiter {
     const expire = (): void =>
       resolve(
         (acks === -1 ? this.#tooFewInSyncError() : null) ??

@@ -2,7 +2,7 @@ import type { Timer } from "@ottla/host";
 import type { ProtocolError } from "@ottla/protocol";
 
 /** A producer that waits for a batch. Settled once: with null when the batch is acknowledged, with an error when its outcome is unknown. */
-export interface Waiter {
+export interface ProduceWaiter {
   settle(error: ProtocolError | null): void;
   /** The timeout of the wait; cancelled when the waiter is settled. */
   timer: Timer | null;
@@ -18,7 +18,7 @@ const SETTLED_ENTRIES_MAX = 1024;
 interface QueueEntry {
   endOffset: number;
   bytes: number;
-  waiter: Waiter | null;
+  waiter: ProduceWaiter | null;
 }
 
 /** The batches between the high watermark and the log's end, in the order of offsets, with the producers that wait for them. */
@@ -27,9 +27,9 @@ export class CommitQueue {
   /** The index of the first entry that is still queued. The entries before it are settled, and are dropped from the array in bulk. */
   #head = 0;
   /** Producers that have resent a batch that is in the queue. The list is short and unordered. */
-  #resends: { readonly endOffset: number; readonly waiter: Waiter }[] = [];
+  #resends: { readonly endOffset: number; readonly waiter: ProduceWaiter }[] = [];
 
-  push(endOffset: number, bytes: number, waiter: Waiter | null): void {
+  push(endOffset: number, bytes: number, waiter: ProduceWaiter | null): void {
     const last = this.#entries.at(-1);
     if (waiter === null && last?.waiter === null && this.length >= SINGLE_ENTRIES_MAX && last.bytes < MERGED_BYTES_MAX) {
       last.endOffset = endOffset;
@@ -39,7 +39,7 @@ export class CommitQueue {
     this.#entries.push({ endOffset, bytes, waiter });
   }
 
-  pushResend(endOffset: number, waiter: Waiter): void {
+  pushResend(endOffset: number, waiter: ProduceWaiter): void {
     this.#resends.push({ endOffset, waiter });
   }
 
@@ -98,7 +98,7 @@ export class CommitQueue {
   }
 }
 
-function settle(waiter: Waiter, error: ProtocolError | null): void {
+function settle(waiter: ProduceWaiter, error: ProtocolError | null): void {
   waiter.timer?.cancel();
   waiter.settle(error);
 }

@@ -81,8 +81,8 @@ export class InSyncRules {
   /** Invariant P8 (docs/invariants.md): whether a follower has caught up, so that it may join the ISR. */
   mayJoin(record: pb.PartitionRecord, remote: RemoteReplica | undefined, nowMs: number): boolean {
     const { environment, log, highWatermark, settings } = this.#replica;
-    // A follower is `attached` while the leader is replicating the partition to it.
-    if (remote === undefined || !remote.attached || remote.reported.damaged) return false;
+    // A follower is `isAttached` while the leader is replicating the partition to it.
+    if (remote === undefined || !remote.isAttached || remote.reported.damaged) return false;
     // A follower that refuses writes may join only an ISR that is smaller than min.insync.replicas. Such an ISR needs it: the high watermark cannot rise
     // without it, so no records could be deleted to free its full disk.
     if (remote.reported.refusesWrites && record.isr.length >= minInSync(settings.minInsyncReplicas, record)) return false;

@@ -74,9 +74,9 @@ export class InSync {
 
   /** Whether a replica that could be elected leader is not attached. The eligible leader replicas (ELR, KIP-966) and the replicas in this leader's
    * pending proposal count too. */
-  get someDetached(): boolean {
+  get hasDetachedCandidate(): boolean {
     return [...this.#maximal, ...this.#record.elr].some(
-      (nodeId) => nodeId !== this.#replica.environment.nodeId && this.#remotes.get(nodeId)?.attached !== true,
+      (nodeId) => nodeId !== this.#replica.environment.nodeId && this.#remotes.get(nodeId)?.isAttached !== true,
     );
   }
 
@@ -96,7 +96,7 @@ export class InSync {
   followersServing(offset: number): RemoteReplica[] {
     return this.#record.isr.flatMap((nodeId) => {
       const remote = this.#remotes.get(nodeId);
-      if (remote === undefined || !remote.attached || !remote.servesConsumers) return [];
+      if (remote === undefined || !remote.isAttached || !remote.servesConsumers) return [];
       return remote.reported.startOffset <= offset && offset <= remote.endOffset ? remote : [];
     });
   }
@@ -104,7 +104,7 @@ export class InSync {
   /** The lowest log end offset of the attached followers; Infinity if no follower is attached. */
   get leastAttachedEnd(): number {
     let least = Infinity;
-    for (const { attached, endOffset } of this.#remotes.values()) if (attached) least = Math.min(least, endOffset);
+    for (const { isAttached, endOffset } of this.#remotes.values()) if (isAttached) least = Math.min(least, endOffset);
     return least;
   }
 
@@ -127,7 +127,7 @@ export class InSync {
 
   /** Whether one of the replicas of {@link replicasWithRecordsBefore} is attached. */
   attachedFollowerHasRecordsBefore(offset: number): boolean {
-    return this.replicasWithRecordsBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.attached === true);
+    return this.replicasWithRecordsBefore(offset).some((nodeId) => this.#remotes.get(nodeId)?.isAttached === true);
   }
 
   /** Registers a follower to which this leader is about to send the partition.
@@ -140,7 +140,7 @@ export class InSync {
       remote = new RemoteReplica(nodeId, brokerEpoch, reported, log.endOffset, nowMs);
       this.#remotes.set(nodeId, remote);
     }
-    remote.attached = true;
+    remote.isAttached = true;
     remote.sentOffset = reported.endOffset;
     const { highWatermark } = this.#replica;
     this.applyProgress(remote, reported);
@@ -150,7 +150,7 @@ export class InSync {
         `Broker ${nodeId} has lost committed records of ${name}: its log ends at ${remote.endOffset}, below the high watermark ${highWatermark}; removing it from the in-sync replicas`,
       );
     }
-    this.review();
+    this.proposeIfNeeded();
     return remote;
   }
 
@@ -162,7 +162,7 @@ export class InSync {
     const nowMs = this.#replica.environment.clock.monotonicMs();
     remote.updateLag(this.#rules.heldBy(remote), this.#replica.log.endOffset, nowMs);
     // Review the set if the follower may have to leave it, or is outside of it and may have caught up.
-    if (hasGotWorse || !this.#maximal.includes(remote.nodeId)) this.review();
+    if (hasGotWorse || !this.#maximal.includes(remote.nodeId)) this.proposeIfNeeded();
   }
 
   /** Call this when the leader's own log has grown. */
@@ -178,7 +178,7 @@ export class InSync {
   }
 
   /** Proposes a new in-sync set when a replica should leave or join. Called regularly, because a replica can lag merely by the passing of time. */
-  review(): void {
+  proposeIfNeeded(): void {
     const { environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;

@@ -5,7 +5,7 @@ import {
   type pb,
   type ProtocolError,
   readBatchHeader,
-  recordsWhere,
+  findRecordIndexes,
   stampAppendTime,
   validateBatch,
 } from "@ottla/protocol";
@@ -15,10 +15,18 @@ import { InSync } from "./in-sync.ts";
 import { committedOffset } from "./in-sync-rules.ts";
 import { InheritedTransactions } from "../producers/inherited-transactions.ts";
 import { isCompacted } from "../cleanup/compaction.ts";
-import { missingKeyError, lostBatch, lowSpace, leadershipUncertain, logNotWritable, tooFewAfterAppend, tooFewInSync } from "../errors.ts";
+import {
+  missingKeyError,
+  lostBatchError,
+  lowSpaceError,
+  leadershipUncertainError,
+  logNotWritable,
+  tooFewAfterAppend,
+  tooFewInSync,
+} from "../errors.ts";
 import type { ReportedLog, RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
-import type { Appended, ProduceOptions } from "../environment.ts";
+import type { AppendedBatch, ProduceOptions } from "../environment.ts";
 import { checkTimestamps } from "./timestamps.ts";
 
 /** Warnings about expired records are at least this far apart. */
@@ -27,11 +35,11 @@ const WARN_EVERY_MS = 60_000;
 /** Sends the partition to one follower. Its methods are called in the turn of the event loop in which the change happens. */
 export interface FollowerStream {
   /** More of the log is written, and may be sent. */
-  logGrown(): void;
+  onLogGrown(): void;
   /** The high watermark or the log's start has moved. */
-  watermarksMoved(): void;
+  onWatermarksMoved(): void;
   /** The leadership is over. */
-  leadershipEnded(): void;
+  onLeadershipEnded(): void;
 }
 
 /** The content of a transaction's end marker. `number` counts the transactions within the producer epoch. After the marker the partition refuses batches of
@@ -81,7 +89,7 @@ export class Leader {
     );
     // If this fails, the log has failed and reports that itself.
     replica.log.recordEpochStart(record.leaderEpoch).catch(() => {});
-    this.replicaChanged();
+    this.onReplicaChanged();
   }
 
   get record(): pb.PartitionRecord {
@@ -94,8 +102,8 @@ export class Leader {
 
   /** Whether another replica may have been elected without this broker knowing: the controllers are silent, and some replica that may be elected no
    * longer replicates from this leader. */
-  get uncertain(): boolean {
-    return this.replica.environment.peers.controllersLost && this.inSync.someDetached;
+  get mayBeDeposed(): boolean {
+    return this.replica.environment.peers.controllersLost && this.inSync.hasDetachedCandidate;
   }
 
   /** Whether the producer has a transaction that is open in this log, but may in fact have ended. That is possible until the controllers have answered
@@ -109,20 +117,20 @@ export class Leader {
     this.replica.traffic.inSyncChanged(this.#record.isr.length, record.isr.length);
     this.#record = record;
     this.inSync.update(record);
-    this.replicaChanged();
-    this.review();
+    this.onReplicaChanged();
+    this.checkLagAndDisk();
   }
 
   /** Checks whether the ISR should change, and fails the waiting producers if this leader may have been replaced. Call this regularly, and when the cluster
    * has changed. */
-  review(): void {
-    if (this.uncertain) {
+  checkLagAndDisk(): void {
+    if (this.mayBeDeposed) {
       // The batches stay queued, so that a producer that resends one may still get an acknowledgement.
-      this.#acknowledgements.failWaitersOnly(leadershipUncertain(this.replica.name, this.replica.environment.nodeId));
+      this.#acknowledgements.failWaitersOnly(leadershipUncertainError(this.replica.name, this.replica.environment.nodeId));
       this.replica.wakeReaders();
     }
-    this.inSync.review();
-    this.deletions.review();
+    this.inSync.proposeIfNeeded();
+    this.deletions.resolveCompleted();
   }
 
   addStream(stream: FollowerStream): void {
@@ -136,19 +144,19 @@ export class Leader {
   /** Appends one batch. When this throws, the batch was not appended; the outcome of an append comes with `acknowledged`.
    * @throws ProtocolError KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS, INVALID_TIMESTAMP, INVALID_TXN_STATE, and what {@link validateBatch} and {@link
    * Producers.check} throw */
-  produce(batch: Uint8Array, { acks, timeoutMs, nowMs, refusedBefore = () => null, transaction = null }: ProduceOptions): Appended {
+  produce(batch: Uint8Array, { acks, timeoutMs, nowMs, refusedBefore = () => null, transaction = null }: ProduceOptions): AppendedBatch {
     const { settings, log, producers, traffic, name } = this.replica;
     const { header, times } = validateBatch(batch, { maxBytes: settings.maxMessageBytes });
     if (times.keyless && isCompacted(settings))
       throw missingKeyError(
         name,
-        recordsWhere(batch, ({ keyLength }) => keyLength < 0),
+        findRecordIndexes(batch, ({ keyLength }) => keyLength < 0),
       );
     // The producers' state does not match the log during a truncation, and after a failure of the log.
     if (!producers.matchesLog) throw logNotWritable(`append to ${name}`, log.failure);
     // Checks the producer epoch and the sequence numbers. For a duplicate it returns the batch that was appended before.
     // `refusedBefore` finds an earlier batch of the producer that this broker has refused, and that this batch must not overtake.
-    const original = producers.check(header, refusedBefore);
+    const original = producers.checkSequence(header, refusedBefore);
     if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
     // The controllers coordinate transactions. `transaction` is the number of the producer's open one according to them; null if they were not asked.
     producers.requireTransaction(header, transaction);
@@ -170,7 +178,11 @@ export class Leader {
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
     producers.record(header, baseOffset, nowMs, appendTimeMs);
     traffic.appended(header.recordCount, batch.length);
-    return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.appended(lastOffset + 1, batch.length, acks, timeoutMs) };
+    return {
+      baseOffset,
+      appendTimeMs,
+      acknowledged: this.#acknowledgements.waitForAppended(lastOffset + 1, batch.length, acks, timeoutMs),
+    };
   }
 
   /** Appends the end marker of a transaction, unless the log has it already. The marker waits for its commit like a batch with acks=-1.
@@ -180,20 +192,20 @@ export class Leader {
     const { log, producers, highWatermark, name } = this.replica;
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
     const markerOffset = producers.endMarkerOffset(marker);
-    if (markerOffset >= 0) return this.#acknowledgements.resent(markerOffset + 1, -1, timeoutMs, highWatermark);
+    if (markerOffset >= 0) return this.#acknowledgements.waitForResent(markerOffset + 1, -1, timeoutMs, highWatermark);
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
-    return this.#acknowledgements.appended(offset + 1, sizeBytes, -1, timeoutMs);
+    return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }
 
   /** Call this when this replica's log or its settings have changed. */
-  replicaChanged(): void {
+  onReplicaChanged(): void {
     const { log, heldOffset } = this.replica;
     // Acknowledge the acks=1 batches below `heldOffset`, up to which this replica has stored its log as durably as the flush policy requires.
-    this.#acknowledgements.held(heldOffset);
+    this.#acknowledgements.acknowledgeStored(heldOffset);
     if (log.writtenOffset !== this.#announcedEnd) {
       this.#announcedEnd = log.writtenOffset;
       this.inSync.leaderLogGrown();
-      for (const stream of this.#streams) stream.logGrown();
+      for (const stream of this.#streams) stream.onLogGrown();
     }
     if (log.startOffset !== this.#announcedStart) {
       this.#announcedStart = log.startOffset;
@@ -203,9 +215,9 @@ export class Leader {
   }
 
   /** Call this when a follower reports the state of its log. */
-  followerProgressed(remote: RemoteReplica, reported: ReportedLog): void {
+  onFollowerProgress(remote: RemoteReplica, reported: ReportedLog): void {
     this.inSync.applyProgress(remote, reported);
-    this.deletions.review();
+    this.deletions.resolveCompleted();
     this.advanceHighWatermark();
   }
 
@@ -214,15 +226,15 @@ export class Leader {
     const { replica } = this;
     const newHighWatermark = committedOffset(this.inSync, this.minInSync, this.inSync.heldOffset);
     if (newHighWatermark === null || !replica.raiseHighWatermark(newHighWatermark)) return;
-    const bytes = this.#acknowledgements.committed(newHighWatermark);
-    for (const reader of replica.readers) reader.committed(bytes);
+    const bytes = this.#acknowledgements.acknowledgeCommitted(newHighWatermark);
+    for (const reader of replica.waitingFetches) reader.onCommitted(bytes);
     this.#announceWatermarks();
   }
 
   /** Invariant P15: fails the producers that wait for batches which are damaged in this log and exist on no other replica. They would otherwise be
    * acknowledged when the high watermark passes these offsets. */
   failLostBatches(from: number, until: number): void {
-    this.#acknowledgements.failWithin(from, until, lostBatch(this.replica.name, from, until));
+    this.#acknowledgements.failWithin(from, until, lostBatchError(this.replica.name, from, until));
   }
 
   /** Fails all producers and deletions that wait. */
@@ -238,7 +250,7 @@ export class Leader {
     // Resumes the requests that wait for the controllers' answer, which no longer matters.
     this.inheritedTransactions.unblockProducers();
     this.failWaiting(error);
-    for (const stream of this.#streams) stream.leadershipEnded();
+    for (const stream of this.#streams) stream.onLeadershipEnded();
     this.#streams.clear();
   }
 
@@ -248,13 +260,13 @@ export class Leader {
     original: { baseOffset: number; lastOffset: number; appendTimeMs: number },
     acks: number,
     timeoutMs: number,
-  ): Appended {
+  ): AppendedBatch {
     const { baseOffset, lastOffset, appendTimeMs } = original;
     const { highWatermark, heldOffset, log, name } = this.replica;
-    if (log.isLost(baseOffset)) throw lostBatch(name, baseOffset, lastOffset + 1);
+    if (log.isLost(baseOffset)) throw lostBatchError(name, baseOffset, lastOffset + 1);
     if (acks === -1 && this.#hasTooFewInSync) return { baseOffset, appendTimeMs, acknowledged: Promise.resolve(this.#tooFewAfterAppend()) };
     const reached = acks === -1 ? highWatermark : heldOffset;
-    return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.resent(lastOffset + 1, acks, timeoutMs, reached) };
+    return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.waitForResent(lastOffset + 1, acks, timeoutMs, reached) };
   }
 
   /** Appends the marker that ends a transaction. If the transaction has no records here, the marker says committed even when it was aborted.
@@ -270,7 +282,7 @@ export class Leader {
   }
 
   #announceWatermarks(): void {
-    for (const stream of this.#streams) stream.watermarksMoved();
+    for (const stream of this.#streams) stream.onWatermarksMoved();
   }
 
   get #hasTooFewInSync(): boolean {
@@ -286,8 +298,8 @@ export class Leader {
     const { freeBytes, limitBytes, low } = directory.freeSpace;
     if (!low) return;
     // Review the ISR now, so that another replica can take over as the leader.
-    this.inSync.review();
-    throw lowSpace(`append to ${this.replica.name}`, directory.path, freeBytes, limitBytes);
+    this.inSync.proposeIfNeeded();
+    throw lowSpaceError(`append to ${this.replica.name}`, directory.path, freeBytes, limitBytes);
   }
 
   #warnIfExpired(latest: number, nowMs: number): void {

@@ -60,7 +60,7 @@ export class RecordDeletions {
   }
 
   /** Resolves the waits that are now complete. Call this when the start of a log has moved, or when a replica was fenced, added or removed. */
-  review(): void {
+  resolveCompleted(): void {
     for (const waiter of this.#waiters) if (waiter.isDone()) waiter.settle(null);
   }
 

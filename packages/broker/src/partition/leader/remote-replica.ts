@@ -16,7 +16,7 @@ export class RemoteReplica {
   /** The broker epoch under which the follower is registered. */
   brokerEpoch: number;
   /** Whether the partition is being sent to the follower. The follower's last report stays valid after the sending has stopped. */
-  attached = true;
+  isAttached = true;
   /** Whether consumers may read from the follower; brokers of older versions do not allow that. */
   servesConsumers = false;
   reported: ReportedLog;

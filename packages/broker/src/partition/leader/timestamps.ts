@@ -1,11 +1,11 @@
-import { ProtocolError, recordsWhere, type RecordTimes, type TopicSettings } from "@ottla/protocol";
+import { ProtocolError, findRecordIndexes, type RecordTimes, type TopicSettings } from "@ottla/protocol";
 
 /** Refuses a batch if the timestamp of any record is too far from the broker's clock.
  * @throws ProtocolError INVALID_TIMESTAMP */
 export function checkTimestamps(batch: Uint8Array, { earliest, latest }: RecordTimes, settings: TopicSettings, nowMs: number): void {
   const { messageTimestampBeforeMaxMs: beforeMaxMs, messageTimestampAfterMaxMs: afterMaxMs } = settings;
   if (nowMs - earliest > beforeMaxMs) {
-    const records = recordsWhere(batch, ({ timestamp }) => timestamp !== -1 && nowMs - timestamp > beforeMaxMs);
+    const records = findRecordIndexes(batch, ({ timestamp }) => timestamp !== -1 && nowMs - timestamp > beforeMaxMs);
     throw invalidTimestamp(
       earliest,
       `${nowMs - earliest} ms before`,
@@ -15,7 +15,7 @@ export function checkTimestamps(batch: Uint8Array, { earliest, latest }: RecordT
     );
   }
   if (latest - nowMs > afterMaxMs) {
-    const records = recordsWhere(batch, ({ timestamp }) => timestamp - nowMs > afterMaxMs);
+    const records = findRecordIndexes(batch, ({ timestamp }) => timestamp - nowMs > afterMaxMs);
     throw invalidTimestamp(
       latest,
       `${latest - nowMs} ms after`,

@@ -27,7 +27,7 @@ export class ProducerSnapshotFiles {
   }
 
   /** A snapshot on the disk covers all batches below this offset, so the log may delete them. */
-  get savedOffset(): number {
+  get snapshotOffset(): number {
     return Math.max(0, this.#newestOffset);
   }
 
@@ -61,7 +61,7 @@ export class ProducerSnapshotFiles {
   }
 
   /** Writes a snapshot of the state at the log end, atomically and durably. If another snapshot is being written, perhaps for an earlier offset, this only
-   * waits for that one: check {@link savedOffset} afterwards. */
+   * waits for that one: check {@link snapshotOffset} afterwards. */
   save(log: Log, producers: Producers): Promise<void> {
     if (this.#writing !== null) return this.#writing;
     const offset = log.endOffset;

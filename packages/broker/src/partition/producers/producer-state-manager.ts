@@ -4,7 +4,7 @@ import type { BatchHeader, pb } from "@ottla/protocol";
 import { encodeProducerSnapshot } from "./producer-snapshot.ts";
 import type { ProducerSnapshotFiles } from "./producer-snapshot-files.ts";
 import type { OpenTransaction, ProducedBatch, Producers, ProducerState } from "./producers.ts";
-import type { RefusedBefore } from "./refused-batches.ts";
+import type { RefusedBatchLookup } from "./refused-batches.ts";
 import type { AbortedTransaction } from "./transactions.ts";
 
 /** A snapshot is written after this many batches or bytes, which limits how much of the log must be read to rebuild the state. */
@@ -48,16 +48,16 @@ export class ProducerStateManager {
   }
 
   /** A snapshot covers all batches below this offset, so the log may delete them. */
-  get savedOffset(): number {
-    return this.#files.savedOffset;
+  get snapshotOffset(): number {
+    return this.#files.snapshotOffset;
   }
 
   /** Checks the producer epoch and the sequence numbers of a batch that is about to be appended.
    * @param refusedBefore finds a refused batch of the same producer that must be appended before this one
    * @returns the original batch if this one is a duplicate, else null
-   * @throws ProtocolError as {@link Producers.check} */
-  check(header: BatchHeader, refusedBefore: RefusedBefore): ProducedBatch | null {
-    return this.#producers.check(header, this.#log.endOffset, refusedBefore);
+   * @throws ProtocolError as {@link Producers.checkSequence} */
+  checkSequence(header: BatchHeader, refusedBefore: RefusedBatchLookup): ProducedBatch | null {
+    return this.#producers.checkSequence(header, this.#log.endOffset, refusedBefore);
   }
 
   entries(): Iterable<[producerId: number, state: ProducerState]> {
@@ -81,9 +81,9 @@ export class ProducerStateManager {
     return this.#producers.missesEndMarker(header, transaction);
   }
 
-  /** The open transactions that began below an offset: see {@link Producers.openBefore}. */
-  openBefore(offset: number): OpenTransaction[] {
-    return this.#producers.openBefore(offset);
+  /** The open transactions that began below an offset: see {@link Producers.transactionsOpenBefore}. */
+  transactionsOpenBefore(offset: number): OpenTransaction[] {
+    return this.#producers.transactionsOpenBefore(offset);
   }
 
   /** Forgets the transactions whose end markers are below the high watermark: see {@link Transactions.pruneDecided}. */
@@ -108,9 +108,9 @@ export class ProducerStateManager {
     return aborted.some((transaction) => transaction.producerId === producerId);
   }
 
-  /** Whether a batch is its producer's last batch or last end marker: see {@link Producers.isLast}. */
-  isLast(header: BatchHeader): boolean {
-    return this.#producers.isLast(header);
+  /** Whether a batch is its producer's last batch or last end marker: see {@link Producers.isLastOfProducer}. */
+  isLastOfProducer(header: BatchHeader): boolean {
+    return this.#producers.isLastOfProducer(header);
   }
 
   /** The first offset of a producer's open transaction, or -1: see {@link Transactions.openSince}. */
@@ -160,7 +160,7 @@ export class ProducerStateManager {
     this.#unsavedBatches = 0;
     this.#unsavedBytes = 0;
     // The log's end is read again in each round: a failure or a truncation may move it back, and lost batches need no snapshot.
-    while (this.#files.savedOffset < Math.min(endOffset, this.#log.endOffset)) {
+    while (this.#files.snapshotOffset < Math.min(endOffset, this.#log.endOffset)) {
       if (!this.matchesLog) throw new Error(`Cannot save the producer state of log ${this.#log.name} during recovery or truncation`);
       await this.#files.save(this.#log, this.#producers);
     }

@@ -246,10 +246,10 @@ test("the second batch of a transaction is not appended while the first one is r
   const batch = (baseSequence: number, isTransactional: boolean): BatchHeader =>
     ({ producerId: 1, producerEpoch: 0, baseSequence, lastSequence: baseSequence, isTransactional }) as BatchHeader;
   const refusedBefore = ({ baseSequence }: { baseSequence: number }) => (baseSequence > 0 ? batch(0, true) : null);
-  expect(() => producers.check(batch(1, true), 5, refusedBefore)).toThrow("but 0 was expected");
-  expect(producers.check(batch(0, true), 5, refusedBefore)).toBeNull();
+  expect(() => producers.checkSequence(batch(1, true), 5, refusedBefore)).toThrow("but 0 was expected");
+  expect(producers.checkSequence(batch(0, true), 5, refusedBefore)).toBeNull();
   // An idempotent producer may go on in the middle of its sequence: the partition may have forgotten it.
-  expect(producers.check(batch(1, false), 5, refusedBefore)).toBeNull();
+  expect(producers.checkSequence(batch(1, false), 5, refusedBefore)).toBeNull();
 });
 
 test("a snapshot decodes to what was encoded, and any flipped bit is detected", () => {

@@ -1,5 +1,5 @@
 import { type BatchHeader, type EndMarker, ProtocolError, readEndMarker } from "@ottla/protocol";
-import type { RefusedBefore } from "./refused-batches.ts";
+import type { RefusedBatchLookup } from "./refused-batches.ts";
 import { Transactions } from "./transactions.ts";
 
 /** A producer may have five requests in flight, and sends a batch again when its response is lost. So a duplicate may be of any of its last five
@@ -88,7 +88,7 @@ export class Producers {
   }
 
   /** Whether a batch in the log is the last known one of its producer or, for a control batch, the end marker of its last transaction. */
-  isLast({ producerId, baseOffset, isControl }: BatchHeader): boolean {
+  isLastOfProducer({ producerId, baseOffset, isControl }: BatchHeader): boolean {
     const state = this.#states.get(producerId);
     return (isControl ? state?.ended?.offset : state?.batches.at(-1)?.baseOffset) === baseOffset;
   }
@@ -98,7 +98,7 @@ export class Producers {
    * @param refusedBefore finds an earlier batch of the producer that this broker has refused
    * @throws ProtocolError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER
    * @see KIP-98, KIP-360 and KAFKA-15591 for a producer without state */
-  check(header: BatchHeader, logEndOffset: number, refusedBefore: RefusedBefore): ProducedBatch | null {
+  checkSequence(header: BatchHeader, logEndOffset: number, refusedBefore: RefusedBatchLookup): ProducedBatch | null {
     const { producerId, producerEpoch, baseSequence, lastSequence } = header;
     if (producerId < 0) return null;
     const state = this.#states.get(producerId);
@@ -179,7 +179,7 @@ export class Producers {
   }
 
   /** The open transactions that began below an offset. */
-  openBefore(offset: number): OpenTransaction[] {
+  transactionsOpenBefore(offset: number): OpenTransaction[] {
     // `undecided` also lists transactions that have ended recently. Only those with an `endOffset` of -1 are open.
     return this.transactions.undecided.flatMap(({ producerId, firstOffset, endOffset }) => {
       const state = this.#states.get(producerId);

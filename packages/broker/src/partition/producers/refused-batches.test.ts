@@ -17,7 +17,7 @@ test("only the earliest refused batch may be appended first", () => {
   for (const sequence of [6, 5, 7]) refused.add("orders", 0, batch(1, sequence));
   expect([4, 5, 6, 7, 8].map((sequence) => waits(refused, batch(1, sequence)))).toEqual([false, false, true, true, true]);
   expect(waits(refused, batch(2, 6))).toBe(false);
-  refused.accepted("orders", 0, batch(1, 5));
+  refused.onAccepted("orders", 0, batch(1, 5));
   expect(waits(refused, batch(1, 6))).toBe(false);
 });
 

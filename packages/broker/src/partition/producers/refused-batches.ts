@@ -7,7 +7,7 @@ const SEQUENCE_MODULUS = 2 ** 31;
 type BatchSequence = Pick<BatchHeader, "producerId" | "producerEpoch" | "baseSequence">;
 
 /** Finds a refused batch of the same producer that must be appended before this one, if there is any. */
-export type RefusedBefore = (batch: BatchSequence) => BatchSequence | null;
+export type RefusedBatchLookup = (batch: BatchSequence) => BatchSequence | null;
 
 /** Remembers, for each idempotent producer and partition, the earliest batch that this broker has refused for any reason.
  *
@@ -37,11 +37,11 @@ export class RefusedBatches {
     else topicRefusals.set(key, refused);
     if (first !== undefined || ++this.#size <= this.#limit) return;
     const oldest = this.#topics.keys().next();
-    if (!oldest.done) this.forget(oldest.value);
+    if (!oldest.done) this.forgetTopic(oldest.value);
   }
 
   /** Returns the lookup of refused batches for one partition. */
-  lookupFor(topic: string, partition: number): RefusedBefore {
+  lookupFor(topic: string, partition: number): RefusedBatchLookup {
     return (batch) => {
       const first = this.#topics.get(topic)?.get(keyOf(partition, batch.producerId));
       return first !== undefined && precedes(first, batch) ? first : null;
@@ -49,7 +49,7 @@ export class RefusedBatches {
   }
 
   /** Call this when the partition has accepted a batch of this producer. From then on the partition checks the sequence by its own state. */
-  accepted(topic: string, partition: number, batch: Uint8Array): void {
+  onAccepted(topic: string, partition: number, batch: Uint8Array): void {
     const topicRefusals = this.#topics.get(topic);
     const producerId = topicRefusals && readSequence(batch)?.producerId;
     if (topicRefusals === undefined || producerId === undefined || !topicRefusals.delete(keyOf(partition, producerId))) return;
@@ -58,7 +58,7 @@ export class RefusedBatches {
   }
 
   /** Call this when a topic is deleted. If it is created again, running producers continue in the middle of their sequences. */
-  forget(topic: string): void {
+  forgetTopic(topic: string): void {
     this.#size -= this.#topics.get(topic)?.size ?? 0;
     this.#topics.delete(topic);
   }

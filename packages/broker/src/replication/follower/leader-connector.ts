@@ -38,7 +38,7 @@ export class LeaderConnector {
   }
 
   /** Ends the backoff and dials again at once, because the leader may be reachable now. */
-  wake(): void {
+  redialNow(): void {
     this.#pause?.abort();
   }
 
@@ -47,7 +47,7 @@ export class LeaderConnector {
   }
 
   /** Resolves when the last attempt or session has ended, after {@link stop}. */
-  get ended(): Promise<void> {
+  get whenStopped(): Promise<void> {
     return this.#running;
   }
 

@@ -70,21 +70,21 @@ export class LeaderLink {
   }
 
   /** Ends the backoff and dials again at once, because the leader may be reachable now. */
-  wake(): void {
-    this.#connector.wake();
+  redialNow(): void {
+    this.#connector.redialNow();
   }
 
   async close(): Promise<void> {
     this.#connector.stop();
     this.#sendTimer?.cancel();
     this.#session?.close();
-    await this.#connector.ended;
+    await this.#connector.whenStopped;
   }
 
   /** Handles the leader's frames until the session ends. Invariant P14 (docs/invariants.md): frames of a session that has ended are not handled. */
   async #serve(session: Session): Promise<void> {
     this.#session = session;
-    this.#window.begin();
+    this.#window.beginSession();
     try {
       for (const follower of this.#followers.values()) this.#toAttach.add(follower);
       this.#send();
@@ -98,7 +98,7 @@ export class LeaderLink {
     } finally {
       this.#session = null;
       session.close();
-      for (const follower of this.#followers.values()) follower.sessionEnded();
+      for (const follower of this.#followers.values()) follower.onSessionEnded();
     }
   }
 
@@ -113,10 +113,10 @@ export class LeaderLink {
         // A snapshot of the producer state, which the leader sends before it makes a follower reset its log.
         return this.#passTo(frame.header, (follower) => follower.receiveProducers(frame.header.offset, frame.body));
       case "attached":
-        for (const each of frame.header.partitions) this.#passTo(each, (follower) => follower.attached(each));
+        for (const each of frame.header.partitions) this.#passTo(each, (follower) => follower.onAttached(each));
         return;
       case "diverged":
-        for (const each of frame.header.partitions) this.#passTo(each, (follower) => follower.diverged(each));
+        for (const each of frame.header.partitions) this.#passTo(each, (follower) => follower.onDiverged(each));
         return;
       case "gap":
         // A range of offsets that all replicas have lost.

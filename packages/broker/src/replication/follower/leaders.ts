@@ -7,7 +7,7 @@ import { LeaderLink } from "./leader-link.ts";
 /** The name of the listener at which a broker accepts connections from other nodes. */
 const LISTENER = "NODE";
 
-export interface LeadersOptions {
+export interface LeaderLinksOptions {
   readonly nodeId: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -18,13 +18,13 @@ export interface LeadersOptions {
 }
 
 /** The sessions that this broker has opened to the leaders of the partitions that it follows, one for each leader. */
-export class Leaders {
-  readonly #options: LeadersOptions;
+export class LeaderLinks {
+  readonly #options: LeaderLinksOptions;
   readonly #links = new Map<number, LeaderLink>();
   readonly #closingLinks = new Set<Promise<void>>();
   #closed = false;
 
-  constructor(options: LeadersOptions) {
+  constructor(options: LeaderLinksOptions) {
     this.#options = options;
   }
 
@@ -57,13 +57,13 @@ export class Leaders {
   /** Call this after each change of the metadata image. Closes the sessions that are no longer needed, and reconnects at once to leaders whose registration
    * has changed.
    * @param brokers the ids of the brokers whose registration has changed */
-  changed(brokers: ReadonlySet<number>): void {
+  onImageChanged(brokers: ReadonlySet<number>): void {
     for (const [leader, link] of this.#links) {
       if (link.isEmpty) {
         this.#links.delete(leader);
         const ended = link.close().finally(() => this.#closingLinks.delete(ended));
         this.#closingLinks.add(ended);
-      } else if (brokers.has(leader)) link.wake();
+      } else if (brokers.has(leader)) link.redialNow();
     }
   }
 

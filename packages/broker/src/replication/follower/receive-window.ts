@@ -12,7 +12,7 @@ export class ReceiveWindow {
   #framesAcknowledged = 0;
 
   /** Call this when a replication session with the leader begins: frames are counted per session. */
-  begin(): void {
+  beginSession(): void {
     this.#framesReceived = this.#framesAcknowledged = 0;
   }
 

@@ -5,7 +5,7 @@ import type { pb } from "@ottla/protocol";
 const QUEUED_MAX = 1000;
 const TIMEOUT_MS = 10_000;
 
-export interface TruncationsOptions {
+export interface TruncationReporterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Sends the report to the controllers. */
@@ -14,12 +14,12 @@ export interface TruncationsOptions {
 
 /** Reports log truncations to the controllers, which record them as cluster events. If a report fails, the truncation shows only in this node's log
  * messages. */
-export class Truncations {
-  readonly #options: TruncationsOptions;
+export class TruncationReporter {
+  readonly #options: TruncationReporterOptions;
   #queue: pb.Truncation[] = [];
   #sending: Timer | null = null;
 
-  constructor(options: TruncationsOptions) {
+  constructor(options: TruncationReporterOptions) {
     this.#options = options;
   }
 

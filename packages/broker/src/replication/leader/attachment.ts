@@ -7,7 +7,7 @@ import type { RemoteReplica } from "../../partition/leader/remote-replica.ts";
 const UNWRITTEN_MAX_BYTES = 4 << 20;
 
 /** One partition's share of a data frame: its entry in the frame's header, and its bytes. */
-export interface Piece {
+export interface FramePiece {
   readonly part: pb.DataPart;
   readonly bodies: readonly Uint8Array[];
 }
@@ -15,11 +15,11 @@ export interface Piece {
 /** Receives the events of an {@link Attachment}. The `Sender` of the session implements it. */
 export interface AttachmentOwner {
   /** Called when there may be something to send. */
-  ready(attachment: Attachment): void;
+  onReadyToSend(attachment: Attachment): void;
   /** Called when the high watermark or the start of the log has moved. */
-  watermarksMoved(attachment: Attachment): void;
+  onWatermarksMoved(attachment: Attachment): void;
   /** Called when the leadership is over. */
-  leadershipEnded(attachment: Attachment): void;
+  onLeadershipEnded(attachment: Attachment): void;
 }
 
 /** The leader's state for sending one partition to one follower, in one leader epoch and one session. The leader pushes records: a follower attaches
@@ -35,7 +35,7 @@ export class Attachment implements FollowerStream {
   /** Whether this attachment is in the sender's queue of partitions that have something to send. */
   queued = false;
   /** Whether a disk read is in flight. */
-  reading = false;
+  isReadingDisk = false;
   /** Where the next batch to send begins. */
   nextOffset: number;
   /** The pieces that were sent and that the follower has not written yet. */
@@ -60,16 +60,16 @@ export class Attachment implements FollowerStream {
   }
 
   // The leader calls the next three methods (`FollowerStream`); each passes the event on to the sender.
-  logGrown(): void {
-    this.#owner.ready(this);
+  onLogGrown(): void {
+    this.#owner.onReadyToSend(this);
   }
 
-  watermarksMoved(): void {
-    this.#owner.watermarksMoved(this);
+  onWatermarksMoved(): void {
+    this.#owner.onWatermarksMoved(this);
   }
 
-  leadershipEnded(): void {
-    this.#owner.leadershipEnded(this);
+  onLeadershipEnded(): void {
+    this.#owner.onLeadershipEnded(this);
   }
 
   /** Call this when the follower reports its progress.
@@ -86,7 +86,7 @@ export class Attachment implements FollowerStream {
     }
     while (this.#unwritten[0] !== undefined && this.#unwritten[0].endOffset <= endOffset)
       this.#unwrittenBytes -= this.#unwritten.shift()?.bytes ?? 0;
-    this.leader.followerProgressed(this.remote, { endOffset, durableOffset, startOffset, relaxed, damaged, refusesWrites });
+    this.leader.onFollowerProgress(this.remote, { endOffset, durableOffset, startOffset, relaxed, damaged, refusesWrites });
     return null;
   }
 
@@ -99,13 +99,13 @@ export class Attachment implements FollowerStream {
   /** Takes the next piece for a frame that has room for `room` bytes. Returns "nothing" if there is nothing to send now, "later" if the piece needs an empty
    * frame, and "read" if it must first be read from the disk.
    * @param isFrameEmpty if true, a batch that does not fit is sent in chunks */
-  take(room: number, isFrameEmpty: boolean): Piece | "nothing" | "later" | "read" {
+  takePiece(room: number, isFrameEmpty: boolean): FramePiece | "nothing" | "later" | "read" {
     const { log } = this.leader.replica;
     if (!this.hasMore) return "nothing";
     const maxBytes = Math.min(room, UNWRITTEN_MAX_BYTES - this.#unwrittenBytes);
     const batches = this.#staged ?? log.readCached({ from: this.nextOffset, until: log.writtenOffset, maxBytes });
     // The next batch is not cached: ask for a disk read, unless one is in flight.
-    if (batches === null) return this.reading ? "nothing" : "read";
+    if (batches === null) return this.isReadingDisk ? "nothing" : "read";
     const [first] = batches.parts;
     // The cache has no batch that begins exactly at `nextOffset`. Leave that case to `read`, which shortens the batch or reports the error.
     if (first === undefined || this.#beginsElsewhere(first)) return "read";
@@ -122,23 +122,23 @@ export class Attachment implements FollowerStream {
     return this.#chunk(this.#staged, room);
   }
 
-  /** Reads the next batches from the disk, and stages them for {@link take}.
+  /** Reads the next batches from the disk, and stages them for {@link takePiece}.
    * @throws ProtocolError OFFSET_OUT_OF_RANGE when the log no longer has them; LogDamagedError */
-  async read(maxBytes: number): Promise<void> {
-    // `reading` stays true after a failure, so that the same read is not retried before the caller has ended the attachment.
-    this.reading = true;
+  async readFromDisk(maxBytes: number): Promise<void> {
+    // `isReadingDisk` stays true after a failure, so that the same read is not retried before the caller has ended the attachment.
+    this.isReadingDisk = true;
     const { log } = this.leader.replica;
     const from = this.nextOffset;
     const read = await log.read({ from: Math.max(from, log.startOffset), until: log.writtenOffset, maxBytes });
     const batches = beginningAt(from, read);
-    // If `take` has sent batches from the cache during the read, `nextOffset` has moved, and the result is discarded.
+    // If `takePiece` has sent batches from the cache during the read, `nextOffset` has moved, and the result is discarded.
     if (this.nextOffset === from) {
       const [first] = batches.parts;
       if (first !== undefined && this.#beginsElsewhere(first))
         throw new ProtocolError("OFFSET_OUT_OF_RANGE", `Offset ${from} of ${this.leader.replica.name} is no longer in the leader's log`);
       if (first !== undefined) this.#staged = batches;
     }
-    this.reading = false;
+    this.isReadingDisk = false;
   }
 
   /** Returns the high watermark and log start to send, and marks them as sent; null when the follower knows them already. */
@@ -168,14 +168,14 @@ export class Attachment implements FollowerStream {
   }
 
   /** Builds a piece from whole batches. */
-  #whole({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }): Piece {
+  #whole({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }): FramePiece {
     const part = this.#headerEntry(bytes, 0, 0);
     this.#markSent(nextOffset, bytes);
     return { part, bodies: parts };
   }
 
   /** Builds a piece from the next chunk of a batch that is larger than a frame. */
-  #chunk({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }, room: number): Piece {
+  #chunk({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }, room: number): FramePiece {
     const [batch] = parts;
     assert(batch !== undefined && batch.length === bytes, `a staged batch of ${bytes} bytes in ${parts.length} parts`);
     const at = this.#chunkAt;

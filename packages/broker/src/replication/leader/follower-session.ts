@@ -47,8 +47,8 @@ export class FollowerSession {
       limits: new CatchUpLimits(nodeId, clock, rates),
       clock,
       isAttached: (attachment) => this.#isAttached(attachment),
-      leadershipEnded: (attachment) => this.#detachIfAttached(attachment),
-      unreadable: (attachment, error) => void this.#handleReadFailure(attachment, error),
+      onLeadershipEnded: (attachment) => this.#detachIfAttached(attachment),
+      onReadFailure: (attachment, error) => void this.#handleReadFailure(attachment, error),
     });
   }
 
@@ -72,7 +72,7 @@ export class FollowerSession {
   }
 
   /** Retries the attach requests that arrived before this broker had the metadata for them. Called after the image or the partitions have changed. */
-  retryEarly(): void {
+  retryEarlyAttaches(): void {
     for (const request of this.#early.take()) void this.#attach(request);
   }
 
@@ -185,9 +185,9 @@ export class FollowerSession {
     this.#attachments.set(key, attachment);
     leader.addStream(attachment);
     // The follower's offsets may complete a pending deletion of old records, or raise the high watermark.
-    leader.deletions.review();
+    leader.deletions.resolveCompleted();
     leader.advanceHighWatermark();
-    if (attachment.hasMore) this.#sender.ready(attachment);
+    if (attachment.hasMore) this.#sender.onReadyToSend(attachment);
   }
 
   /** Handles the follower's report of how far its logs have got, and of how many data frames it has processed (`framesTaken`). */
@@ -205,7 +205,7 @@ export class FollowerSession {
           `Follower ${this.#options.nodeId} reported progress that is impossible`,
         );
         this.#detachAndRefuse(attachment, refusal);
-      } else if (attachment.hasMore) this.#sender.ready(attachment);
+      } else if (attachment.hasMore) this.#sender.onReadyToSend(attachment);
     }
     this.#sender.onFramesAcknowledged(framesTaken);
   }
@@ -257,9 +257,9 @@ export class FollowerSession {
     const attachment = this.#attachments.get(key);
     if (attachment === undefined) return;
     this.#attachments.delete(key);
-    this.#sender.detached(attachment);
+    this.#sender.onDetached(attachment);
     attachment.leader.removeStream(attachment);
-    attachment.remote.attached = false;
+    attachment.remote.isAttached = false;
   }
 
   /** Stops sending one partition; the others continue. The follower attaches again, and logs a warning itself if it stays stuck. */

@@ -5,7 +5,7 @@ import type { Partition } from "../../partition/partition.ts";
 import { FollowerSession } from "./follower-session.ts";
 import { ThrottledRates } from "./throttled-rates.ts";
 
-export interface FollowersOptions {
+export interface FollowerSessionsOptions {
   readonly nodeId: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -15,16 +15,16 @@ export interface FollowersOptions {
 }
 
 /** The leader's side of replication: the sessions that followers have opened to this broker, one for each node. */
-export class Followers {
+export class FollowerSessions {
   /** The network service that followers dial. The node's listener passes each new replication session to its `accept`. */
   readonly service: Service;
-  readonly #options: FollowersOptions;
+  readonly #options: FollowerSessionsOptions;
   /** The replication throttles, which all sessions share. */
   readonly #rates: ThrottledRates;
   readonly #sessions = new Map<number, { readonly incarnation: string; readonly followerSession: FollowerSession }>();
   #closed = false;
 
-  constructor(options: FollowersOptions) {
+  constructor(options: FollowerSessionsOptions) {
     this.#options = options;
     this.#rates = new ThrottledRates(options);
     this.service = { name: services.replication, accept: (session) => this.#accept(session) };
@@ -32,9 +32,9 @@ export class Followers {
 
   /** Call this when the metadata image or the partitions have changed. Retries the requests that arrived early, before this broker had the
    * metadata for them, and closes the sessions of processes that are no longer registered. */
-  changed(): void {
+  onImageChanged(): void {
     for (const [nodeId, { incarnation, followerSession }] of this.#sessions) {
-      if (this.#incarnationOf(nodeId) === incarnation) followerSession.retryEarly();
+      if (this.#incarnationOf(nodeId) === incarnation) followerSession.retryEarlyAttaches();
       else this.#end(nodeId);
     }
   }

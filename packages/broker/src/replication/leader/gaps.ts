@@ -12,8 +12,8 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
   const { replica, epoch: leaderEpoch, inSync } = leader;
   const { log, topicId, index: partition, environment, name } = replica;
   if (error instanceof LogDamagedError) {
-    // `review` proposes a new in-sync set if one is due: a leader with a damaged log leaves the set when another replica can lead.
-    inSync.review();
+    // `proposeIfNeeded` proposes a new in-sync set if one is due: a leader with a damaged log leaves the set when another replica can lead.
+    inSync.proposeIfNeeded();
     if (log.damagedRanges.some(({ from, until }) => from <= nextOffset && nextOffset < until)) {
       if (!inSync.noOtherReplicaHasRecordsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);
       await log.markLost(nextOffset);

@@ -1,8 +1,8 @@
 import type { Clock, Session, Timer } from "@ottla/host";
 import { encodeFrame } from "../frames.ts";
-import type { Attachment, AttachmentOwner, Piece } from "./attachment.ts";
+import type { Attachment, AttachmentOwner, FramePiece } from "./attachment.ts";
 import type { CatchUpLimits } from "./catch-up-limits.ts";
-import { Watermarks } from "./watermarks.ts";
+import { WatermarkSender } from "./watermarks.ts";
 
 const FRAME_BYTES = 1 << 20;
 /** Limit on the data frames that the follower has not acknowledged. While the limit is reached, small batches accumulate for the next frame. */
@@ -21,17 +21,17 @@ export interface SenderOptions {
   /** Whether the partition is still being sent to the follower. */
   isAttached(attachment: Attachment): boolean;
   /** Called when the leadership of the partition is over. */
-  leadershipEnded(attachment: Attachment): void;
+  onLeadershipEnded(attachment: Attachment): void;
   /** Called when the next records of the partition cannot be read. */
-  unreadable(attachment: Attachment, error: unknown): void;
+  onReadFailure(attachment: Attachment, error: unknown): void;
 }
 
 /** Sends data frames to one follower. A frame combines the records of all partitions that have some and fit, in round-robin order.
- * An `Attachment` is the state of sending one partition to this follower, and a `Piece` is one partition's share of a frame. */
+ * An `Attachment` is the state of sending one partition to this follower, and a `FramePiece` is one partition's share of a frame. */
 export class Sender implements AttachmentOwner {
   readonly #options: SenderOptions;
   /** Sends the high watermarks and log start offsets that have moved and were not sent together with data. */
-  readonly #watermarks: Watermarks;
+  readonly #watermarks: WatermarkSender;
   /** The partitions that may have something to send. */
   #queue: Attachment[] = [];
   readonly #throttled = new Set<Attachment>();
@@ -44,7 +44,7 @@ export class Sender implements AttachmentOwner {
 
   constructor(options: SenderOptions) {
     this.#options = options;
-    this.#watermarks = new Watermarks(options.clock, options.session);
+    this.#watermarks = new WatermarkSender(options.clock, options.session);
   }
 
   get framesSent(): number {
@@ -61,7 +61,7 @@ export class Sender implements AttachmentOwner {
   }
 
   /** Queues a partition that may have something to send. */
-  ready(attachment: Attachment): void {
+  onReadyToSend(attachment: Attachment): void {
     if (attachment.queued || this.#ended) return;
     attachment.queued = true;
     this.#queue.push(attachment);
@@ -69,17 +69,17 @@ export class Sender implements AttachmentOwner {
   }
 
   /** Called by an attachment when the high watermark or the log start offset of its partition has moved. */
-  watermarksMoved(attachment: Attachment): void {
-    this.#watermarks.moved(attachment);
+  onWatermarksMoved(attachment: Attachment): void {
+    this.#watermarks.onMoved(attachment);
   }
 
   /** Called by an attachment when this broker's leadership of its partition is over. */
-  leadershipEnded(attachment: Attachment): void {
-    this.#options.leadershipEnded(attachment);
+  onLeadershipEnded(attachment: Attachment): void {
+    this.#options.onLeadershipEnded(attachment);
   }
 
   /** Call this when a partition is no longer sent. */
-  detached(attachment: Attachment): void {
+  onDetached(attachment: Attachment): void {
     this.#throttled.delete(attachment);
     this.#watermarks.forget(attachment);
   }
@@ -113,8 +113,8 @@ export class Sender implements AttachmentOwner {
   }
 
   /** Collects the data for one frame from the queued partitions, in round-robin order. */
-  #gather(): Piece[] {
-    const pieces: Piece[] = [];
+  #gather(): FramePiece[] {
+    const pieces: FramePiece[] = [];
     let room = FRAME_BYTES;
     const toRequeue: Attachment[] = [];
     for (let left = this.#queue.length; left > 0 && room > 0; left--) {
@@ -126,9 +126,9 @@ export class Sender implements AttachmentOwner {
         continue;
       }
       const isFrameEmpty = pieces.length === 0;
-      // `take` returns a piece, or a string that says why there is none. "later": the records do not fit into the rest of this frame.
+      // `takePiece` returns a piece, or a string that says why there is none. "later": the records do not fit into the rest of this frame.
       // "read": they must first be read from the disk. "nothing": the partition has nothing to send now.
-      const taken = attachment.take(room, isFrameEmpty);
+      const taken = attachment.takePiece(room, isFrameEmpty);
       if (taken === "later") {
         // This partition comes first in the next frame.
         this.#queue.unshift(attachment);
@@ -158,13 +158,13 @@ export class Sender implements AttachmentOwner {
   async #read(attachment: Attachment): Promise<void> {
     this.#reads++;
     try {
-      await attachment.read(FRAME_BYTES);
+      await attachment.readFromDisk(FRAME_BYTES);
     } catch (error) {
-      if (!this.#ended && this.#options.isAttached(attachment)) this.#options.unreadable(attachment, error);
+      if (!this.#ended && this.#options.isAttached(attachment)) this.#options.onReadFailure(attachment, error);
     } finally {
       this.#reads--;
       // Send again even if this partition was detached meanwhile: other partitions may be waiting for their turn to read.
-      if (this.#options.isAttached(attachment)) this.ready(attachment);
+      if (this.#options.isAttached(attachment)) this.onReadyToSend(attachment);
       else if (!this.#ended) this.#sendSoon();
     }
   }
@@ -178,7 +178,7 @@ export class Sender implements AttachmentOwner {
       this.#throttleTimer = null;
       const waiting = [...this.#throttled];
       this.#throttled.clear();
-      for (const each of waiting) if (each.hasMore && this.#options.isAttached(each)) this.ready(each);
+      for (const each of waiting) if (each.hasMore && this.#options.isAttached(each)) this.onReadyToSend(each);
     });
     return true;
   }

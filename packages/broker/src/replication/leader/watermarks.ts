@@ -6,7 +6,7 @@ import type { Attachment } from "./attachment.ts";
 const GATHER_MS = 40;
 
 /** Sends a follower the high watermarks and log starts that have moved and were not sent together with data. */
-export class Watermarks {
+export class WatermarkSender {
   readonly #clock: Clock;
   readonly #session: Session;
   /** The partitions whose high watermark or log start has moved since the last frame. An `Attachment` is the leader's state for sending one partition to
@@ -21,7 +21,7 @@ export class Watermarks {
   }
 
   /** Called when the partition's high watermark or log start has moved. Schedules a frame. */
-  moved(attachment: Attachment): void {
+  onMoved(attachment: Attachment): void {
     this.#moved.add(attachment);
     this.#timer ??= this.#clock.after(GATHER_MS, () => this.#send());
   }

@@ -9,7 +9,7 @@ import {
   resourceTypes,
 } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { oneOf } from "../../options.ts";
+import { enumOption } from "../../options.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { AccessExplanation, AccessQuestion, Acl, AclDescription, AclFilter } from "./api.ts";
 
@@ -63,9 +63,9 @@ export async function explainAccess(cluster: Cluster, question: AccessQuestion, 
 /** Returns the wire number of an operation or a resource type.
  * @throws OptionError for an unknown name, which an untyped JavaScript caller can pass */
 function numberOf<T extends string>(option: string, numbers: Readonly<Record<T, number>>, name: T): number {
-  // `oneOf` is used only to check the name. It requires a default, but these options have none.
+  // `enumOption` is used only to check the name. It requires a default, but these options have none.
   const defaultName = name;
-  return numbers[oneOf(option, name, defaultName, Object.keys(numbers) as T[])];
+  return numbers[enumOption(option, name, defaultName, Object.keys(numbers) as T[])];
 }
 
 function toWire({ principal, operation, resourceType, resource, prefixed = false, host = "*", deny = false }: Acl): pb.Acl {

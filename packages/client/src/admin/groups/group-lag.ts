@@ -1,6 +1,6 @@
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../connection/list-offsets.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupDescription, PartitionLag, PartitionOwner } from "./api.ts";
@@ -25,7 +25,12 @@ interface Position extends TopicPartition {
 /** Computes the lag of groups from their committed offsets and the end offsets of the partitions.
  * @param ages whether to find the lag in time too, which is the age of the oldest unread record
  * @returns a row for each partition that has a committed offset or is assigned to a member, sorted by group, topic and partition */
-export async function groupLag(cluster: Cluster, groups: readonly string[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
+export async function computeGroupLag(
+  cluster: Cluster,
+  groups: readonly string[],
+  ages: boolean,
+  limits: CallLimits,
+): Promise<PartitionLag[]> {
   const positions = new Map<string, Position>();
   const [described, committed] = await Promise.all([membersOf(cluster, groups, limits), committedOffsets(cluster, groups, limits)]);
   for (const position of committed) positions.set(keyOf(position), position);
@@ -92,7 +97,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
         if (!(answer instanceof ProtocolError)) offsets.set(`${topic.name}-${partition}`, answer.offset);
       return offsets;
     };
-    const [starts, ends] = await Promise.all([offsetsAt(EARLIEST), offsetsAt(LATEST)]);
+    const [starts, ends] = await Promise.all([offsetsAt(EARLIEST_TIMESTAMP), offsetsAt(LATEST_TIMESTAMP)]);
     const rows = positions.map((position) => {
       const partitionKey = `${position.topic}-${position.partition}`;
       const end = ends.get(partitionKey) ?? null;
@@ -110,7 +115,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
         ? {
             topic: resolvedTopic(topics, topic),
             partition,
-            timestamp: LATEST,
+            timestamp: LATEST_TIMESTAMP,
             atOffset: nextReadableOffset(committed, starts.get(`${topic}-${partition}`)),
             rowKey: keyOf({ ...row, topic, partition }),
           }

@@ -1,5 +1,5 @@
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../connection/list-offsets.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartitionOffset } from "../../consumer/api.ts";
 import { checkTarget } from "../../consumer/settings.ts";
@@ -9,7 +9,7 @@ import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 import type { PartitionToReset, PlannedOffset, ResetTarget } from "./api.ts";
 import { fetchGroupOffsets } from "./group-offsets.ts";
 import { listGroups } from "./groups.ts";
-import { shareProgress } from "./share-progress.ts";
+import { fetchShareProgress } from "./share-progress.ts";
 
 interface SelectedPartition {
   readonly topic: TopicInfo;
@@ -89,9 +89,9 @@ async function findOffsets(
   const hasTime = typeof to === "object" && "timestamp" in to;
   // If no record is as recent as the timestamp, the group resumes at the end offset. So list the end offsets before searching for the timestamp:
   // an end offset that is listed afterwards could skip records that were written between the two requests.
-  const ends = await listed(LATEST);
+  const ends = await listed(LATEST_TIMESTAMP);
   const [starts, times, offsets] = await Promise.all([
-    listed(EARLIEST),
+    listed(EARLIEST_TIMESTAMP),
     hasTime ? listed(to.timestamp) : new Map<SelectedPartition, number>(),
     currentOffsets(cluster, group, limits),
   ]);
@@ -114,7 +114,7 @@ async function currentOffsets(cluster: Cluster, group: string, limits: CallLimit
   const isShareGroup =
     committed.length === 0 && (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");
   if (!isShareGroup) return committed;
-  return (await shareProgress(cluster, [group], limits)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
+  return (await fetchShareProgress(cluster, [group], limits)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
 }
 
 /** @returns null if the target shifts the committed offset and there is none */

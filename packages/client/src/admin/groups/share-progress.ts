@@ -1,6 +1,6 @@
 import { type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { LATEST, listOffsets } from "../../connection/list-offsets.ts";
+import { LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartitionOffset } from "../../consumer/api.ts";
 import { requireSuccess } from "../results.ts";
@@ -8,7 +8,7 @@ import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../t
 import type { ShareProgress } from "./api.ts";
 
 /** Returns the progress of share groups in each partition, including the live counters of the partition leaders. */
-export async function shareProgress(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<ShareProgress[]> {
+export async function fetchShareProgress(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<ShareProgress[]> {
   const rows: ShareProgress[] = [];
   for (const group of groups) rows.push(...(await progressOf(cluster, group, limits)));
   return rows;
@@ -39,7 +39,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
     const endRequests = started.map((one) => ({
       topic: resolvedTopic(topics, one.topic),
       partition: one.partition,
-      timestamp: LATEST,
+      timestamp: LATEST_TIMESTAMP,
       stored: one,
     }));
     // These ask for the oldest unfinished record, to learn its age. `atOffset` replaces `timestamp`, and finds the first record at or after that offset.

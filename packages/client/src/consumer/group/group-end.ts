@@ -1,6 +1,6 @@
 import { messageOf } from "@ottla/host";
 import type { ErrorName } from "@ottla/protocol";
-import { EARLIEST, LATEST } from "../../connection/list-offsets.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { ConsumeError, GroupError } from "../../errors.ts";
 import { deletedTopicError, resolveTopic, type AssignmentOptions } from "../assignment.ts";
 import type { Commits } from "../commits.ts";
@@ -21,7 +21,7 @@ export interface GroupEndDetectorOptions extends AssignmentOptions {
 /** Decides when a group member with the option `until: "end"` stops: once the whole group has processed all records that existed when this member began. */
 export class GroupEndDetector {
   readonly #options: GroupEndDetectorOptions;
-  /** The end offsets that the group has not committed yet; null before {@link begin}. */
+  /** The end offsets that the group has not committed yet; null before {@link captureEndOffsets}. */
   #pendingEnds: Map<Partition, number> | null = null;
   /** Functions that end the metadata subscriptions of the topics. */
   #unwatchers: (() => void)[] = [];
@@ -38,7 +38,7 @@ export class GroupEndDetector {
 
   /** Records the current end offsets of all subscribed topics, on the first successful call.
    * @throws ConsumeError when a topic does not exist, or the leader of a partition does not answer in time */
-  async begin(signal: AbortSignal): Promise<void> {
+  async captureEndOffsets(signal: AbortSignal): Promise<void> {
     if (this.#pendingEnds !== null) return;
     const { cluster, settings } = this.#options;
     try {
@@ -46,7 +46,7 @@ export class GroupEndDetector {
       this.#unwatchers = names.map((name) => cluster.metadata.watch(name));
       const topics = await Promise.all(names.map((name) => resolveTopic(cluster, name, signal)));
       const all = topics.flatMap((info) => info.partitions.map(({ partition }) => new Partition(info, partition, null)));
-      const requests = all.map((partition) => ({ partition, timestamp: LATEST }));
+      const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
       this.#pendingEnds = await offsetsAt(cluster, requests, settings.isolation, signal);
     } catch (error) {
       this.#unwatch();
@@ -79,20 +79,20 @@ export class GroupEndDetector {
     const { cluster, settings, commits, partitions } = this.#options;
     const pendingEnds = this.#pendingEnds ?? new Map<Partition, number>();
     // Commit this consumer's own progress first.
-    if (settings.autoCommit) await commits.storeProcessed(partitions.all, { signal });
+    if (settings.autoCommit) await commits.commitProcessed(partitions.all, { signal });
     // Stop waiting for topics that were deleted. `deletedTopicError` also returns other errors of a topic, which do not count.
     for (const partition of pendingEnds.keys())
       if (deletedTopicErrors.has(deletedTopicError(cluster, partition.topic.name, partition.topic.id)?.error))
         pendingEnds.delete(partition);
     if (pendingEnds.size === 0) return "";
-    const committedOffsets = await commits.load([...pendingEnds.keys()], { signal });
+    const committedOffsets = await commits.fetchCommitted([...pendingEnds.keys()], { signal });
     for (const [partition, offset] of committedOffsets) if (offset >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
     // The committed offset may never reach the end offset: a partition may be empty, or end with aborted records and transaction markers.
     // So look up the first readable record from the committed offset on. The partition is done if there is none (-1), or none before the end offset.
     // `timestamp` is only for brokers of older versions, which ignore `atOffset` and answer with the start of the partition.
     const requests = [...pendingEnds.keys()].map((partition) => ({
       partition,
-      timestamp: EARLIEST,
+      timestamp: EARLIEST_TIMESTAMP,
       atOffset: committedOffsets.get(partition) ?? 0,
     }));
     for (const [partition, next] of await offsetsAt(cluster, requests, settings.isolation, signal))
@@ -109,7 +109,7 @@ export class GroupEndDetector {
   /** Resumes the partitions that this consumer has finished and that have grown since: moves their `endOffset` to the current end. */
   async #extendEndOffsets(signal: AbortSignal): Promise<void> {
     const { cluster, settings, partitions } = this.#options;
-    const requests = partitions.all.filter(({ finished }) => finished).map((partition) => ({ partition, timestamp: LATEST }));
+    const requests = partitions.all.filter(({ finished }) => finished).map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     const ends = await offsetsAt(cluster, requests, settings.isolation, signal);
     const longer = [...ends].filter(([{ endOffset, finished }, end]) => finished && endOffset !== null && end > endOffset);
     for (const [partition, end] of longer) partition.endOffset = end;

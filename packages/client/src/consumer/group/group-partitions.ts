@@ -150,7 +150,7 @@ export class GroupPartitions implements PartitionSource {
     this.partitions.setFailure(null);
     try {
       await abortable(this.#leavingWhileIdle, limit.signal);
-      await this.#endDetector?.begin(limit.signal);
+      await this.#endDetector?.captureEndOffsets(limit.signal);
       await this.#handover.prepare(limit.signal);
       const joined = new Promise<void>((resolve, reject) => (this.#joining = { joined: resolve, refused: reject }));
       this.#member.join();

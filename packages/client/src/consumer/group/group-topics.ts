@@ -38,7 +38,7 @@ export class GroupTopics {
   /** Finds the partitions without a committed offset whose records are all new to the group: those that were added after the consumer joined, and those whose first
    * record came after the last commit, while no member ran.
    * @throws ConsumeError */
-  async findNew(partitions: readonly Partition[], isolation: Isolation, signal: AbortSignal): Promise<ReadonlySet<Partition>> {
+  async findNewPartitions(partitions: readonly Partition[], isolation: Isolation, signal: AbortSignal): Promise<ReadonlySet<Partition>> {
     const isAddedLater = ({ topic, partition }: Partition): boolean => partition >= (this.#partitionCountsAtJoin?.get(topic.id) ?? 0);
     const found = new Set(partitions.filter(isAddedLater));
     if (this.#lastCommitMs === 0) return found;

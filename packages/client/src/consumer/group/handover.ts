@@ -62,11 +62,11 @@ export class Handover {
     const { signal } = this.#membership;
     this.#held.setTarget(topics);
     this.#unfinished++;
-    member.busy = true;
+    member.isReconciling = true;
     this.#lastReconciliation = this.#lastReconciliation
       .then(() => this.#run(signal))
       .then(() => {
-        if (--this.#unfinished === 0) member.busy = false;
+        if (--this.#unfinished === 0) member.isReconciling = false;
       });
   }
 
@@ -172,8 +172,8 @@ export class Handover {
     for (const [one, partition] of found) one.partition = partition;
     partitions.add(added);
     // Finds the partitions whose records are all new to the group, such as those that were added to a topic after the consumer joined.
-    const findNew = (some: readonly Partition[]) => this.#topics.findNew(some, this.#options.settings.isolation, signal);
-    const starting = startPartitions({ ...this.#options, signal, findNew }, added);
+    const findNew = (some: readonly Partition[]) => this.#topics.findNewPartitions(some, this.#options.settings.isolation, signal);
+    const starting = startPartitions({ ...this.#options, signal, findNewPartitions: findNew }, added);
     const limit = deadline(cluster.host.clock, MAX_START_DELAY_MS, "Finding where partitions begin", signal);
     // Stop waiting at the deadline. `starting` goes on in the background for the partitions whose start offset is not known yet.
     await abortable(starting, limit.signal).catch(() => {});
@@ -224,7 +224,7 @@ export class Handover {
     const { cluster, commits, group } = this.#options;
     const limit = deadline(cluster.host.clock, withinMs ?? cluster.requestTimeoutMs, "the last commit", signal);
     try {
-      await commits.storeProcessed(leaving, { signal: limit.signal });
+      await commits.commitProcessed(leaving, { signal: limit.signal });
     } catch (error) {
       signal.throwIfAborted();
       // Partitions are also revoked when their topic is deleted. Its offsets are gone then, so the failed commit does not matter.

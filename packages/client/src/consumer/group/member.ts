@@ -119,7 +119,7 @@ export class Member implements Committer {
 
   /** Whether the member is giving up or taking on partitions. Its heartbeats are then no long polls, because a pending long poll would delay the
    * heartbeat that reports the change. */
-  set busy(busy: boolean) {
+  set isReconciling(busy: boolean) {
     this.#busy = busy;
     this.#wake();
   }

@@ -1,5 +1,5 @@
 import { OptionError } from "../../errors.ts";
-import { oneOf, show, wholeNumber } from "../../options.ts";
+import { enumOption, describeValue, wholeNumberOption } from "../../options.ts";
 import { checkedName, topicName, type Topic } from "../../topic/topic.ts";
 import type { GroupConsumerOptions } from "../options.ts";
 
@@ -46,10 +46,10 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
       'Cannot consume topics without a group: name one, such as group: "billing", or use assign instead of topics to read all partitions without a group',
     );
   if (instanceId === "" || (instanceId !== undefined && typeof instanceId !== "string"))
-    throw new OptionError("instanceId", `Cannot use instanceId: ${show(instanceId)}: it must be a name, or left out`);
+    throw new OptionError("instanceId", `Cannot use instanceId: ${describeValue(instanceId)}: it must be a name, or left out`);
   for (const [name, callback] of Object.entries({ onAssigned, onRevoked, onLost }))
     if (callback !== undefined && typeof callback !== "function")
-      throw new OptionError(name, `Cannot use ${name}: ${show(callback)}: it must be a function`);
+      throw new OptionError(name, `Cannot use ${name}: ${describeValue(callback)}: it must be a function`);
   const list = topics instanceof RegExp ? [] : checkedTopics(topics);
   return {
     group,
@@ -59,14 +59,18 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
     expression: topics instanceof RegExp ? new RegExp(topics.source, topics.ignoreCase ? "i" : "") : null,
     instanceId,
     rack: options.rack ?? "",
-    returns: oneOf("returns", options.returns, true, [true, false]),
-    assignor: oneOf("assignor", options.assignor, "", ["uniform", "range"]),
-    rebalanceTimeoutMs: wholeNumber("rebalanceTimeoutMs", options.rebalanceTimeoutMs, 300_000, { min: 1_000, max: 86_400_000, unit: "ms" }),
+    returns: enumOption("returns", options.returns, true, [true, false]),
+    assignor: enumOption("assignor", options.assignor, "", ["uniform", "range"]),
+    rebalanceTimeoutMs: wholeNumberOption("rebalanceTimeoutMs", options.rebalanceTimeoutMs, 300_000, {
+      min: 1_000,
+      max: 86_400_000,
+      unit: "ms",
+    }),
     // By default a static member has no disconnect timeout, so that it keeps its partitions while it restarts.
     disconnectTimeoutMs:
       options.disconnectTimeoutMs === undefined && instanceId !== undefined
         ? 0
-        : wholeNumber("disconnectTimeoutMs", options.disconnectTimeoutMs, DEFAULT_DISCONNECT_TIMEOUT_MS, {
+        : wholeNumberOption("disconnectTimeoutMs", options.disconnectTimeoutMs, DEFAULT_DISCONNECT_TIMEOUT_MS, {
             min: 500,
             max: 60_000,
             unit: "ms",

@@ -1,6 +1,6 @@
 import { delay, messageOf } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
-import { LATEST } from "../../connection/list-offsets.ts";
+import { LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { ConsumeError } from "../../errors.ts";
 import type { SeekTarget } from "../api.ts";
 import { type AssignmentOptions, isUnstableOffsetError } from "../assignment.ts";
@@ -14,7 +14,7 @@ export interface StartOptions extends AssignmentOptions {
   readonly partitions: Partitions;
   /** Finds the partitions that were added after this consumer joined, or whose first record came after the group's last commit.
    * These are read from the beginning even if `offsetReset` is latest, because all their records are new to the group. */
-  readonly findNew: (partitions: readonly Partition[]) => Promise<ReadonlySet<Partition>>;
+  readonly findNewPartitions: (partitions: readonly Partition[]) => Promise<ReadonlySet<Partition>>;
 }
 
 /** Sets the start offsets of newly assigned partitions: the committed offset of the group, else what `offsetReset` says. Retries until the signal aborts.
@@ -63,21 +63,21 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   }
   // With `until: "end"`, the consumer stops at the offsets where the partitions end now.
   if (settings.untilEnd) {
-    const requests = pending.map((partition) => ({ partition, timestamp: LATEST }));
+    const requests = pending.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, signal)) partition.endOffset = end;
   }
   const withoutCommit = pending.filter(({ committed }) => committed < 0);
-  const newToGroup = settings.offsetReset === "latest" ? await options.findNew(withoutCommit) : new Set<Partition>();
+  const newToGroup = settings.offsetReset === "latest" ? await options.findNewPartitions(withoutCommit) : new Set<Partition>();
   const targets = pending.flatMap((partition) => {
     const target = partition.committed >= 0 ? partition.committed : resetTarget(options, partition, newToGroup.has(partition));
     return target === null ? [] : [{ partition, target }];
   });
   // Looks up the offset of each target, and seeks the partition there.
-  await partitions.locate(targets);
+  await partitions.moveToTargets(targets);
   // With `latest` and automatic commits, commit the start offsets of partitions without a committed offset right away. If this consumer stopped before its
   // first commit, the next one would start at the new end of the log, and the group would miss the records in between.
   if (settings.offsetReset !== "latest" || !settings.autoCommit) return;
-  await commits?.storeProcessed(withoutCommit, { signal }).catch((error: unknown) => {
+  await commits?.commitProcessed(withoutCommit, { signal }).catch((error: unknown) => {
     cluster.logger.warn(
       { group: settings.group, error: messageOf(error) },
       "cannot commit the group's start offsets; the next automatic commit will store them",

@@ -2,7 +2,7 @@ import { delay, messageOf } from "@ottla/host";
 import { onAbort } from "../../connection/abortable.ts";
 import { withJitter } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
-import type { DeadLetters } from "./dead-letters.ts";
+import type { DeadLetterWriter } from "./dead-letters.ts";
 import type { RunSettings } from "./settings.ts";
 import type { Task } from "./task.ts";
 
@@ -10,13 +10,13 @@ const MAX_BACKOFF_MS = 60_000;
 
 /** Runs the callback of `Consumer.run` for a task (one record or batch), retries it after failures, and writes a record that fails every attempt to the
  * dead-letter topic. */
-export class Attempts {
+export class TaskRetrier {
   readonly #cluster: Cluster;
   readonly #settings: RunSettings;
-  readonly #deadLetters: DeadLetters | null;
+  readonly #deadLetters: DeadLetterWriter | null;
 
   /** @param deadLetters null: a record that fails every time ends the run */
-  constructor(cluster: Cluster, settings: RunSettings, deadLetters: DeadLetters | null) {
+  constructor(cluster: Cluster, settings: RunSettings, deadLetters: DeadLetterWriter | null) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.#deadLetters = deadLetters;

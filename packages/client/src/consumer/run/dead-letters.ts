@@ -13,7 +13,7 @@ type Header = readonly [name: string, value: string];
 const ERROR_HEADER = "dead-letter.error";
 
 /** Puts records that cannot be processed into the dead-letter topic. */
-export class DeadLetters {
+export class DeadLetterWriter {
   readonly #cluster: Cluster;
   readonly #topic: string;
   readonly #group: string | null;

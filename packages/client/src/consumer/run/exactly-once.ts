@@ -25,7 +25,7 @@ export interface ExactlyOnceRunOptions {
   readonly settings: ExactlyOnceSettings;
   /** Provides the partitions that the consumer reads. */
   readonly source: PartitionSource;
-  /** Hands out the fetched batches. `finish` marks the current batch as processed; after `undo` it is delivered again. */
+  /** Hands out the fetched batches. `markProcessed` marks the current batch as processed; after `undo` it is delivered again. */
   readonly delivery: DeliveryTracker;
   readonly commits: Commits;
   /** A name that no other running consumer has. */
@@ -90,7 +90,7 @@ export class ExactlyOnceRun {
     const { partition, generation } = delivery.inProgress;
     try {
       await commits.runTransaction(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));
-      delivery.finish();
+      delivery.markProcessed();
       this.#failures = 0;
       this.#timeouts = 0;
     } catch (error) {
@@ -116,8 +116,8 @@ export class ExactlyOnceRun {
       let count = 0;
       for (const record of batch.records) {
         const pending = settings.callback(record, tx);
-        // Await the callback, unless it just returns the promise of its last `tx` call (`tx.latest`). The commit waits for all `tx` calls anyway.
-        if (isThenable(pending) && !(tx instanceof OpenTransaction && tx.latest === pending)) await pending;
+        // Await the callback, unless it just returns the promise of its last `tx` call (`tx.lastOperation`). The commit waits for all `tx` calls anyway.
+        if (isThenable(pending) && !(tx instanceof OpenTransaction && tx.lastOperation === pending)) await pending;
         count++;
         if (partition.stopped || clock.monotonicMs() >= untilMs) break;
       }

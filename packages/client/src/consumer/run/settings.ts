@@ -1,5 +1,5 @@
 import { OptionError } from "../../errors.ts";
-import { oneOf, rejectUnknownOptions, show, wholeNumber } from "../../options.ts";
+import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../../options.ts";
 import { checkedName } from "../../topic/topic.ts";
 import type { Transaction } from "../../producer/api.ts";
 import type { ConsumerBatch, ExactlyOnceOptions, RunOptions } from "../api.ts";
@@ -32,7 +32,7 @@ export function exactlyOnceSettings<R>(options: ExactlyOnceOptions<R>): ExactlyO
       `Cannot use ${runOnlyOption} with runExactlyOnce: transactions run one at a time, and each fails as a whole; only run has this option`,
     );
   rejectUnknownOptions("runExactlyOnce", options, ["signal", "transactionTimeoutMs", "eachRecord", "eachBatch"]);
-  const transactionTimeoutMs = wholeNumber("transactionTimeoutMs", options.transactionTimeoutMs, 30_000, {
+  const transactionTimeoutMs = wholeNumberOption("transactionTimeoutMs", options.transactionTimeoutMs, 30_000, {
     min: 1_000,
     max: 86_400_000,
     unit: "ms",
@@ -56,14 +56,14 @@ export function runSettings<R>(options: RunOptions<R>): RunSettings {
   rejectUnknownOptions("run", options, ["signal", "concurrency", "retry", "eachBatch", ...perRecordOptions]);
   const { retry } = options;
   if (retry !== undefined && (typeof retry !== "object" || retry === null))
-    throw new OptionError("retry", `Cannot use retry: ${show(retry)}: it must be an object, such as retry: { attempts: 3 }`);
+    throw new OptionError("retry", `Cannot use retry: ${describeValue(retry)}: it must be an object, such as retry: { attempts: 3 }`);
   if ("eachRecord" in options && "eachBatch" in options)
     throw new OptionError("eachBatch", "Cannot run with eachRecord and eachBatch together: give one of them");
   if (retry !== undefined) rejectUnknownOptions("retry", retry, ["attempts", "backoffMs"]);
   const common = {
-    concurrency: wholeNumber("concurrency", options.concurrency, 1, { min: 1, max: 10_000 }),
-    attempts: wholeNumber("attempts", retry?.attempts, 1, { min: 1, max: 1_000_000 }),
-    backoffMs: wholeNumber("backoffMs", retry?.backoffMs, 1_000, { min: 0, max: 3_600_000, unit: "ms" }),
+    concurrency: wholeNumberOption("concurrency", options.concurrency, 1, { min: 1, max: 10_000 }),
+    attempts: wholeNumberOption("attempts", retry?.attempts, 1, { min: 1, max: 1_000_000 }),
+    backoffMs: wholeNumberOption("backoffMs", retry?.backoffMs, 1_000, { min: 0, max: 3_600_000, unit: "ms" }),
   };
   if ("eachRecord" in options) {
     const { eachRecord, order, deadLetterTopic } = options;
@@ -73,7 +73,7 @@ export function runSettings<R>(options: RunOptions<R>): RunSettings {
       each: "record",
       // `R` is derived from the codecs of the topics, which have decoded the record.
       callback: (next) => eachRecord(next as R),
-      order: oneOf("order", order, "partition", ["partition", "key"]),
+      order: enumOption("order", order, "partition", ["partition", "key"]),
       deadLetterTopic: deadLetterTopic === undefined ? null : checkedName(deadLetterTopic),
     };
   }

@@ -22,7 +22,7 @@ export interface RecordSender {
 export interface OpenTransactionOptions {
   /** The producer id and epoch of this transaction. The next transaction has a new epoch. */
   readonly producer: pb.TransactionalProducer;
-  readonly records: RecordSender;
+  readonly recordSender: RecordSender;
 }
 
 /** A transaction while its callback runs. If one operation fails, the whole transaction is aborted. */
@@ -38,7 +38,7 @@ export class OpenTransaction implements Transaction {
   failure: { readonly error: unknown } | null = null;
   /** The promise of the last operation. An exactly-once consumer compares it with the result of the user's callback. If they are the same promise, the
    * consumer goes on to the next record without waiting, because the commit waits for all operations anyway. */
-  latest: Promise<unknown> | null = null;
+  lastOperation: Promise<unknown> | null = null;
 
   constructor(options: OpenTransactionOptions) {
     this.#options = options;
@@ -52,14 +52,14 @@ export class OpenTransaction implements Transaction {
   send(topic: AnyTopic, record: AnyRecord, options: SendOptions = {}): Promise<RecordMetadata> {
     return this.#runOperation("send", () => {
       this.#operations++;
-      return this.#options.records.send(topic, record, options);
+      return this.#options.recordSender.send(topic, record, options);
     });
   }
 
   sendAll(topic: AnyTopic, records: readonly AnyRecord[], options: SendOptions = {}): Promise<RecordMetadata[]> {
     return this.#runOperation("send", () => {
       if (records.length > 0) this.#operations++;
-      return this.#options.records.sendAll(topic, records, options);
+      return this.#options.recordSender.sendAll(topic, records, options);
     });
   }
 
@@ -80,7 +80,7 @@ export class OpenTransaction implements Transaction {
   async complete(): Promise<void> {
     this.#isComplete = true;
     await Promise.allSettled(this.#offsetCommits);
-    await this.#options.records.flush();
+    await this.#options.recordSender.flush();
     if (this.failure !== null) throw this.failure.error;
   }
 
@@ -88,11 +88,11 @@ export class OpenTransaction implements Transaction {
   fail(error: unknown): void {
     if (this.failure !== null) return;
     this.failure = { error };
-    this.#options.records.discard(error);
+    this.#options.recordSender.discard(error);
   }
 
   /** Called after the commit: notifies the consumers whose offsets were part of the transaction. */
-  committed(): void {
+  onCommitted(): void {
     for (const run of this.#afterCommit) run();
   }
 
@@ -103,7 +103,7 @@ export class OpenTransaction implements Transaction {
     const done = this.failure === null ? run() : Promise.reject(this.failure.error);
     // The transaction as a whole reports the error, so that the program need not await each operation.
     done.catch((error: unknown) => this.fail(error));
-    this.latest = done;
+    this.lastOperation = done;
     return done;
   }
 }

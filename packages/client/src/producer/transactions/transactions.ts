@@ -15,7 +15,7 @@ export interface TransactionsOptions {
   /** The producer's transactional id and epoch. It sends the requests that begin, commit and abort transactions. */
   readonly id: TransactionalId;
   /** Sends the records of the transactions. */
-  readonly records: RecordSender;
+  readonly recordSender: RecordSender;
   /** The longest time that a transaction waits for the end of the one before it. */
   readonly timeoutMs: number;
 }
@@ -89,10 +89,10 @@ export class Transactions {
   }
 
   async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const { id, records } = this.#options;
+    const { id, recordSender } = this.#options;
     // Each transaction has a new producer epoch, in which the sequence numbers begin at 0.
-    records.resetSequences();
-    const transaction = new OpenTransaction({ producer: id.producer, records });
+    recordSender.resetSequences();
+    const transaction = new OpenTransaction({ producer: id.producer, recordSender });
     this.#open = transaction;
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
     let result: T;
@@ -113,7 +113,7 @@ export class Transactions {
     }
     if (transaction.isUsed) await id.commit();
     // Notifies the consumers whose offsets were part of the transaction.
-    transaction.committed();
+    transaction.onCommitted();
     return result;
   }
 }

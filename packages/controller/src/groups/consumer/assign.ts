@@ -8,7 +8,7 @@ import { PartitionSet } from "../../partitions/partition-set.ts";
 import { subscribedTopics } from "./subscriptions.ts";
 
 /** Why the target assignment is recomputed. */
-export interface Cause {
+export interface RebalanceCause {
   readonly kind: pb.GroupEvent_Kind;
   /** The member that caused the rebalance, null for a change of topics. */
   readonly member: pb.GroupMemberRecord | null;
@@ -20,7 +20,7 @@ export interface Cause {
 /** Bumps the group epoch and computes a new target assignment for every member (KIP-848). Each member then converges on its target through
  * {@link reconcile}.
  * @param draft the log entry that the leading controller is building; a record written to it is applied to `draft.state` at once */
-export function assignTargets(draft: Draft, groupId: string, cause: Cause): void {
+export function assignTargets(draft: Draft, groupId: string, cause: RebalanceCause): void {
   const group = draft.state.groups.get(groupId);
   assert(group !== undefined, `cannot assign the partitions of group "${groupId}": it does not exist`);
   // `record` is the group's replicated metadata. Its `generation` is the group epoch, and its `protocol` is the name of the assignor.
@@ -54,7 +54,7 @@ export function reassignAfterTopicChange(draft: Draft, groupId: string): void {
 }
 
 /** As {@link assignTargets}, unless every member would keep its target. */
-export function assignTargetsIfOutdated(draft: Draft, groupId: string, cause: Cause): void {
+export function assignTargetsIfOutdated(draft: Draft, groupId: string, cause: RebalanceCause): void {
   const group = draft.state.groups.get(groupId);
   if (group?.record.type === pb.GroupType.CONSUMER && isOutdated(draft.state, group)) assignTargets(draft, groupId, cause);
 }

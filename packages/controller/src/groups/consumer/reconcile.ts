@@ -22,10 +22,10 @@ export function reconcile(group: Group, member: pb.GroupMemberRecord, held: Part
   if (stillHolds(revoking)) return { ...member, consumer: { ...consumer, assigned: kept.toTopics(), revoking: revoking.toTopics() } };
   // The member gets those partitions of its target that no other member holds.
   if (kept.size < target.size) {
-    // `holdersOf` is the number of members that hold a partition, this one included. A partition is free if nobody holds it, or only this member.
+    // `holderCount` is the number of members that hold a partition, this one included. A partition is free if nobody holds it, or only this member.
     const mine = PartitionSet.of(consumer.revoking).addAll(assigned);
     for (const [topic, partition] of target)
-      if (group.holdings.holdersOf(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept.add(topic, partition);
+      if (group.holdings.holderCount(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept.add(topic, partition);
   }
   if (member.generation === generation && consumer.revoking.length === 0 && kept.equals(assigned)) return member;
   const previousEpoch = member.generation === generation ? consumer.previousEpoch : member.generation;

@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/host";
-import { type Acls, decide } from "@ottla/metadata";
+import { type Acls, decideAccess } from "@ottla/metadata";
 import { accessOperations, kafka, type pb, ProtocolError, resourceTypes, type Uuid } from "@ottla/protocol";
 import { RE2JS } from "re2js";
 import type { Group } from "../../state/groups.ts";
@@ -46,7 +46,7 @@ export function topicsReadBy(state: State, { record, members }: Group): Set<Uuid
 
 function mayDescribe(acls: Acls, { principal, host, seesWithoutRule: allowWithoutAcl }: pb.Reader, resource: string): boolean {
   const request = { principal, host, operation: accessOperations.describe, resourceType: resourceTypes.topic, resource };
-  return decide(acls, { superUsers: NO_SUPER_USERS, allowWithoutAcl }, request).allowed;
+  return decideAccess(acls, { superUsers: NO_SUPER_USERS, allowWithoutAcl }, request).allowed;
 }
 
 /** Compiles a client's pattern with RE2, which matches in linear time whatever the expression is.

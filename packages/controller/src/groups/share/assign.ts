@@ -10,7 +10,7 @@ const MIN_READERS = 8;
 
 /** Computes the assignment of a share group's member. The subscribers of a topic get consecutive ranges of its partitions, which may overlap, so that all
  * partitions have about the same number of members. */
-export function partitionsFor({ topics }: State, members: ShareMembers, group: string, member: ShareMember): pb.TopicPartitions[] {
+export function shareAssignment({ topics }: State, members: ShareMembers, group: string, member: ShareMember): pb.TopicPartitions[] {
   return member.topics.flatMap((name) => {
     const topic = topics.byName(name);
     if (!topic) return [];

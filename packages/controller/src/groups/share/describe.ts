@@ -1,12 +1,12 @@
 import type { pb } from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
-import { partitionsFor } from "./assign.ts";
+import { shareAssignment } from "./assign.ts";
 import type { ShareMember } from "./members.ts";
 
 /** The members of a share group, converted to the member records that describe other group types. `draft.state` is the controller's state, including
  * changes that are not committed yet. */
 export function describeShareMembers({ draft, shareMembers }: Context, group: string): pb.GroupMemberRecord[] {
-  return shareMembers.of(group).map((member) => recordOf(group, member, partitionsFor(draft.state, shareMembers, group, member)));
+  return shareMembers.of(group).map((member) => recordOf(group, member, shareAssignment(draft.state, shareMembers, group, member)));
 }
 
 /** Fields that share groups do not use get empty values, such as `away` (a static member that has stopped), `tasks` (of stream processing) and `reader`

@@ -2,7 +2,7 @@ import { type GroupConfig, groupConfig, type pb, ProtocolError } from "@ottla/pr
 import type { Context } from "../../commands/context.ts";
 import { checkGroupId } from "../group-id.ts";
 import { unknownMember } from "../members.ts";
-import { partitionsFor } from "./assign.ts";
+import { shareAssignment } from "./assign.ts";
 import { createShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
 import type { ShareMember } from "./members.ts";
 
@@ -31,15 +31,15 @@ export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): p
   const member = existing && memberEpoch !== 0 ? existing : join(context, call);
   shareMembers.recordHeartbeat(group, member, topics);
   const settings = groupConfig(config, draft.state.groupConfigs.of(group));
-  // `topics.changes` counts the changes of topics and partitions. If it has risen, so does the group's epoch, and the members get new assignments.
-  const epoch = shareMembers.refreshEpoch(group, draft.state.topics.changes);
+  // `topics.revision` counts the changes of topics and partitions. If it has risen, so does the group's epoch, and the members get new assignments.
+  const epoch = shareMembers.refreshEpoch(group, draft.state.topics.revision);
   const isOutdated = member.epoch !== epoch || memberEpoch !== epoch;
   member.epoch = epoch;
   return {
     memberId,
     memberEpoch: epoch,
     heartbeatIntervalMs: settings.shareHeartbeatIntervalMs,
-    assignment: isOutdated ? { topics: partitionsFor(draft.state, shareMembers, group, member) } : undefined,
+    assignment: isOutdated ? { topics: shareAssignment(draft.state, shareMembers, group, member) } : undefined,
   };
 }
 

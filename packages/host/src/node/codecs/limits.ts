@@ -1,5 +1,5 @@
 /** The error for data that would expand beyond the limit. It is thrown before memory of the announced size is allocated. */
-export function tooLarge(codec: string, bytes: number, maxOutputBytes: number): Error {
+export function outputTooLargeError(codec: string, bytes: number, maxOutputBytes: number): Error {
   return new Error(`Cannot decompress ${codec} data: it expands to ${bytes} bytes or more, ${maxOutputBytes} are allowed`);
 }
 
@@ -16,7 +16,7 @@ export function checkSnappy(data: Uint8Array, maxOutputBytes: number): void {
     if (byte === undefined) break;
     size += (byte & 0x7f) * 2 ** (7 * at);
     if (byte < 0x80) {
-      if (size > maxOutputBytes) throw tooLarge("snappy", size, maxOutputBytes);
+      if (size > maxOutputBytes) throw outputTooLargeError("snappy", size, maxOutputBytes);
       return;
     }
   }

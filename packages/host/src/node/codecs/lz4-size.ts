@@ -1,4 +1,4 @@
-import { decompressError, tooLarge } from "./limits.ts";
+import { decompressError, outputTooLargeError } from "./limits.ts";
 
 const MAGIC = 0x184d2204;
 const SKIPPABLE = 0x184d2a50;
@@ -34,7 +34,7 @@ export function checkLz4(data: Uint8Array, maxOutputBytes: number): void {
       const length = header & 0x7fffffff;
       if (at + length > data.byteLength) throw decompressError("lz4", `a block of ${length} bytes at byte ${at} goes beyond the end`);
       expanded += (header & 0x80000000) !== 0 ? length : expandedSize(data, at, at + length, maxOutputBytes - expanded);
-      if (expanded > maxOutputBytes) throw tooLarge("lz4", expanded, maxOutputBytes);
+      if (expanded > maxOutputBytes) throw outputTooLargeError("lz4", expanded, maxOutputBytes);
       at += length + (blockChecksum ? 4 : 0);
     }
     // The checksum of the content.

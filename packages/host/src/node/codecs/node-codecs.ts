@@ -1,6 +1,6 @@
 import { promisify } from "node:util";
 import { CodecUnavailableError, type CodecName, type Codecs } from "../../codecs.ts";
-import { checkSnappy, decompressError, tooLarge } from "./limits.ts";
+import { checkSnappy, decompressError, outputTooLargeError } from "./limits.ts";
 import { checkLz4 } from "./lz4-size.ts";
 import { atLeastOne, gzipCodec, zlibError, zlibZstd, type ZstdOptions, zstdOptions } from "./zlib-codecs.ts";
 import { checkZstd } from "./zstd-size.ts";
@@ -22,7 +22,7 @@ export function nodeCodecs(): Codecs {
     compress: async (name, data, level) => (await codec(name)).compress(data, level),
     async decompress(name, data, maxOutputBytes) {
       const expanded = await (await codec(name)).decompress(data, maxOutputBytes);
-      if (expanded.byteLength > maxOutputBytes) throw tooLarge(name, expanded.byteLength, maxOutputBytes);
+      if (expanded.byteLength > maxOutputBytes) throw outputTooLargeError(name, expanded.byteLength, maxOutputBytes);
       return expanded;
     },
   };

@@ -1,6 +1,6 @@
 import { promisify } from "node:util";
 import zlib from "node:zlib";
-import { decompressError, tooLarge } from "./limits.ts";
+import { decompressError, outputTooLargeError } from "./limits.ts";
 
 type Options = { maxOutputLength: number };
 export type ZstdOptions = { params?: Record<number, number> };
@@ -50,6 +50,6 @@ export function atLeastOne(maxOutputBytes: number): number {
 export function zlibError(codec: string, error: unknown, maxOutputBytes: number): Error {
   if (error instanceof Error && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE")
     // zlib does not report the full size, only that it is at least one byte above the limit.
-    return tooLarge(codec, maxOutputBytes + 1, maxOutputBytes);
+    return outputTooLargeError(codec, maxOutputBytes + 1, maxOutputBytes);
   return decompressError(codec, error instanceof Error ? error.message : String(error), error);
 }

@@ -1,4 +1,4 @@
-import { decompressError, tooLarge } from "./limits.ts";
+import { decompressError, outputTooLargeError } from "./limits.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE = 0x184d2a50;
@@ -40,7 +40,7 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
     const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >>> 6] ?? 0;
     at += 5 + (isSingleSegment ? 0 : 1) + dictionaryBytes;
     if (sizeBytes > 0) announced += readUint(at, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
-    if (announced > maxOutputBytes) throw tooLarge("zstd", announced, maxOutputBytes);
+    if (announced > maxOutputBytes) throw outputTooLargeError("zstd", announced, maxOutputBytes);
     at += sizeBytes;
     let last = false;
     while (!last) {
@@ -51,7 +51,7 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number): number {
       const length = header >>> 3;
       if (kind === 3) throw decompressError("zstd", `the block at byte ${at} has an unknown type`);
       upperBound += kind === 2 ? BLOCK_BYTES : length;
-      if (upperBound > ceiling) throw tooLarge("zstd", maxOutputBytes, maxOutputBytes);
+      if (upperBound > ceiling) throw outputTooLargeError("zstd", maxOutputBytes, maxOutputBytes);
       at += 3 + (kind === 1 ? 1 : length);
     }
     if ((descriptor & 4) !== 0) at += 4;

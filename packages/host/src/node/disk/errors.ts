@@ -13,7 +13,7 @@ export function hasCode(error: unknown, code: string): boolean {
 }
 
 /** Unwraps the original error of LevelDB, which the package abstract-level wraps in an error of its own. */
-export function levelCause(error: unknown): unknown {
+export function unwrapLevelError(error: unknown): unknown {
   return error instanceof Error && error.cause instanceof Error ? error.cause : error;
 }
 

@@ -1,7 +1,7 @@
 import fs from "node:fs/promises";
 import path from "node:path";
 import { DiskError } from "../../disk.ts";
-import { diskError, hasCode, lacksLocks, levelCause } from "./errors.ts";
+import { diskError, hasCode, lacksLocks, unwrapLevelError } from "./errors.ts";
 import { retryWhileHeld } from "./retry-while-held.ts";
 
 /** The file that LevelDB locks with fcntl. Never remove it: a second process could then lock a new file of the same name. */
@@ -18,7 +18,7 @@ export async function takeKernelLock(directory: string, fileToKeep: string): Pro
   await fs.mkdir(directory).catch((error: unknown) => {
     if (!hasCode(error, "EEXIST")) throw error;
   });
-  const isLocked = (error: unknown): boolean => hasCode(levelCause(error), "LEVEL_LOCKED");
+  const isLocked = (error: unknown): boolean => hasCode(unwrapLevelError(error), "LEVEL_LOCKED");
   const open = async (): Promise<() => Promise<void>> => {
     const store = new Level(directory);
     await store.open();
@@ -29,7 +29,7 @@ export async function takeKernelLock(directory: string, fileToKeep: string): Pro
       // On Windows this retries for about a second, because a process that was just killed may still have the files open.
       return await retryWhileHeld(open, isLocked);
     } catch (error) {
-      const cause = levelCause(error);
+      const cause = unwrapLevelError(error);
       // The file system does not support locks.
       if (lacksLocks(cause)) throw new DiskError("lock", directory, "ENOLCK", cause);
       if (isLocked(error)) return null;

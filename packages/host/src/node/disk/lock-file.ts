@@ -6,20 +6,20 @@ import { readIfExists } from "./process-identity.ts";
 /** The error codes of file systems without hard links. */
 const NO_LINKS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
 
-export interface Claim {
+export interface LockClaim {
   readonly file: string;
   /** The text that identifies this process. It is the content of the lock file while this process holds the lock. */
-  readonly self: string;
+  readonly ownIdentity: string;
   /** Given the content of an existing lock file, tells whether the process that wrote it still holds the lock. */
-  readonly holds: (holder: string) => Promise<boolean>;
+  readonly isHolderAlive: (holder: string) => Promise<boolean>;
 }
 
 /** Creates a lock file atomically, by hard-linking a fully written temporary file to its name. To replace the stale lock file of a dead process, a process
  * first claims a second lock file named after the dead one, so that only one of several contenders takes over.
  * @returns null on success, or the content of the lock file of the process that holds the lock */
-export async function claimLockFile(claim: Claim): Promise<string | null> {
+export async function claimLockFile(claim: LockClaim): Promise<string | null> {
   const tempFile = `${claim.file}.${process.pid}-${randomBytes(6).toString("hex")}`;
-  await fs.writeFile(tempFile, claim.self, { flag: "wx" });
+  await fs.writeFile(tempFile, claim.ownIdentity, { flag: "wx" });
   try {
     return await acquire(claim, tempFile);
   } finally {
@@ -27,13 +27,13 @@ export async function claimLockFile(claim: Claim): Promise<string | null> {
   }
 }
 
-async function acquire(claim: Claim, tempFile: string): Promise<string | null> {
-  const { file, self, holds } = claim;
+async function acquire(claim: LockClaim, tempFile: string): Promise<string | null> {
+  const { file, ownIdentity, isHolderAlive } = claim;
   for (;;) {
-    if (await link(tempFile, file, self)) return null;
+    if (await link(tempFile, file, ownIdentity)) return null;
     const holder = await readIfExists(file);
     if (holder === null) continue;
-    if (await holds(holder)) return holder;
+    if (await isHolderAlive(holder)) return holder;
     const takeoverLock = `${file}.after-${fileNamePart(holder)}`;
     const otherContender = await acquire({ ...claim, file: takeoverLock }, tempFile);
     if (otherContender !== null) return otherContender;
@@ -41,7 +41,7 @@ async function acquire(claim: Claim, tempFile: string): Promise<string | null> {
       if ((await readIfExists(file)) !== holder) continue;
       // The rename needs a copy: between two hard links of one file it would do nothing.
       const copy = `${tempFile}.copy`;
-      await fs.writeFile(copy, self);
+      await fs.writeFile(copy, ownIdentity);
       await fs.rename(copy, file);
       return null;
     } finally {

@@ -74,7 +74,7 @@ async function lock(directory: string): Promise<() => Promise<void>> {
     const holds = async (other: string): Promise<boolean> =>
       mayBeOlderVersion && !exitedHolders.includes(other) && (await isRunning(other));
     // Writes `self` to the lock file, unless the file names a process for which `holds` is true; that process is then returned.
-    const holder = await claimLockFile({ file, self, holds });
+    const holder = await claimLockFile({ file, ownIdentity: self, isHolderAlive: holds });
     if (holder !== null) throw busy(directory, `process ${pidOf(holder)} holds it`);
   } catch (error) {
     await unlock();

@@ -69,7 +69,7 @@ export function acceptStream(
     },
     onReceiveMessage(message: Buffer) {
       const closeReason = closeToken === null ? null : readCloseReason(message, closeToken);
-      if (closeReason === null) return session?.received(message);
+      if (closeReason === null) return session?.onMessage(message);
       session?.end({ kind: "rejected", ...closeReason });
       stream.finish();
     },

@@ -29,11 +29,11 @@ function isAttribute(name: string): boolean {
 
 export function encodeText(text: string): string {
   // Matches the percent sign and every character that is not printable ASCII.
-  return wellFormed(text).replaceAll(/[^ -$&-~]/gu, encodeURIComponent);
+  return replaceLoneSurrogates(text).replaceAll(/[^ -$&-~]/gu, encodeURIComponent);
 }
 
 /** Replaces lone surrogates, which have no UTF-8 encoding. */
-export function wellFormed(text: string): string {
+export function replaceLoneSurrogates(text: string): string {
   return text.replaceAll(/\p{Surrogate}/gu, "\ufffd");
 }
 

@@ -1,7 +1,7 @@
 import type { Channel, ChannelCredentials } from "@grpc/grpc-js";
 import { NetworkError, type Address, type DialOptions, type Session, type TlsKeys } from "../../network.ts";
 import { dialStream, type DialledSession } from "./dialled-stream.ts";
-import { IDLE_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, RECEIVE_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
+import { IDLE_CONNECTION_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, RECEIVE_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
 import { type DialledTls, dialTls } from "./tls/dial-credentials.ts";
 
 /** An outgoing gRPC channel to a peer, and the sessions (one gRPC stream each) on it. A retired channel gets no new sessions. */
@@ -47,8 +47,8 @@ export class Connection {
     this.#dialsInFlight += 1;
     try {
       const dialled = await dialStream(this.#grpc, this.#channel, this.#peer, service, options, () => this.#tls?.certificate ?? null);
-      // The peer has responded, so it accepts this side's certificate: `answered` clears the TLS failure of an earlier attempt.
-      this.#tls?.answered();
+      // The peer has responded, so it accepts this side's certificate: `clearFailure` clears the TLS failure of an earlier attempt.
+      this.#tls?.clearFailure();
       this.#hasConnected = true;
       this.streams.add(dialled);
       void dialled.streamClosed.then(() => {
@@ -88,7 +88,7 @@ export class Connection {
   #withTlsReason(error: unknown): unknown {
     if (!(error instanceof NetworkError) || this.#tls === null) return error;
     // A rejection is a response of the peer too, so TLS has worked.
-    if (error.reason.kind === "rejected") this.#tls.answered();
+    if (error.reason.kind === "rejected") this.#tls.clearFailure();
     const { failure } = this.#tls;
     return error.reason.kind === "unreachable" && failure !== null ? new NetworkError(failure) : error;
   }
@@ -107,7 +107,7 @@ function openChannel(grpc: Grpc, peer: string, maxFrameBytes: number, credential
     "grpc.keepalive_permit_without_calls": 1,
     "grpc.initial_reconnect_backoff_ms": 20,
     "grpc.max_reconnect_backoff_ms": 500,
-    "grpc.client_idle_timeout_ms": IDLE_MS,
+    "grpc.client_idle_timeout_ms": IDLE_CONNECTION_MS,
     "grpc-node.flow_control_window": RECEIVE_WINDOW_BYTES,
     // Retries are off: a session must not be repeated, and the retry buffer would report messages as written that are not.
     "grpc.enable_retries": 0,

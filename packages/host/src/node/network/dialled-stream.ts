@@ -62,7 +62,7 @@ export function dialStream(
         resolve({ session, streamClosed, cancel: () => call.cancelWithStatus(grpc.status.CANCELLED, "closed") });
       },
       onReceiveMessage(message: Uint8Array) {
-        session?.received(message);
+        session?.onMessage(message);
       },
       onReceiveStatus(status: StatusObject) {
         signal.removeEventListener("abort", onAbort);

@@ -4,7 +4,7 @@ import { cannotListen } from "./cannot-listen.ts";
 import { FramedSocket } from "./framed-socket.ts";
 import type { IsHostClient } from "./host-clients.ts";
 import { type Listening, listenAt } from "./listen-at.ts";
-import { Handshakes, peerOf } from "./tls/handshakes.ts";
+import { Handshakes, peerAddressOf } from "./tls/handshakes.ts";
 
 const SERVER_OPTIONS = { pauseOnConnect: true, noDelay: true };
 
@@ -69,7 +69,7 @@ export class FramedListener implements Listener {
   /** Returns true if the connection is within the limit; otherwise closes it and returns false. */
   #enforceConnectionLimit(accepted: net.Socket): boolean {
     if (this.#sockets.size < this.#options.maxConnections) return true;
-    this.#options.onConnectionLimit(peerOf(accepted));
+    this.#options.onConnectionLimit(peerAddressOf(accepted));
     accepted.destroy();
     return false;
   }

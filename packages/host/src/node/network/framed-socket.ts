@@ -115,7 +115,7 @@ export class FramedSocket implements FramedConnection {
 
   /** The size of the partly received message and how much of it has arrived; null between messages and while reading is paused. */
   get arriving(): { readonly bytes: number; readonly received: number } | null {
-    return this.#paused ? null : this.#assembler.arriving;
+    return this.#paused ? null : this.#assembler.partialFrame;
   }
 
   send(frame: Frame): Promise<void> {

@@ -9,8 +9,8 @@ import { acceptStream } from "./accepted-stream.ts";
 import { cannotListen } from "./cannot-listen.ts";
 import { type Listening, listenAt } from "./listen-at.ts";
 import type { GrpcSession } from "./grpc-session.ts";
-import { IDLE_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, SERVER_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
-import { HANDSHAKE_LIMITS, Handshakes, peerOf } from "./tls/handshakes.ts";
+import { IDLE_CONNECTION_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, SERVER_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
+import { HANDSHAKE_LIMITS, Handshakes, peerAddressOf } from "./tls/handshakes.ts";
 import { peerCertificate } from "./tls/peer-certificate.ts";
 
 /** How many connections are accepted in addition to `maxSessions`, so that a full listener can still answer health checks and tell clients why they are
@@ -61,7 +61,7 @@ export class GrpcListener implements Listener {
       "grpc.max_send_message_length": -1,
       "grpc.keepalive_time_ms": KEEPALIVE_MS,
       "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
-      "grpc.max_connection_idle_ms": IDLE_MS,
+      "grpc.max_connection_idle_ms": IDLE_CONNECTION_MS,
       "grpc.max_concurrent_streams": STREAMS_PER_CONNECTION,
       "grpc.enable_channelz": 0,
       interceptors: [this.#interceptor(new Map(services.map((service) => [`/${service.name}`, service])))],
@@ -77,7 +77,7 @@ export class GrpcListener implements Listener {
     // TLS ends here, with the ALPN protocol "h2". grpc-js gets the decrypted socket, which is why its credentials above are insecure.
     this.#handshakes = options.tls ? new Handshakes(options.tls, "h2", (socket) => this.#injector.injectConnection(socket)) : null;
     // With TLS, there is also room for the connections that are still in their handshake.
-    this.#acceptor.maxConnections = options.maxSessions + SPARE_CONNECTIONS + (options.tls ? HANDSHAKE_LIMITS.connections : 0);
+    this.#acceptor.maxConnections = options.maxSessions + SPARE_CONNECTIONS + (options.tls ? HANDSHAKE_LIMITS.maxInProgress : 0);
     this.#acceptor.on("connection", (socket) => this.#accepted(socket));
   }
 
@@ -104,7 +104,7 @@ export class GrpcListener implements Listener {
 
   #accepted(socket: net.Socket): void {
     socket.setNoDelay(true);
-    const peer = peerOf(socket);
+    const peer = peerAddressOf(socket);
     this.#sockets.set(peer, socket);
     socket.on("close", () => this.#sockets.delete(peer));
     if (this.#handshakes === null) this.#routeByFirstBytes(socket);
@@ -121,7 +121,7 @@ export class GrpcListener implements Listener {
       // The client has closed the connection without sending anything, as a probe does.
       if (!(head instanceof Buffer)) return void socket.destroy();
       if (HTTP_1.test(head.toString("latin1", 0, 8))) {
-        this.#options.onForeignProtocol?.(peerOf(socket));
+        this.#options.onForeignProtocol?.(peerAddressOf(socket));
         return void socket.end(WRONG_PORT_RESPONSE, () => socket.destroy());
       }
       socket.setTimeout(0);
@@ -140,7 +140,7 @@ export class GrpcListener implements Listener {
 
   #connected(connection: ServerHttp2Session): void {
     widenWindow(connection);
-    const peer = peerOf(connection.socket);
+    const peer = peerAddressOf(connection.socket);
     const connected = { connection, isEndedByPeer: false };
     this.#connections.set(peer, connected);
     for (const event of ["end", "error"]) connection.socket.once(event, () => (connected.isEndedByPeer = true));

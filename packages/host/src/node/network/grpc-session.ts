@@ -5,7 +5,7 @@ import { MessageParts } from "./message-parts.ts";
 
 /** One bidirectional gRPC stream, seen from either end. */
 export interface Stream {
-  /** Requests the next message; it arrives in `received`. */
+  /** Requests the next message; it arrives in `onMessage`. */
   read(): void;
   /** Sends one message. `written` is called when the message has left this process, and never if the stream breaks before that. */
   write(message: MessageParts, written: () => void): void;
@@ -16,7 +16,7 @@ export interface Stream {
 }
 
 /** A session on top of a gRPC stream. It stops reading from the stream while {@link WINDOW_BYTES} of received messages are unread. The base class provides
- * `inbox` (the received messages), `window` (flow control for sending) and `ended` (why the session has ended; null while it is open). */
+ * `inbox` (the received messages), `window` (flow control for sending) and `endReason` (why the session has ended; null while it is open). */
 export class GrpcSession extends WindowedSession {
   readonly certificate: PeerCertificate | null;
   readonly attributes: Attributes;
@@ -37,9 +37,9 @@ export class GrpcSession extends WindowedSession {
   }
 
   /** Called with the message that `read` requested. It is a Buffer, whose `slice` makes no copy, so readers get a plain Uint8Array. */
-  received({ buffer, byteOffset, byteLength }: Uint8Array): void {
+  onMessage({ buffer, byteOffset, byteLength }: Uint8Array): void {
     this.#reading = false;
-    if (this.ended === null) this.inbox.push(new Uint8Array(buffer, byteOffset, byteLength));
+    if (this.endReason === null) this.inbox.push(new Uint8Array(buffer, byteOffset, byteLength));
     this.#requestNextMessage();
   }
 
@@ -55,7 +55,7 @@ export class GrpcSession extends WindowedSession {
     const { length } = message;
     const isHeld = true;
     const sending = this.window.add(length, isHeld);
-    this.#stream.write(message, () => this.window.consumed(length));
+    this.#stream.write(message, () => this.window.onWindowUpdate(length));
     return this.window.waitUntilInWindow(sending);
   }
 

@@ -5,7 +5,7 @@ export const KEEPALIVE_MS = 2000;
 /** A connection is closed when a ping is not answered within this time. */
 export const KEEPALIVE_TIMEOUT_MS = 2000;
 /** How long a connection without sessions is kept for reuse. A session is one bidirectional gRPC stream. */
-export const IDLE_MS = 60_000;
+export const IDLE_CONNECTION_MS = 60_000;
 /** How many sessions one connection may carry at a time. A program that needs more opens further connections. */
 export const STREAMS_PER_CONNECTION = 128;
 /** The receive window of a server, per stream and per connection. A server has many clients, so it is small; four times HTTP/2's default of 64 KiB is enough

@@ -85,7 +85,7 @@ export class PortSession extends WindowedSession {
       case "frame":
         return this.inbox.push(message.frame);
       case "taken":
-        return this.window.consumed(message.bytes);
+        return this.window.onWindowUpdate(message.bytes);
       case "end":
         this.end(message.reason);
         this.#port.close();

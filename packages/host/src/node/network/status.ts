@@ -1,7 +1,7 @@
 import type { StatusObject } from "@grpc/grpc-js";
 import type { Reason } from "../../network.ts";
 import type { Grpc } from "./grpc.ts";
-import { decodeText, encodeText, wellFormed } from "./attributes.ts";
+import { decodeText, encodeText, replaceLoneSurrogates } from "./attributes.ts";
 
 /** The trailing metadata with the error code of Ottla, which is more precise than the status code of gRPC. */
 const CODE_TRAILER = "ottla-code";
@@ -9,11 +9,11 @@ const CODE_TRAILER = "ottla-code";
 /** The gRPC status that closes a session with this reason. */
 export function statusOf(grpc: Grpc, reason: { code: string; message: string }): StatusObject {
   const metadata = new grpc.Metadata();
-  // `encodeText` percent-encodes what is not printable ASCII. `wellFormed` replaces lone surrogates, which UTF-8 cannot encode.
+  // `encodeText` percent-encodes what is not printable ASCII. `replaceLoneSurrogates` replaces lone surrogates, which UTF-8 cannot encode.
   metadata.set(CODE_TRAILER, encodeText(reason.code));
   return {
     code: grpc.status[statusName(grpc, reason.code)],
-    details: wellFormed(reason.message),
+    details: replaceLoneSurrogates(reason.message),
     metadata,
   };
 }

@@ -44,16 +44,21 @@ export class CodeBuilder {
 export interface VersionField extends Field<unknown> {
   readonly name: string;
   /** Whether this version has it as an ordinary field. */
-  readonly plain: boolean;
+  readonly isOrdinary: boolean;
   /** Whether this version has it as a tagged field. */
-  readonly inTags: boolean;
+  readonly isTagged: boolean;
 }
 
 export function versionFields(fields: Fields, code: CodeBuilder): VersionField[] {
   return Object.entries(fields).map(([name, entry]) => {
     const field = fieldOf(entry);
     const present = field.since <= code.version && code.version <= field.until;
-    return { ...field, name, plain: present && field.tag === undefined, inTags: present && field.tag !== undefined && code.flexible };
+    return {
+      ...field,
+      name,
+      isOrdinary: present && field.tag === undefined,
+      isTagged: present && field.tag !== undefined && code.flexible,
+    };
   });
 }
 

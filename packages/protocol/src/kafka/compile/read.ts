@@ -17,14 +17,14 @@ function structReader(fields: Fields, path: string, code: CodeBuilder): string {
   const all = versionFields(fields, code).map((field) => ({ ...field, local: code.name("f") }));
   const lines: string[] = [];
   for (const field of all) {
-    // In this version a field is untagged (`plain`), tagged (`inTags`) or absent. Untagged fields are read here; the others start with their default.
-    const value = field.plain ? expression(field.type, path + field.name, lines, code) : code.constant(defaultOf(field));
+    // In this version a field is untagged (`isOrdinary`), tagged (`isTagged`) or absent. Untagged fields are read here; the others start with their default.
+    const value = field.isOrdinary ? expression(field.type, path + field.name, lines, code) : code.constant(defaultOf(field));
     lines.push(`let ${field.local} = ${value};`);
   }
   const tagsPath = JSON.stringify(`${path}tags`);
   if (code.flexible) {
     const cases: string[] = [];
-    for (const field of all.filter(({ inTags }) => inTags).sort(byTag)) {
+    for (const field of all.filter(({ isTagged }) => isTagged).sort(byTag)) {
       const body: string[] = [];
       const value = expression(field.type, path + field.name, body, code);
       cases.push(`case ${field.tag}: { ${body.join(" ")} ${field.local} = ${value}; break; }`);
@@ -96,7 +96,7 @@ export function minEncodedBytes(type: Type<unknown>, code: CodeBuilder): number 
     case "struct": {
       if (code.version >= type.nullableFrom) return 1; // only the null marker
       let sum = code.flexible ? 1 : 0; // the count of tagged fields
-      for (const field of versionFields(type.fields as Fields, code)) if (field.plain) sum += minEncodedBytes(field.type, code);
+      for (const field of versionFields(type.fields as Fields, code)) if (field.isOrdinary) sum += minEncodedBytes(field.type, code);
       return sum;
     }
     default:

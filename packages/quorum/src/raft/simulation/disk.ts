@@ -1,5 +1,5 @@
 import type { Randomness } from "../core.ts";
-import type { Entry, LogPosition, Persist, Restored, Voter, VoterSet } from "../types.ts";
+import type { Entry, LogPosition, PersistRequest, RestoredRaftState, Voter, VoterSet } from "../types.ts";
 
 /** A Raft snapshot: the state after applying the log up to and including the entry `last`. */
 export interface Checkpoint {
@@ -23,7 +23,7 @@ export class SimulatedDisk {
   /** The content including writes that are not synced yet. Reads return this. */
   readonly #written: Content = { firstIndex: 1, entries: [] };
   /** The writes that are not synced yet, oldest first. Each may save a vote, truncate the log, and append entries. */
-  #writes: Persist[] = [];
+  #writes: PersistRequest[] = [];
 
   get firstIndex(): number {
     return this.#synced.firstIndex;
@@ -51,7 +51,7 @@ export class SimulatedDisk {
     return entries.slice(from - firstIndex, Math.min(until - firstIndex, from - firstIndex + maxCount));
   }
 
-  write(persist: Persist): void {
+  write(persist: PersistRequest): void {
     this.#writes.push(persist);
     save(this.#written, persist, persist.entries.length);
   }
@@ -105,13 +105,13 @@ export class SimulatedDisk {
   }
 
   /** Drops the last synced entry, which a real disk must never do. Used to prove that the checks notice it. */
-  loseLast(): void {
+  loseLastEntry(): void {
     this.#synced.entries.pop();
     this.#written.entries = [...this.#synced.entries];
   }
 
   /** The state from which Raft restarts with this disk. */
-  restored(): Restored {
+  restoredState(): RestoredRaftState {
     const { term, votedFor, lastIndex, checkpoint } = this;
     const { firstIndex, entries } = this.#synced;
     // Where each term begins.
@@ -135,23 +135,23 @@ export class SimulatedDisk {
     this.#synced.entries = [];
   }
 
-  #saveTornWrite(persist: Persist, random: Randomness): void {
+  #saveTornWrite(persist: PersistRequest, random: Randomness): void {
     save(this.#synced, persist, random.below(persist.entries.length + 1));
   }
 
-  #saveVote({ vote }: Persist): void {
+  #saveVote({ vote }: PersistRequest): void {
     if (vote === null) return;
     this.term = vote.term;
     this.votedFor = vote.votedFor;
   }
 
-  #saveLog(persist: Persist): void {
+  #saveLog(persist: PersistRequest): void {
     save(this.#synced, persist, persist.entries.length);
   }
 }
 
 /** Applies the truncation of a write and appends its first `count` entries. */
-function save(content: Content, { truncateFrom, entries }: Persist, count: number): void {
+function save(content: Content, { truncateFrom, entries }: PersistRequest, count: number): void {
   if (truncateFrom !== null) content.entries.length = Math.max(0, truncateFrom - content.firstIndex);
   for (let i = 0; i < count; i++) {
     const entry = entries[i];

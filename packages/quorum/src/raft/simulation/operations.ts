@@ -42,7 +42,7 @@ export function reportLearners(world: World, voter: SimulatedVoter, all: boolean
 }
 
 /** Asks a node to transfer its leadership: to a random node, or (`to: null`) to the voter with the longest log. */
-export function transfer(world: World, voter: SimulatedVoter): void {
+export function requestTransfer(world: World, voter: SimulatedVoter): void {
   if (voter.raft.role === "leader") world.counts.transfers++;
   world.step(voter, { kind: "transfer", to: world.random.oneIn(2) ? null : world.randomOtherNode(voter).self.nodeId });
 }

@@ -14,7 +14,7 @@ export function recover(world: World): void {
     // A node is suspended when it lacks entries that it had acknowledged. It restarts with an empty directory.
     restartSuspended(world);
     if (round % electionTicks === 0) {
-      startFounding(world);
+      startBootstrap(world);
       // Tells each node which other nodes are learners. `true`: all of them, none is left out at random.
       for (const voter of world.all) reportLearners(world, voter, true);
       settle(world);
@@ -52,18 +52,18 @@ function hasConverged(world: World, leader: SimulatedVoter): boolean {
   );
 }
 
-/** Delivers messages and snapshots, and finishes disk writes (`sync`) and disk reads (`load`), until there are none left. */
+/** Delivers messages and snapshots, and finishes disk writes (`sync`) and disk reads (`finishLoad`), until there are none left. */
 function settle(world: World): void {
   for (let count = 0; count < 10_000; count++) {
     const messages = world.network.takeAll();
     for (const message of messages) world.deliver(message);
     let busy = messages.length > 0;
     for (const voter of world.all) {
-      busy ||= voter.writing || voter.loads.length > 0 || voter.wantedSnapshots.length > 0;
+      busy ||= voter.hasPendingWrites || voter.loads.length > 0 || voter.snapshotRecipients.length > 0;
       world.sync(voter);
-      world.load(voter);
+      world.finishLoad(voter);
       // A snapshot can only be sent once there is a checkpoint.
-      if (voter.wantedSnapshots.length > 0) voter.checkpoint();
+      if (voter.snapshotRecipients.length > 0) voter.checkpoint();
       world.sendSnapshot(voter);
     }
     for (const sent of world.sentSnapshots.splice(0)) world.receiveSnapshot(sent);
@@ -73,7 +73,7 @@ function settle(world: World): void {
 }
 
 /** Lets the first of the initial voters bootstrap the cluster, if all of them are empty. */
-export function startFounding(world: World): void {
+export function startBootstrap(world: World): void {
   const listed = world.initialVoterIds.map((nodeId) => world.node(nodeId));
   if (!listed.every(({ raft }) => raft.lastIndex === 0 && raft.voters === null)) return;
   const founder = listed[0];

@@ -4,17 +4,17 @@ import type { SimulatedDisk } from "./disk.ts";
 import type { SimulatedVoter } from "./voter.ts";
 import type { World } from "./world.ts";
 
-/** Saves a copy of a node's disk, like a backup, which {@link restoreCopy} may later put back as a fault. */
-export function saveCopy(world: World, voter: SimulatedVoter): void {
-  world.copies.set(voter.self.directoryId, voter.disk.copy());
+/** Saves a copy of a node's disk, like a backup, which {@link restoreDiskCopy} may later put back as a fault. */
+export function saveDiskCopy(world: World, voter: SimulatedVoter): void {
+  world.diskCopies.set(voter.self.directoryId, voter.disk.copy());
 }
 
 /** Replaces a node's disk by its old copy, if Raft can tolerate that. */
-export function restoreCopy(world: World, voter: SimulatedVoter): void {
-  const copy = world.copies.get(voter.self.directoryId);
+export function restoreDiskCopy(world: World, voter: SimulatedVoter): void {
+  const copy = world.diskCopies.get(voter.self.directoryId);
   if (copy === undefined || copy.lastIndex >= voter.disk.lastIndex || !isHarmless(world, voter, copy)) return;
-  world.copies.delete(voter.self.directoryId);
-  world.restoreCopy(voter, copy);
+  world.diskCopies.delete(voter.self.directoryId);
+  world.restoreDiskCopy(voter, copy);
 }
 
 /** Restarts suspended nodes with an empty directory, as a real node does. A node is suspended when it lacks entries that it had acknowledged. */
@@ -26,8 +26,8 @@ export function restartSuspended(world: World): void {
  * committed, and every majority without this voter must include a node that has all of that. */
 function isHarmless(world: World, voter: SimulatedVoter, copy: SimulatedDisk): boolean {
   if (voter.disk.lastIndex > world.checks.committedIndex || !world.canLose(voter)) return false;
-  // The copy must have the same latest set of voters as the disk. `restored()` is the state from which Raft would restart.
-  if (copy.restored().voterSets.at(-1)?.index !== voter.disk.restored().voterSets.at(-1)?.index) return false;
+  // The copy must have the same latest set of voters as the disk. `restoredState()` is the state from which Raft would restart.
+  if (copy.restoredState().voterSets.at(-1)?.index !== voter.disk.restoredState().voterSets.at(-1)?.index) return false;
   // The other nodes that have all committed entries on disk.
   const completeNodes = world.all.filter((other) => other !== voter && world.checks.hasAllCommitted(other)).map(({ self }) => self);
   const everyMajorityHasCompleteNode = (set: Voters): boolean => {

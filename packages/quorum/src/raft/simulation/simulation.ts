@@ -1,7 +1,7 @@
-import { startFounding, recover } from "./recovery.ts";
+import { startBootstrap, recover } from "./recovery.ts";
 import { breakConnection, checkpoint, partition, wipe } from "./faults.ts";
-import { restartSuspended, restoreCopy, saveCopy } from "./restored-copies.ts";
-import { changeVoters, reportLearners, replyAsReplacedVoter, transfer } from "./operations.ts";
+import { restartSuspended, restoreDiskCopy, saveDiskCopy } from "./restored-copies.ts";
+import { changeVoters, reportLearners, replyAsReplacedVoter, requestTransfer } from "./operations.ts";
 import type { Sabotage } from "./sabotage.ts";
 import type { SimulatedVoter } from "./voter.ts";
 import { World } from "./world.ts";
@@ -30,10 +30,10 @@ const NORMAL_EVENTS: readonly (readonly [number, Event])[] = [
   [420, deliver],
   [160, (world, voter) => world.sync(voter)], // finishes a disk write
   [40, (world) => atLeader(world, (leader) => world.propose(leader))],
-  [15, (world) => atLeader(world, (leader) => world.read(leader))],
-  [20, (world, voter) => world.load(voter)], // finishes a disk read of entries for a follower
+  [15, (world) => atLeader(world, (leader) => world.startRead(leader))],
+  [20, (world, voter) => world.finishLoad(voter)], // finishes a disk read of entries for a follower
   [6, (world) => world.network.heal()],
-  [6, startFounding], // bootstraps the cluster, if all initial voters are empty
+  [6, startBootstrap], // bootstraps the cluster, if all initial voters are empty
   [5, (world, voter) => reportLearners(world, voter, false)], // tells a node which learners are connected; `false`: not always all
   [6, (world, voter) => world.sendSnapshot(voter)],
   [6, deliverSnapshot],
@@ -48,9 +48,9 @@ const FAULTS: readonly (readonly [number, Event])[] = [
   [3, partition], // splits the network
   [8, checkpoint], // saves a snapshot, and sometimes trims entries that other nodes still need
   [4, (world) => atLeader(world, (leader) => changeVoters(world, leader))],
-  [6, (world) => atLeader(world, (leader) => transfer(world, leader))],
-  [6, saveCopy], // backs up a node's disk
-  [25, restoreCopy], // replaces a node's disk by its old backup
+  [6, (world) => atLeader(world, (leader) => requestTransfer(world, leader))],
+  [6, saveDiskCopy], // backs up a node's disk
+  [25, restoreDiskCopy], // replaces a node's disk by its old backup
 ];
 /** Each seed multiplies the frequency of each fault by one of these, drawn at random. */
 const FACTORS = [0, 1, 1, 3];
@@ -59,12 +59,12 @@ const FACTORS = [0, 1, 1, 3];
  * @throws Error that names the violated rule */
 export function simulate({ seed, voters, steps, sabotage }: SimulationOptions): Outcome {
   const world = new World(seed, voters, sabotage);
-  if (world.random.oneIn(2)) startFounding(world);
+  if (world.random.oneIn(2)) startBootstrap(world);
   const events = drawEvents(world);
   for (let step = 0; step < steps; step++) world.random.pick(events)(world, world.random.pick(world.all));
   recover(world);
   const terms = Math.max(...world.all.map(({ raft }) => raft.term));
-  return { ...world.counts, committed: world.checks.committedIndex, terms, trace: world.trace };
+  return { ...world.counts, committed: world.checks.committedIndex, terms, trace: world.traceHash };
 }
 
 /** Draws this seed's fault frequencies. Each event occurs in the returned list as often as its frequency says, so a uniform pick is weighted. */

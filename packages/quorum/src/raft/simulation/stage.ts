@@ -11,7 +11,7 @@ const NO_RANDOMNESS = { below: () => 0 };
 const NO_SABOTAGE = null;
 
 /** The nodes of a scripted Raft test (a {@link Story}) and the messages between them. Adds a line to the output for everything that the nodes do. */
-export class Stage {
+export class ScriptedCluster {
   /** All nodes by node id, including those that are not in the set of voters. */
   readonly voters = new Map<number, SimulatedVoter>();
   /** The output so far. */
@@ -32,7 +32,7 @@ export class Stage {
 
   /** Sends a leader's snapshot (the checkpoint on its disk) to the next follower that needs one. */
   sendSnapshot(from: SimulatedVoter): void {
-    const to = from.wantedSnapshots.shift();
+    const to = from.snapshotRecipients.shift();
     if (to === undefined) throw new Error(`no follower of node ${from.self.nodeId} needs a snapshot`);
     const { last } = from.disk.checkpoint;
     this.print(`${from.self.nodeId} -> ${to.nodeId} snapshot up to ${last.index}/${last.term}`);
@@ -57,7 +57,7 @@ export class Stage {
   }
 
   sync(voter: SimulatedVoter): void {
-    while (voter.writing) {
+    while (voter.hasPendingWrites) {
       this.print(`${voter.self.nodeId} has synced its writes`);
       this.runAndPrint(voter, () => voter.sync());
     }
@@ -84,7 +84,7 @@ export class Stage {
       const messages = this.#messages.filter(among);
       this.#messages = [];
       messages.forEach((message) => this.deliver(message));
-      const writing = ids.map((id) => this.voter(id)).filter((voter) => voter.writing);
+      const writing = ids.map((id) => this.voter(id)).filter((voter) => voter.hasPendingWrites);
       writing.forEach((voter) => this.sync(voter));
       if (messages.length === 0 && writing.length === 0) return;
     }
@@ -98,21 +98,21 @@ export class Stage {
     // `messages` are sent now. `messagesAfterPersist` are only printed here: they return in the `messages` of the step that syncs the disk.
     const { effects, messages } = run();
     if (voter.raft.role !== role) this.print(`${node} is now ${voter.raft.role} in term ${voter.raft.term}`);
-    const { persist, lost, committed, leading, reads, messagesAfterPersist } = effects;
+    const { persist, lostTerm, committed, leadingTerm, reads, messagesAfterPersist } = effects;
     if (persist !== null) {
       this.print(`${node} writes ${persistText(persist)}`);
     }
     for (const { to, message } of messagesAfterPersist) this.print(`${node} -> ${to.nodeId} after its sync: ${messageText(message)}`);
     for (const { to, message } of messages) this.print(`${node} -> ${to.nodeId} ${messageText(message)}`);
-    if (lost !== null) this.print(`${node} reports that it no longer leads term ${lost}`);
+    if (lostTerm !== null) this.print(`${node} reports that it no longer leads term ${lostTerm}`);
     if (committed !== null) this.print(`${node} delivers entries ${committed.from}..${committed.to}`);
-    if (leading !== null) this.print(`${node} reports that it leads term ${leading}`);
+    if (leadingTerm !== null) this.print(`${node} reports that it leads term ${leadingTerm}`);
     for (const { nodeId } of effects.snapshots) this.print(`${node} has to send ${nodeId} a snapshot`);
     // A voter is suspended, and no longer counts, when it lacks entries that it had acknowledged.
     if (effects.suspended !== null) {
-      const { voter: who, acknowledged, holds } = effects.suspended;
+      const { voter: who, acknowledgedIndex, heldIndex } = effects.suspended;
       this.print(
-        `${node} reports that ${who.nodeId} is suspended: it had acknowledged entry ${acknowledged}, and its log ends at ${holds}`,
+        `${node} reports that ${who.nodeId} is suspended: it had acknowledged entry ${acknowledgedIndex}, and its log ends at ${heldIndex}`,
       );
     }
     if (effects.transferFailed) this.print(`${node} reports that the transfer has failed`);

@@ -1,4 +1,4 @@
-import type { Entry, LogPosition, Message, Persist, Voter } from "../types.ts";
+import type { Entry, LogPosition, Message, PersistRequest, Voter } from "../types.ts";
 
 // Formats Raft's messages, writes and entries for the output of the scripted tests in ../testdata. A position is written as index/term.
 
@@ -8,7 +8,7 @@ export function voterText({ nodeId, directoryId }: Voter): string {
   return `${nodeId}${"'".repeat(directoryId.split("'").length - 1)}`;
 }
 
-export function persistText({ vote, truncateFrom, entries }: Persist): string {
+export function persistText({ vote, truncateFrom, entries }: PersistRequest): string {
   const parts: string[] = [];
   if (vote !== null) parts.push(`term ${vote.term}, vote ${vote.votedFor?.nodeId ?? "none"}`);
   if (truncateFrom !== null) parts.push(`truncate from ${truncateFrom}`);

@@ -1,5 +1,5 @@
 import type { SimulatedDisk } from "./disk.ts";
-import { Stage, STORY_LIMITS } from "./stage.ts";
+import { ScriptedCluster, STORY_LIMITS } from "./stage.ts";
 import { voterText } from "./story-text.ts";
 import type { SimulatedVoter } from "./voter.ts";
 
@@ -42,7 +42,7 @@ import type { SimulatedVoter } from "./voter.ts";
  * - `quietly COMMAND`: runs a command without output */
 export class Story {
   /** The simulated nodes, the messages between them, and the lines of output. */
-  readonly #stage = new Stage();
+  readonly #stage = new ScriptedCluster();
   /** The disks that `save` has copied, by node id. */
   readonly #copies = new Map<number, SimulatedDisk>();
 
@@ -124,7 +124,7 @@ export class Story {
       case "old": {
         const copy = this.#copies.get(Number(words[0]));
         if (copy === undefined) throw new Error(`no copy of the disk of ${words[0]}`);
-        node().restoreCopy(copy);
+        node().restoreDiskCopy(copy);
         return this.#stage.print(`${words[0]} restarts with the old copy of its disk: ${this.#stage.summary(node())}`);
       }
       case "trim":

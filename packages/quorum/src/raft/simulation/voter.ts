@@ -1,6 +1,6 @@
 import type { Randomness } from "../core.ts";
 import { Raft } from "../raft.ts";
-import type { Effects, Entry, Envelope, Input, Limits, Load, Voter } from "../types.ts";
+import type { Effects, Entry, Envelope, Input, Limits, LoadRequest, Voter } from "../types.ts";
 import { SimulatedDisk, type Checkpoint } from "./disk.ts";
 import { chainHash } from "./hash.ts";
 import type { Sabotage } from "./sabotage.ts";
@@ -25,7 +25,7 @@ export class SimulatedVoter {
   /** The last entry that the node has applied, and the hash of the log up to it. */
   applied: { readonly index: number; readonly hash: number };
   /** The nodes that need a snapshot from this one, in the order of the requests. */
-  wantedSnapshots: Voter[] = [];
+  snapshotRecipients: Voter[] = [];
   /** Whether this node has lost entries that it had acknowledged, and the leader has told it so. It then ignores all messages, and must be wiped. */
   suspended = false;
   readonly #limits: Limits;
@@ -35,7 +35,7 @@ export class SimulatedVoter {
   /** Messages that may be sent only once the disk write with the id `after` is synced. */
   #heldMessages: { readonly after: number; readonly envelopes: readonly Envelope[] }[] = [];
   /** Raft's pending requests to read entries from disk, for followers that need entries which are no longer in memory. */
-  #loads: Load[] = [];
+  #loads: LoadRequest[] = [];
   /** The id of the last disk write that Raft asked for. */
   #lastPersist = 0;
   /** Only for the sabotage `persisted-before-synced`, which tells Raft that writes are synced without syncing them: the id of the last such write. */
@@ -51,7 +51,7 @@ export class SimulatedVoter {
     this.applied = { index: disk.checkpoint.last.index, hash: disk.checkpoint.hash };
   }
 
-  get loads(): readonly Load[] {
+  get loads(): readonly LoadRequest[] {
     return this.#loads;
   }
 
@@ -67,7 +67,7 @@ export class SimulatedVoter {
   }
 
   /** Whether there are writes that {@link sync} can finish. */
-  get writing(): boolean {
+  get hasPendingWrites(): boolean {
     return this.#sabotage === "persisted-before-synced" ? this.#reportedWrites < this.#lastPersist : this.disk.writing;
   }
 
@@ -76,7 +76,7 @@ export class SimulatedVoter {
     return this.#persisted(this.#sabotage === "persisted-before-synced" ? ++this.#reportedWrites : this.disk.sync());
   }
 
-  /** Reads the entries of the oldest pending {@link Load} from disk and passes them to Raft. */
+  /** Reads the entries of the oldest pending {@link LoadRequest} from disk and passes them to Raft. */
   answerLoad(): StepResult {
     const load = this.#loads.shift();
     if (load === undefined) throw new Error("nothing is being loaded");
@@ -94,7 +94,7 @@ export class SimulatedVoter {
 
   /** Removes the entries before `index` from the log. */
   trim(index: number): void {
-    this.raft.trimmed(index);
+    this.raft.onTrimmed(index);
     this.disk.trim(index);
   }
 
@@ -106,12 +106,13 @@ export class SimulatedVoter {
       this.disk.term = 0;
       this.disk.votedFor = null;
     }
-    if (this.#sabotage === "lose-synced-tail-on-restart" && this.disk.lastIndex > this.disk.checkpoint.last.index) this.disk.loseLast();
+    if (this.#sabotage === "lose-synced-tail-on-restart" && this.disk.lastIndex > this.disk.checkpoint.last.index)
+      this.disk.loseLastEntry();
     this.#restartFromDisk();
   }
 
   /** Restarts the node with an old copy of its disk. The current term and vote are kept, because Raft cannot be safe if a node forgets its vote. */
-  restoreCopy(copy: SimulatedDisk): void {
+  restoreDiskCopy(copy: SimulatedDisk): void {
     copy.term = this.disk.term;
     copy.votedFor = this.disk.votedFor;
     this.disk = copy;
@@ -128,7 +129,7 @@ export class SimulatedVoter {
   #restartFromDisk(): void {
     this.#heldMessages = [];
     this.#loads = [];
-    this.wantedSnapshots = [];
+    this.snapshotRecipients = [];
     this.suspended = false;
     this.#lastPersist = 0;
     this.#reportedWrites = 0;
@@ -140,7 +141,7 @@ export class SimulatedVoter {
   #carryOut(effects: Effects): StepResult {
     const { persist, messagesAfterPersist, messages, committed } = effects;
     for (const load of effects.loads) this.#loads.push(load);
-    for (const peer of effects.snapshots) this.wantedSnapshots.push(peer);
+    for (const peer of effects.snapshots) this.snapshotRecipients.push(peer);
     // A leader gets the effect `suspended` too, but there it names a follower.
     if (effects.suspended?.voter === this.self) this.suspended = true;
     if (persist !== null) {
@@ -175,6 +176,6 @@ export class SimulatedVoter {
   }
 
   #createRaft(): Raft {
-    return new Raft({ self: this.self, limits: this.#limits, random: this.#random, restored: this.disk.restored() });
+    return new Raft({ self: this.self, limits: this.#limits, random: this.#random, restored: this.disk.restoredState() });
   }
 }

@@ -31,7 +31,7 @@ export class World {
   #proposedSets: Voters[] = [];
   sentSnapshots: SentSnapshot[] = [];
   /** Old copies of disks, by directory id. */
-  readonly copies = new Map<string, SimulatedDisk>();
+  readonly diskCopies = new Map<string, SimulatedDisk>();
   /** How often each kind of event happened. */
   readonly counts = { crashes: 0, wipes: 0, oldDisks: 0, suspensions: 0, reads: 0, changes: 0, transfers: 0, installs: 0, elections: 0 };
   #trace = 0;
@@ -57,11 +57,11 @@ export class World {
     this.all = [...this.nodes.values()];
     for (const { self, disk } of this.all) this.#disks.set(self.directoryId, disk);
     this.checks = new Checks(this.#disks, this.limits.electionTicks);
-    for (const voter of this.all) this.checks.started(voter);
+    for (const voter of this.all) this.checks.onStarted(voter);
   }
 
   /** A hash of all steps so far. */
-  get trace(): number {
+  get traceHash(): number {
     return this.#trace;
   }
 
@@ -97,12 +97,12 @@ export class World {
 
   /** Finishes the node's oldest pending disk write, if it has one. */
   sync(voter: SimulatedVoter): void {
-    // Here and in `load` the input only tells the checks the kind of the step; the voter builds the real input.
-    if (voter.writing) this.#runChecked(voter, { kind: "persisted", id: 0 }, () => voter.sync());
+    // Here and in `finishLoad` the input only tells the checks the kind of the step; the voter builds the real input.
+    if (voter.hasPendingWrites) this.#runChecked(voter, { kind: "persisted", id: 0 }, () => voter.sync());
   }
 
   /** Finishes the node's oldest pending disk read, of entries that a follower needs and that are no longer in memory. */
-  load(voter: SimulatedVoter): void {
+  finishLoad(voter: SimulatedVoter): void {
     if (voter.loads.length > 0) this.#runChecked(voter, { kind: "loaded", peer: 0, entries: [] }, () => voter.answerLoad());
   }
 
@@ -114,7 +114,7 @@ export class World {
   }
 
   /** Starts a linearizable read (ReadIndex) at the node. */
-  read(voter: SimulatedVoter): void {
+  startRead(voter: SimulatedVoter): void {
     const id = ++this.#lastReadId;
     this.checks.readBegins(id);
     this.step(voter, { kind: "read", id });
@@ -122,11 +122,11 @@ export class World {
 
   /** Sends the node's checkpoint (its stored snapshot) to the next follower that needs one. If the checkpoint is still empty, the transfer ends at once. */
   sendSnapshot(voter: SimulatedVoter): void {
-    const to = voter.wantedSnapshots.shift();
+    const to = voter.snapshotRecipients.shift();
     if (to === undefined) return;
     const snapshot = voter.disk.checkpoint;
     if (snapshot.last.index > 0) {
-      this.checks.snapshot(voter, snapshot);
+      this.checks.checkSnapshot(voter, snapshot);
       this.sentSnapshots.push({ from: voter.self, to, snapshot });
     } else this.step(voter, { kind: "snapshotEnded", peer: to.nodeId });
   }
@@ -138,8 +138,8 @@ export class World {
       this.counts.installs++;
       const committedBefore = this.checks.committedIndexesOnDisk(receiver);
       receiver.install(snapshot, this.random);
-      this.checks.started(receiver);
-      this.checks.installed(receiver, committedBefore);
+      this.checks.onStarted(receiver);
+      this.checks.checkInstall(receiver, committedBefore);
     }
     this.snapshotEnded(from, to);
   }
@@ -151,23 +151,23 @@ export class World {
   restart(voter: SimulatedVoter): void {
     this.counts.crashes++;
     voter.restart(this.random);
-    this.checks.started(voter);
+    this.checks.onStarted(voter);
   }
 
   /** Restarts a node with an empty directory. */
   wipe(voter: SimulatedVoter): void {
     voter.wipe(`d${voter.self.nodeId}.${++this.counts.wipes}`);
     this.#disks.set(voter.self.directoryId, voter.disk);
-    this.checks.started(voter);
+    this.checks.onStarted(voter);
   }
 
   /** Restarts a node with an old copy of its disk. */
-  restoreCopy(voter: SimulatedVoter, copy: SimulatedDisk): void {
+  restoreDiskCopy(voter: SimulatedVoter, copy: SimulatedDisk): void {
     this.counts.oldDisks++;
-    this.checks.copyRestored(voter);
-    voter.restoreCopy(copy);
+    this.checks.beforeDiskRestore(voter);
+    voter.restoreDiskCopy(copy);
     this.#disks.set(voter.self.directoryId, voter.disk);
-    this.checks.started(voter);
+    this.checks.onStarted(voter);
   }
 
   /** Whether a majority of the voters would remain without `lost`. Nodes that were restored from an old copy of their disk do not count, because a leader
@@ -204,9 +204,9 @@ export class World {
 
   /** Runs a step of a node, checks it, and sends its messages. */
   #runChecked(voter: SimulatedVoter, input: Input, run: () => StepResult): void {
-    const before = this.checks.before(voter);
+    const before = this.checks.beforeStep(voter);
     const result = run();
-    this.checks.after(voter, before, input, result);
+    this.checks.afterStep(voter, before, input, result);
     const { raft, self } = voter;
     const { effects, messages } = result;
     // Both the leader and the suspended voter report a suspension; count only the leader's report.

@@ -1,7 +1,7 @@
 import { type ErrorName, errorName, errors, type kafka, ProtocolError } from "@ottla/protocol";
 import type { KafkaParts } from "../api.ts";
 import { wireCode, wireError } from "../wire-error.ts";
-import { ErrorTexts } from "./error-texts.ts";
+import { ErrorTextBudget } from "./error-texts.ts";
 
 export interface ErrorFields {
   readonly errorCode: number;
@@ -14,7 +14,7 @@ export class ResponseErrors {
   readonly #metrics: KafkaParts["metrics"];
   readonly #api: kafka.Api;
   readonly #version: number;
-  readonly #texts = new ErrorTexts();
+  readonly #texts = new ErrorTextBudget();
 
   constructor({ metrics }: KafkaParts, api: kafka.Api, version: number) {
     this.#metrics = metrics;
@@ -28,8 +28,8 @@ export class ResponseErrors {
   }
 
   fromError(error: ProtocolError): ErrorFields {
-    this.#metrics.failed(this.#api.name, error.code);
-    return { errorCode: wireError(this.#api, this.#version, error), errorMessage: this.#texts.withinLimit(error.message) };
+    this.#metrics.countError(this.#api.name, error.code);
+    return { errorCode: wireError(this.#api, this.#version, error), errorMessage: this.#texts.takeIfFits(error.message) };
   }
 
   /** @throws the error itself when it is not a ProtocolError, because then it is a bug */
@@ -43,7 +43,7 @@ export class ResponseErrors {
  * @param api Kafka's name of the API */
 export function countErrorAndGetCode(metrics: KafkaParts["metrics"], api: string, version: number, error: ErrorName): number {
   if (error === "NONE") return errors.NONE.code;
-  metrics.failed(api, errors[error].code);
+  metrics.countError(api, errors[error].code);
   return wireCode(api, version, error);
 }
 

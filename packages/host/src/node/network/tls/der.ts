@@ -14,7 +14,7 @@ export const UTC_TIME = 0x17;
 export const GENERALIZED_TIME = 0x18;
 
 /** Reads consecutive values. The bytes are not validated, because OpenSSL has parsed them before. */
-export function* elementsOf(bytes: Uint8Array): Generator<DerElement, undefined> {
+export function* readDerElements(bytes: Uint8Array): Generator<DerElement, undefined> {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < buffer.length;) {
     const tag = buffer.readUInt8(at);
@@ -30,10 +30,10 @@ export function* elementsOf(bytes: Uint8Array): Generator<DerElement, undefined>
 
 /** The fields of the signed part of a certificate (tbsCertificate) or of a certificate revocation list (tbsCertList). */
 export function signedFields(der: Uint8Array): DerElement[] {
-  const outerSequence = elementsOf(der).next().value;
-  const signedPart = outerSequence && elementsOf(outerSequence.content).next().value;
+  const outerSequence = readDerElements(der).next().value;
+  const signedPart = outerSequence && readDerElements(outerSequence.content).next().value;
   assert(signedPart, "a certificate or certificate revocation list is empty");
-  return [...elementsOf(signedPart.content)];
+  return [...readDerElements(signedPart.content)];
 }
 
 /** @see RFC 5280, section 4.1 */
@@ -48,7 +48,7 @@ export function certificateFields(der: Uint8Array): Readonly<Record<"serialNumbe
 
 /** Parses a time: `YYMMDDhhmmssZ` (UTCTime), or `YYYYMMDDhhmmssZ` (GeneralizedTime, used from 2050 on).
  * @returns milliseconds since the Unix epoch */
-export function timeOf({ tag, content }: DerElement): number {
+export function parseDerTime({ tag, content }: DerElement): number {
   const text = Buffer.from(content).toString("latin1");
   const [, year, month, day, hour, minute, second] = /^(\d+)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(text) ?? [];
   const century = tag === UTC_TIME ? (Number(year) < 50 ? "20" : "19") : "";

@@ -17,7 +17,7 @@ export interface DialledTls {
   /** The TLS error of the last attempt to connect; null if there was none. */
   readonly failure: Reason | null;
   /** Call when the peer has responded on this channel, which proves that it accepts this side's certificate. Clears `failure`. */
-  answered(): void;
+  clearFailure(): void;
 }
 
 /** Creates channel credentials that do the TLS handshake themselves. The credentials built into grpc-js do not tell why a handshake failed, and
@@ -54,7 +54,7 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
         onCertified?.(certifiedConnection(secured, peer));
         const presented = secured.getPeerX509Certificate();
         certificate = presented === undefined ? null : peerCertificate(presented);
-        // The peer may still close the connection without saying why. So store the likely reason now; `answered` clears it.
+        // The peer may still close the connection without saying why. So store the likely reason now; `clearFailure` clears it.
         // - If HTTP/2 ("h2") was negotiated, the peer has refused this side's certificate. With TLS 1.3 it checks that only after this side's handshake.
         // - If not, the peer does not speak HTTP/2. It may be a Kafka listener.
         failure = {
@@ -101,6 +101,6 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
     get failure() {
       return failure;
     },
-    answered: () => (failure = null),
+    clearFailure: () => (failure = null),
   };
 }

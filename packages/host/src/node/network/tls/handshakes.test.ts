@@ -182,7 +182,7 @@ describe("a client is refused, and the log says why,", () => {
   });
 
   test("when it does not finish the handshake in time, whether it says nothing or stops half-way", async () => {
-    const server = await listen({}, { timeoutMs: 50, connections: 10 });
+    const server = await listen({}, { timeoutMs: 50, maxInProgress: 10 });
     const [silent, halfWay] = [await plain(server.port), await plain(server.port)];
     halfWay.write(Buffer.from([0x16, 3, 1, 2, 0, 1]));
     await Promise.all([once(silent, "close"), once(halfWay, "close")]);
@@ -212,7 +212,7 @@ test("an unexpected error about a client's certificate ends its connection alone
 });
 
 test("when too many handshakes are pending, the oldest is closed, so that stalled clients keep nobody out", async () => {
-  const server = await listen({}, { timeoutMs: 60_000, connections: 5 });
+  const server = await listen({}, { timeoutMs: 60_000, maxInProgress: 5 });
   const oldest = await plain(server.port);
   const closed = once(oldest.resume(), "close");
   for (let others = 0; others < 4; others++) await plain(server.port);

@@ -13,10 +13,10 @@ export interface HandshakeLimits {
   readonly timeoutMs: number;
   /** How many handshakes may be in progress. When another one begins, the oldest connection is closed, because it has most likely stalled. This keeps
    * clients that never finish their handshake from locking others out. */
-  readonly connections: number;
+  readonly maxInProgress: number;
 }
 
-export const HANDSHAKE_LIMITS: HandshakeLimits = { timeoutMs: 10_000, connections: 2000 };
+export const HANDSHAKE_LIMITS: HandshakeLimits = { timeoutMs: 10_000, maxInProgress: 2000 };
 
 /** The first byte of every TLS connection. */
 const HANDSHAKE_RECORD = 0x16;
@@ -66,19 +66,22 @@ export class Handshakes {
     this.#server.on("secureConnection", (socket) => this.#closeOnError(socket, () => this.#secured(socket)));
     this.#server.on("tlsClientError", (error, socket) => {
       // A client that just disconnects, as a health probe does, is not reported as a failure.
-      if ((error as NodeJS.ErrnoException).code === "ECONNRESET") this.#removePending(peerOf(socket));
-      else this.#refuse(peerOf(socket), whyHandshakeFailed(error));
+      if ((error as NodeJS.ErrnoException).code === "ECONNRESET") this.#removePending(peerAddressOf(socket));
+      else this.#refuse(peerAddressOf(socket), whyHandshakeFailed(error));
     });
   }
 
   /** Takes over a new connection: starts its timeout, and waits for its first byte, which shows whether the client speaks TLS.
    * @param socket a connection from which nothing has been read */
   begin(socket: net.Socket): void {
-    const peer = peerOf(socket);
-    const { timeoutMs, connections } = this.#limits;
+    const peer = peerAddressOf(socket);
+    const { timeoutMs, maxInProgress } = this.#limits;
     const [oldest] = this.#pending.keys();
-    if (oldest !== undefined && this.#pending.size >= connections)
-      this.#refuse(oldest, `it had the oldest unfinished TLS handshake when the limit of ${connections} concurrent handshakes was reached`);
+    if (oldest !== undefined && this.#pending.size >= maxInProgress)
+      this.#refuse(
+        oldest,
+        `it had the oldest unfinished TLS handshake when the limit of ${maxInProgress} concurrent handshakes was reached`,
+      );
     const timeoutReason = `it did not finish the TLS handshake within ${timeoutMs} ms`;
     this.#pending.set(peer, { socket, timer: setTimeout(() => this.#refuse(peer, timeoutReason), timeoutMs) });
     socket.on("error", () => {});
@@ -99,7 +102,7 @@ export class Handshakes {
   /** Runs `proceed`, and closes the connection if that throws, for example because of an odd certificate. Uncaught in an event handler, the error would end
    * the process. */
   #closeOnError(socket: net.Socket, proceed: () => void): void {
-    const peer = peerOf(socket);
+    const peer = peerAddressOf(socket);
     try {
       proceed();
     } catch (error) {
@@ -133,7 +136,7 @@ export class Handshakes {
 
   /** Called when a handshake has succeeded. Checks the client's certificate, and admits or refuses the connection. */
   #secured(socket: tls.TLSSocket): void {
-    const peer = peerOf(socket);
+    const peer = peerAddressOf(socket);
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined && this.#tls.clientCertificate === "required")
       return this.#refuse(peer, "it presents no certificate, but this listener requires one (ssl.client.auth)");
@@ -170,6 +173,6 @@ export class Handshakes {
 }
 
 /** The address of the other side, in the form in which grpc-js reports it too. */
-export function peerOf({ remoteAddress, remotePort }: Pick<net.Socket, "remoteAddress" | "remotePort">): string {
+export function peerAddressOf({ remoteAddress, remotePort }: Pick<net.Socket, "remoteAddress" | "remotePort">): string {
   return `${remoteAddress}:${remotePort}`;
 }

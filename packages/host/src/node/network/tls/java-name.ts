@@ -1,4 +1,4 @@
-import { certificateFields, elementsOf } from "./der.ts";
+import { certificateFields, readDerElements } from "./der.ts";
 
 /** The attributes that Java prints by keyword. It prints all others as numeric OIDs. */
 const keywords: ReadonlyMap<string, string> = new Map([
@@ -20,15 +20,15 @@ const textTags: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1
  * hexadecimal value: `1.2.840.113549.1.9.1=#16056140622e63,CN=alice`.
  * @param certificate in DER, already parsed by OpenSSL */
 export function javaName(certificate: Uint8Array): string {
-  const parts = [...elementsOf(certificateFields(certificate).subject.content)];
+  const parts = [...readDerElements(certificateFields(certificate).subject.content)];
   return parts
     .reverse()
-    .map(({ content }) => [...elementsOf(content)].map((attribute) => attributeText(attribute.content)).join("+"))
+    .map(({ content }) => [...readDerElements(content)].map((attribute) => attributeText(attribute.content)).join("+"))
     .join(",");
 }
 
 function attributeText(attribute: Uint8Array): string {
-  const [type, value] = elementsOf(attribute);
+  const [type, value] = readDerElements(attribute);
   if (type === undefined || value === undefined) return "";
   const number = objectIdentifier(type.content);
   const keyword = keywords.get(number);

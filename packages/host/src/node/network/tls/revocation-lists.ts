@@ -6,12 +6,12 @@ import { certificatesIn } from "./certificate-chain.ts";
 import {
   certificateFields,
   type DerElement,
-  elementsOf,
+  readDerElements,
   GENERALIZED_TIME,
   INTEGER,
   SEQUENCE,
   signedFields,
-  timeOf,
+  parseDerTime,
   UTC_TIME,
 } from "./der.ts";
 
@@ -74,8 +74,8 @@ function readList(der: Uint8Array) {
   const revoked = rest.find(({ tag }) => tag === SEQUENCE);
   const serialNumbers = new Set<string>();
   // Each entry of `revoked` is a sequence that begins with the serial number.
-  if (revoked) for (const { content } of elementsOf(revoked.content)) serialNumbers.add(hexOf(elementsOf(content).next().value));
-  return { issuer: hexOf(issuer), serialNumbers, beganMs: timeOf(began), endsMs: ends ? timeOf(ends) : Infinity };
+  if (revoked) for (const { content } of readDerElements(revoked.content)) serialNumbers.add(hexOf(readDerElements(content).next().value));
+  return { issuer: hexOf(issuer), serialNumbers, beganMs: parseDerTime(began), endsMs: ends ? parseDerTime(ends) : Infinity };
 }
 
 function readCertificate(der: Uint8Array): { serialNumber: string; issuer: string; subject: string } {

@@ -26,6 +26,6 @@ export function secureServer(server: net.Server, tls: ListenTls, protocol: "http
   server.removeAllListeners("connection");
   server.on("connection", (socket) => handshakes.begin(socket));
   // Node.js also counts the connections that are still in their handshake. The original limit is enforced above, after the handshake.
-  server.maxConnections = maxConnections + HANDSHAKE_LIMITS.connections;
+  server.maxConnections = maxConnections + HANDSHAKE_LIMITS.maxInProgress;
   return { certificateOf: (socket) => certificates.get(socket) ?? null, close: () => handshakes.close() };
 }

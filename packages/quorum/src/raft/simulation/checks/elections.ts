@@ -2,7 +2,7 @@ import type { Voter } from "../../types.ts";
 import { includes, isSameVoter } from "../../voter-sets.ts";
 import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
-import { rule, type Step } from "./step.ts";
+import { assertInvariant, type Step } from "./step.ts";
 
 /** Checks the invariants of elections (docs/invariants.md): one leader per term (R1), leader completeness (R4), one vote per term (R8), votes only for
  * up-to-date logs (R10), only voters' votes count (R16), and a leader without a majority steps down (R17).
@@ -23,16 +23,16 @@ export class ElectionChecks {
   }
 
   /** Called when a node starts or restarts. */
-  started({ self }: SimulatedVoter): void {
+  onStarted({ self }: SimulatedVoter): void {
     this.#lastHeard.delete(self.nodeId);
   }
 
   /** Called after each step of a node, that is after it has handled one input. */
-  after(step: Step): void {
+  afterStep(step: Step): void {
     const { voter, before, messages } = step;
     const { role, term, votedFor } = voter.raft;
     const node = voter.self.nodeId;
-    rule(term >= before.term, "R9 PersistBeforeReply", () => `node ${node} goes from term ${before.term} back to ${term}`);
+    assertInvariant(term >= before.term, "R9 PersistBeforeReply", () => `node ${node} goes from term ${before.term} back to ${term}`);
     const termOrVoteChanged =
       term > before.term || !(votedFor === null ? before.votedFor === null : isSameVoter(before.votedFor, votedFor));
     if (termOrVoteChanged) this.#checkVoteChange(step, votedFor);
@@ -49,17 +49,17 @@ export class ElectionChecks {
   #checkVoteChange({ voter, before, input }: Step, votedFor: Voter | null): void {
     const node = voter.self.nodeId;
     const { term } = voter.raft;
-    rule(
+    assertInvariant(
       term > before.term || before.votedFor === null,
       "R8 VoteOnce",
       () => `node ${node} changes its vote in term ${term} from ${before.votedFor?.nodeId} to ${votedFor?.nodeId}`,
     );
     if (votedFor === null || isSameVoter(votedFor, voter.self)) return;
     const last = input.kind === "message" && input.message.kind === "vote-request" ? input.message.last : null;
-    rule(last !== null, "R8 VoteOnce", () => `node ${node} votes for ${votedFor.nodeId} without being asked`);
+    assertInvariant(last !== null, "R8 VoteOnce", () => `node ${node} votes for ${votedFor.nodeId} without being asked`);
     const own = before.last;
     const upToDate = last.term > own.term || (last.term === own.term && last.index >= own.index);
-    rule(
+    assertInvariant(
       upToDate,
       "R10 UpToDateVote",
       () =>
@@ -69,7 +69,7 @@ export class ElectionChecks {
 
   #voteSent({ self, disk }: SimulatedVoter, candidate: Voter, term: number): void {
     const onDisk = disk.term > term || (disk.term === term && isSameVoter(disk.votedFor, candidate));
-    rule(
+    assertInvariant(
       onDisk,
       "R8 VoteOnce",
       () =>
@@ -78,7 +78,7 @@ export class ElectionChecks {
     let votes = this.#grantedVotes.get(term);
     if (votes === undefined) this.#grantedVotes.set(term, (votes = new Map()));
     for (const [other, voters] of votes)
-      rule(
+      assertInvariant(
         other === candidate.nodeId || !includes(voters, self),
         "R8 VoteOnce",
         () => `node ${self.nodeId} votes for ${other} and ${candidate.nodeId} in term ${term}`,
@@ -92,19 +92,19 @@ export class ElectionChecks {
     const { term, commitIndex, lastIndex } = voter.raft;
     const node = voter.self.nodeId;
     const firstLeader = this.#leaderOf.get(term) ?? node;
-    rule(firstLeader === node, "R1 ElectionSafety", () => `nodes ${firstLeader} and ${node} both lead term ${term}`);
+    assertInvariant(firstLeader === node, "R1 ElectionSafety", () => `nodes ${firstLeader} and ${node} both lead term ${term}`);
     this.#leaderOf.set(term, node);
     // The new leader must have every entry that was committed in an earlier term. `committed[i]` is the entry with the index i + 1, and
     // `hashes[index]` is the hash of the node's log up to that index.
     const hashes = this.#history.hashes(node);
     for (const [i, entry] of this.#history.committed.entries())
       if (entry.committedInTerm < term)
-        rule(
+        assertInvariant(
           hashes[i + 1] === entry.hash,
           "R4 LeaderCompleteness",
           () => `node ${node} leads term ${term} without committed entry ${i + 1}`,
         );
-    rule(
+    assertInvariant(
       commitIndex <= lastIndex,
       "R11 ApplyOrder",
       () => `node ${node} has commit index ${commitIndex}, but its log ends at ${lastIndex}`,
@@ -113,7 +113,7 @@ export class ElectionChecks {
     const granted = members.filter(
       (member) => includes(this.#grantedVotes.get(term)?.get(node) ?? [], member) || isSameVoter(voter.self, member),
     );
-    rule(
+    assertInvariant(
       granted.length * 2 > members.length,
       "R16 Identity",
       () => `node ${node} leads term ${term} with the votes of ${granted.length} of ${members.length} voters`,
@@ -139,7 +139,7 @@ export class ElectionChecks {
       if (!at.has(member.directoryId)) at.set(member.directoryId, voter.ticks);
       if (voter.ticks - last <= 1.5 * this.#electionTicks) recent++;
     }
-    rule(
+    assertInvariant(
       recent * 2 > voters.voters.length,
       "R17 StepDown",
       () => `node ${node} leads term ${term} although only ${recent} of ${voters.voters.length} voters have responded recently`,

@@ -1,13 +1,13 @@
 import type { Entry, Voter, Voters, VoterSet } from "../../types.ts";
 import { chainHash } from "../hash.ts";
 import type { SimulatedVoter } from "../voter.ts";
-import { rule } from "./step.ts";
+import { assertInvariant } from "./step.ts";
 
 /** An upper bound on the terms in a simulation. An entry's key is `index * TERM_LIMIT + term`. */
 const TERM_LIMIT = 0x100000;
 
 /** An entry that some node has committed. */
-export interface Committed {
+export interface HistoryEntry {
   readonly term: number;
   /** The hash of the log up to this entry. */
   readonly hash: number;
@@ -17,11 +17,11 @@ export interface Committed {
   readonly voters: Voters | null;
 }
 
-/** Everything that was ever written or committed, including what was lost in crashes. `rule` throws if an invariant does not hold; names such as R3 are
+/** Everything that was ever written or committed, including what was lost in crashes. `assertInvariant` throws if an invariant does not hold; names such as R3 are
  * those of docs/invariants.md. A directory id identifies a node's disk, as in KIP-853. */
 export class History {
   /** The committed entries; entry 1 is at position 0. */
-  readonly committed: Committed[] = [];
+  readonly committed: HistoryEntry[] = [];
   /** For each entry that was ever written, by `keyOf`: the hash of the log up to that entry and the directory id of the leader that wrote it. */
   readonly #prefixes = new Map<number, { readonly hash: number; readonly writtenBy: string }>();
   /** For each directory id, the last term in which its node created an entry, that is, wrote it before any other node did. */
@@ -54,14 +54,18 @@ export class History {
   }
 
   /** Called when a node has written entries to its disk. */
-  written({ nodeId, directoryId }: Voter, entries: readonly Entry[]): void {
+  onWritten({ nodeId, directoryId }: Voter, entries: readonly Entry[]): void {
     const hashes = this.hashes(nodeId);
     for (const entry of entries) {
-      rule(entry.index === hashes.length, "R3 LogMatching", () => `node ${nodeId} writes entry ${entry.index} after ${hashes.length - 1}`);
+      assertInvariant(
+        entry.index === hashes.length,
+        "R3 LogMatching",
+        () => `node ${nodeId} writes entry ${entry.index} after ${hashes.length - 1}`,
+      );
       const hash = chainHash(hashes[entry.index - 1] ?? Number.NaN, entry);
       const key = keyOf(entry);
       const known = this.#prefixes.get(key);
-      rule(
+      assertInvariant(
         known === undefined || known.hash === hash,
         "R3 LogMatching",
         () => `node ${nodeId} has a log up to entry ${entry.index} of term ${entry.term} that differs from one written earlier`,
@@ -75,7 +79,7 @@ export class History {
   }
 
   /** Called when a node starts or restarts: reads from its disk what is left of its log. */
-  started(voter: SimulatedVoter): void {
+  onStarted(voter: SimulatedVoter): void {
     const { nodeId, directoryId } = voter.self;
     const { lastIndex, term } = voter.raft;
     // A leader that is the only voter may restart with a lower term than it had, provided that it sent no message in the lost terms (R9 checks that).
@@ -88,7 +92,11 @@ export class History {
       const entry = voter.disk.syncedEntryAt(index);
       // An entry that is not on the disk must have been trimmed. Only committed entries are trimmed, so the history must have its hash.
       const hash = entry === undefined ? this.committed[index - 1]?.hash : chainHash(hashes[index - 1] ?? Number.NaN, entry);
-      rule(hash !== undefined, "R12 NoHoleNoGhost", () => `node ${nodeId} restarts without entry ${index}, which was not committed`);
+      assertInvariant(
+        hash !== undefined,
+        "R12 NoHoleNoGhost",
+        () => `node ${nodeId} restarts without entry ${index}, which was not committed`,
+      );
       hashes.push(hash);
     }
     this.#hashes.set(nodeId, hashes);

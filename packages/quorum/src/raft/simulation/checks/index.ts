@@ -5,7 +5,7 @@ import { ElectionChecks } from "./elections.ts";
 import { History } from "./history.ts";
 import { LogChecks } from "./log.ts";
 import { MembershipChecks } from "./membership.ts";
-import { type StateBeforeStep, rule, stateOf, type Step } from "./step.ts";
+import { type StateBeforeStep, assertInvariant, stateOf, type Step } from "./step.ts";
 import { SentChecks } from "./sent.ts";
 import { TransferChecks } from "./transfers.ts";
 
@@ -13,7 +13,7 @@ import { TransferChecks } from "./transfers.ts";
  * Each `rule(holds, name, message)` is an assertion: it throws unless its condition holds. */
 export class Checks {
   readonly #history = new History();
-  readonly #checkers: readonly { started(voter: SimulatedVoter): void; after(step: Step): void }[];
+  readonly #checkers: readonly { onStarted(voter: SimulatedVoter): void; afterStep(step: Step): void }[];
   /** The commit index when each linearizable read began, by the id of the read. */
   readonly #reads = new Map<number, number>();
   /** For each disk that was replaced by an old copy, by its directory id: the index of its last entry before the replacement. */
@@ -34,13 +34,13 @@ export class Checks {
   }
 
   /** Called when a node starts or restarts, with its old or a new directory. */
-  started(voter: SimulatedVoter): void {
-    this.#history.started(voter);
-    for (const checker of this.#checkers) checker.started(voter);
+  onStarted(voter: SimulatedVoter): void {
+    this.#history.onStarted(voter);
+    for (const checker of this.#checkers) checker.onStarted(voter);
   }
 
   /** Called just before a node's disk is replaced by an old copy. */
-  copyRestored({ self: { directoryId }, disk }: SimulatedVoter): void {
+  beforeDiskRestore({ self: { directoryId }, disk }: SimulatedVoter): void {
     this.#lastBeforeRestore.set(directoryId, Math.max(disk.lastIndex, this.#lastBeforeRestore.get(directoryId) ?? 0));
   }
 
@@ -60,14 +60,14 @@ export class Checks {
   }
 
   /** Checks that a snapshot is equal to the state that the log leads to (R13 of docs/invariants.md). */
-  snapshot({ self }: SimulatedVoter, { last, voters, hash }: Checkpoint): void {
-    rule(
+  checkSnapshot({ self }: SimulatedVoter, { last, voters, hash }: Checkpoint): void {
+    assertInvariant(
       hash === this.#history.hashOf(last.index),
       "R13 Snapshot",
       () => `node ${self.nodeId} sends a snapshot that differs from the state at entry ${last.index}`,
     );
     const expectedVoters = this.#history.votersAt(last.index);
-    rule(
+    assertInvariant(
       voters?.index === expectedVoters?.index,
       "R13 Snapshot",
       () =>
@@ -86,10 +86,10 @@ export class Checks {
 
   /** Checks that installing a snapshot has lost no committed entry: each must be in the snapshot or still in the log (R13).
    * @param committedBefore the result of {@link committedIndexesOnDisk} before the installation */
-  installed({ self, disk }: SimulatedVoter, committedBefore: readonly number[]): void {
+  checkInstall({ self, disk }: SimulatedVoter, committedBefore: readonly number[]): void {
     const { index } = disk.checkpoint.last;
     for (const at of committedBefore)
-      rule(
+      assertInvariant(
         at <= index || disk.syncedEntryAt(at) !== undefined,
         "R13 Snapshot",
         () => `node ${self.nodeId} installs a snapshot up to ${index} over committed entry ${at}`,
@@ -100,18 +100,18 @@ export class Checks {
     this.#reads.set(id, this.committedIndex);
   }
 
-  /** Captures a node's state before a step, to be passed to {@link after}. */
-  before(voter: SimulatedVoter): StateBeforeStep {
+  /** Captures a node's state before a step, to be passed to {@link afterStep}. */
+  beforeStep(voter: SimulatedVoter): StateBeforeStep {
     return stateOf(voter);
   }
 
   /** Checks the step that a node has just taken. */
-  after(voter: SimulatedVoter, before: StateBeforeStep, input: Input, { effects, messages }: StepResult): void {
+  afterStep(voter: SimulatedVoter, before: StateBeforeStep, input: Input, { effects, messages }: StepResult): void {
     const step: Step = { voter, before, input, effects, messages };
-    for (const checker of this.#checkers) checker.after(step);
+    for (const checker of this.#checkers) checker.afterStep(step);
     // Raft suspends a voter that lacks entries which it had acknowledged. That may happen only after an old copy of its disk was restored.
     const { suspended } = effects;
-    rule(
+    assertInvariant(
       suspended === null || this.#lastBeforeRestore.has(suspended.voter.directoryId),
       "R16 Identity",
       () => `node ${voter.self.nodeId} suspends ${suspended?.voter.nodeId}, whose disk has every entry that it acknowledged`,
@@ -119,7 +119,7 @@ export class Checks {
     for (const { id, index } of effects.reads) {
       // A read must see all that was committed when it began. `index` is null if the read failed because the node lost the leadership.
       const atLeast = this.#reads.get(id) ?? Number.NaN; // NaN fails the comparison for a read that never began.
-      rule(
+      assertInvariant(
         index === null || index >= atLeast,
         "R14 LinearizableRead",
         () => `node ${voter.self.nodeId} answers read ${id} at ${index}; ${atLeast} was committed when the read began`,

@@ -1,7 +1,7 @@
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
-import { rule, type Step } from "./step.ts";
+import { assertInvariant, type Step } from "./step.ts";
 
 /** Checks the invariants of the log (docs/invariants.md): a leader only appends (R2), log matching (R3), state machine safety (R5), the commit rules (R6,
  * R7), the order of applying (R11), and no holes in the log (R12). `rule(condition, name, message)` throws if the condition is false.
@@ -18,16 +18,16 @@ export class LogChecks {
   }
 
   /** Called when a node has started or restarted. */
-  started(voter: SimulatedVoter): void {
+  onStarted(voter: SimulatedVoter): void {
     const { nodeId } = voter.self;
     const { commitIndex, lastIndex } = voter.raft;
     const { index, hash } = voter.applied;
-    rule(
+    assertInvariant(
       commitIndex <= lastIndex,
       "R11 ApplyOrder",
       () => `node ${nodeId} restarts with a log that ends at ${lastIndex}, but has applied up to ${commitIndex}`,
     );
-    rule(
+    assertInvariant(
       index === commitIndex && hash === this.#history.hashOf(index),
       "R11 ApplyOrder",
       () => `node ${nodeId} restarts with a state that differs from the state at entry ${index}`,
@@ -35,7 +35,7 @@ export class LogChecks {
   }
 
   /** Called after each step, in which one node has processed one input. */
-  after(step: Step): void {
+  afterStep(step: Step): void {
     const { persist } = step.effects;
     if (persist !== null) this.#checkWrite(step, persist);
     this.#checkCommit(step);
@@ -46,8 +46,8 @@ export class LogChecks {
     const { role, term } = voter.raft;
     if (truncateFrom !== null) {
       const remainsLeader = before.role === "leader" && role === "leader" && before.term === term;
-      rule(!remainsLeader, "R2 LeaderAppendOnly", () => `node ${node} truncates its log at ${truncateFrom} as a leader`);
-      rule(
+      assertInvariant(!remainsLeader, "R2 LeaderAppendOnly", () => `node ${node} truncates its log at ${truncateFrom} as a leader`);
+      assertInvariant(
         truncateFrom > before.commitIndex,
         "R12 NoHoleNoGhost",
         () => `node ${node} truncates its log at ${truncateFrom}, but has committed up to ${before.commitIndex}`,
@@ -55,14 +55,14 @@ export class LogChecks {
       // The history keeps the hashes of this node's log by index. Drop those of the truncated entries.
       this.#history.hashes(node).length = truncateFrom;
     }
-    this.#history.written(voter.self, entries);
+    this.#history.onWritten(voter.self, entries);
   }
 
   #checkCommit({ voter, before, effects }: Step): void {
     const { term, commitIndex, lastIndex } = voter.raft;
     const node = voter.self.nodeId;
     const { committed } = this.#history;
-    rule(
+    assertInvariant(
       commitIndex >= before.commitIndex && commitIndex <= lastIndex,
       "R11 ApplyOrder",
       () => `node ${node} moves its commit index from ${before.commitIndex} to ${commitIndex}; its log ends at ${lastIndex}`,
@@ -72,9 +72,9 @@ export class LogChecks {
       if (before.role === "leader" && before.term === term) this.#checkLeaderCommit(voter, before.term);
       for (let index = before.commitIndex + 1; index <= commitIndex; index++) {
         const hash = hashes[index];
-        rule(hash !== undefined, "R11 ApplyOrder", () => `node ${node} commits ${index}, which is not in its log`);
+        assertInvariant(hash !== undefined, "R11 ApplyOrder", () => `node ${node} commits ${index}, which is not in its log`);
         const committedEntry = committed[index - 1];
-        rule(
+        assertInvariant(
           committedEntry === undefined || committedEntry.hash === hash,
           "R5 StateMachineSafety",
           () => `node ${node} commits an entry ${index} that differs from the one committed earlier`,
@@ -86,14 +86,18 @@ export class LogChecks {
     }
     const { index, hash } = voter.applied;
     if (index === before.appliedIndex) return;
-    rule(
+    assertInvariant(
       hash === this.#history.hashOf(index),
       "R5 StateMachineSafety",
       () => `node ${node} has a state after entry ${index} that differs from the committed history`,
     );
-    rule(index <= commitIndex, "R11 ApplyOrder", () => `node ${node} applies entry ${index}, but has committed only up to ${commitIndex}`);
+    assertInvariant(
+      index <= commitIndex,
+      "R11 ApplyOrder",
+      () => `node ${node} applies entry ${index}, but has committed only up to ${commitIndex}`,
+    );
     const from = effects.committed?.from ?? before.appliedIndex + 1;
-    rule(
+    assertInvariant(
       from === before.appliedIndex + 1,
       "R11 ApplyOrder",
       () => `node ${node} delivers entries from ${from} on, but had applied up to ${before.appliedIndex}`,
@@ -103,7 +107,11 @@ export class LogChecks {
   #checkLeaderCommit({ self, raft }: SimulatedVoter, term: number): void {
     const { commitIndex } = raft;
     const entryTerm = raft.termAt(commitIndex);
-    rule(entryTerm === term, "R7 OwnTermCommit", () => `node ${self.nodeId} commits ${commitIndex} of term ${entryTerm} in term ${term}`);
+    assertInvariant(
+      entryTerm === term,
+      "R7 OwnTermCommit",
+      () => `node ${self.nodeId} commits ${commitIndex} of term ${entryTerm} in term ${term}`,
+    );
     const voters = raft.voters?.voters ?? [];
     const hash = this.#history.hashes(self.nodeId)[commitIndex];
     let holders = 0;
@@ -114,7 +122,7 @@ export class LogChecks {
       const holds = entry === undefined ? (disk?.checkpoint.last.index ?? 0) >= commitIndex : this.#history.prefixHash(entry) === hash;
       if (holds) holders++;
     }
-    rule(
+    assertInvariant(
       holders * 2 > voters.length,
       "R6 CommitDurable",
       () => `node ${self.nodeId} commits ${commitIndex}, which ${holders} of ${voters.length} voters have on disk`,

@@ -2,7 +2,7 @@ import type { Voter, Voters, VoterSet } from "../../types.ts";
 import { includes } from "../../voter-sets.ts";
 import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
-import { rule, type Step } from "./step.ts";
+import { assertInvariant, type Step } from "./step.ts";
 
 /** Checks that the voters change one step at a time (R15 of docs/invariants.md), and that only replies from voters are counted (R16). */
 export class MembershipChecks {
@@ -15,10 +15,10 @@ export class MembershipChecks {
   }
 
   /** Called when a node starts or restarts. Checks the voters in its checkpoint, and rebuilds its sets of voters from its disk. */
-  started({ self, disk, raft }: SimulatedVoter): void {
+  onStarted({ self, disk, raft }: SimulatedVoter): void {
     const { last, voters } = disk.checkpoint;
     const expectedVoters = this.#history.votersAt(last.index);
-    rule(
+    assertInvariant(
       voters?.index === expectedVoters?.index,
       "R13 Snapshot",
       () =>
@@ -33,8 +33,8 @@ export class MembershipChecks {
     this.#checkVotersMatchLog(self, raft.voters);
   }
 
-  /** Called after each step of a node, in which it has handled one input. `rule` throws if its condition is false. */
-  after(step: Step): void {
+  /** Called after each step of a node, in which it has handled one input. `assertInvariant` throws if its condition is false. */
+  afterStep(step: Step): void {
     const { voter, before, input, effects } = step;
     const sets = this.#sets.get(voter.self.nodeId) ?? [];
     // `persist` is what the node writes to its disk in this step. The same truncation and entries are applied to `sets`.
@@ -55,7 +55,7 @@ export class MembershipChecks {
 
   #checkVotersMatchLog({ nodeId }: Voter, set: VoterSet | null): void {
     const newest = this.#sets.get(nodeId)?.at(-1) ?? null;
-    rule(
+    assertInvariant(
       newest?.index === set?.index,
       "R15 ConfigChange",
       () => `node ${nodeId} uses the voters of entry ${set?.index}, but the newest in its log are in entry ${newest?.index}`,
@@ -66,26 +66,26 @@ export class MembershipChecks {
   #checkVoterChange({ voter, before }: Step, previous: VoterSet | null, voters: Voters): void {
     const node = voter.self.nodeId;
     if (previous === null) {
-      rule(
+      assertInvariant(
         voter.raft.lastIndex === 1,
         "R15 ConfigChange",
         () => `node ${node} founds a cluster with a log that ends at ${voter.raft.lastIndex}`,
       );
       return;
     }
-    rule(
+    assertInvariant(
       previous.index <= before.commitIndex,
       "R15 ConfigChange",
       () => `node ${node} changes the voters while entry ${previous.index}, the previous change, is not committed`,
     );
     // Entry 1 is at position 0 of `committed`.
     const lastCommitted = this.#history.committed[before.commitIndex - 1];
-    rule(
+    assertInvariant(
       lastCommitted?.term === before.term,
       "R15 ConfigChange",
       () => `node ${node} changes the voters before it committed an entry of its term ${before.term}`,
     );
-    rule(
+    assertInvariant(
       majoritiesOverlap(previous.voters, voters),
       "R15 ConfigChange",
       () =>
@@ -102,7 +102,7 @@ export class MembershipChecks {
     const confirmedRead = effects.reads.some(({ index }) => index !== null);
     // A node that founds a cluster has no voters in its log yet, but must be able to win its election.
     const mayChangeRole = before.voters === null;
-    rule(
+    assertInvariant(
       commitIndex === before.commitIndex && !confirmedRead && (mayChangeRole || role === before.role),
       "R16 Identity",
       () => `node ${voter.self.nodeId} counts ${input.message.kind} of ${from.nodeId} (${from.directoryId}), which is not a voter`,

@@ -1,9 +1,9 @@
 import type { Message } from "../../types.ts";
 import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
-import { rule, type Step } from "./step.ts";
+import { assertInvariant, type Step } from "./step.ts";
 
-/** Checks that messages promise only what is on disk (R9 of docs/invariants.md). `rule` throws if its condition is false. */
+/** Checks that messages promise only what is on disk (R9 of docs/invariants.md). `assertInvariant` throws if its condition is false. */
 export class SentChecks {
   readonly #history: History;
   /** The highest term in which each voter has sent a message, by its directory id. A voter that loses its disk gets a new directory id. */
@@ -14,9 +14,9 @@ export class SentChecks {
   }
 
   /** Called when a voter starts or restarts. */
-  started({ self, raft }: SimulatedVoter): void {
+  onStarted({ self, raft }: SimulatedVoter): void {
     const highestSentTerm = this.#highestTerm.get(self.directoryId) ?? 0;
-    rule(
+    assertInvariant(
       raft.term >= highestSentTerm,
       "R9 PersistBeforeReply",
       () => `node ${self.nodeId} restarts in term ${raft.term} after it sent a message in term ${highestSentTerm}`,
@@ -24,7 +24,7 @@ export class SentChecks {
   }
 
   /** Called after each step of a voter, with the messages that the step has sent. */
-  after({ voter, messages }: Step): void {
+  afterStep({ voter, messages }: Step): void {
     for (const { message } of messages) this.#checkSent(voter, message);
   }
 
@@ -36,12 +36,12 @@ export class SentChecks {
       this.#highestTerm.set(self.directoryId, message.term);
     if (message.kind !== "append-reply" || !message.success) return;
     const { matchIndex, term } = message;
-    rule(
+    assertInvariant(
       disk.lastIndex >= matchIndex,
       "R9 PersistBeforeReply",
       () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its log on disk ends at ${disk.lastIndex}`,
     );
-    rule(
+    assertInvariant(
       disk.term >= term,
       "R9 PersistBeforeReply",
       () => `node ${self.nodeId} acknowledges in term ${term}, but its disk has term ${disk.term}`,
@@ -51,7 +51,7 @@ export class SentChecks {
     if (entry === undefined || term < raft.term) return;
     // Compares the hash of the log up to this entry, as the entry's author had it, with the hash of this node's log up to the same index.
     const same = this.#history.prefixHash(entry) === this.#history.hashes(self.nodeId)[matchIndex];
-    rule(
+    assertInvariant(
       same,
       "R9 PersistBeforeReply",
       () => `node ${self.nodeId} acknowledges entry ${matchIndex}, but its disk has a different entry at that index`,

@@ -33,6 +33,6 @@ export function stateOf(voter: SimulatedVoter): StateBeforeStep {
 
 /** Asserts an invariant of docs/invariants.md.
  * @throws Error whose message begins with the name of the rule */
-export function rule(holds: boolean, name: string, text: () => string): asserts holds {
+export function assertInvariant(holds: boolean, name: string, text: () => string): asserts holds {
   if (!holds) throw new Error(`${name}: ${text()}`);
 }

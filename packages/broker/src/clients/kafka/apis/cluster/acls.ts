@@ -79,7 +79,7 @@ export const deleteAcls = defineApi({
 
 /** @throws ProtocolError SECURITY_DISABLED without an authorizer, as in Kafka. Tools then say that the cluster has no ACLs */
 function requireAuthorizer({ parts }: KafkaParts): void {
-  if (parts.access.isOn) return;
+  if (parts.access.hasAuthorizer) return;
   throw new ProtocolError(
     "SECURITY_DISABLED",
     "No authorizer is configured, and every client may do everything: set authorizer.class.name. You can create ACLs with ottla acl before you set it",

@@ -1,7 +1,7 @@
 import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { BrokerParts } from "../../../../operations/context.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
-import { ErrorTexts } from "../error-texts.ts";
+import { ErrorTextBudget } from "../error-texts.ts";
 import { distinctIds } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupErrorName } from "./group-errors.ts";
@@ -22,10 +22,10 @@ async function handle(
 ): Promise<kafka.DescribeGroupsResponse> {
   const groupIds = distinctIds("DescribeGroups", body.groups);
   // Limits the total size of the error messages in this response.
-  const texts = new ErrorTexts();
+  const texts = new ErrorTextBudget();
   const describe = (groupId: string, groupState: string, error: ErrorName = "NONE", text: string | null = null) => {
     const errorCode = countErrorAndGetCode(metrics, "DescribeGroups", version, error);
-    const errorMessage = text === null ? null : texts.withinLimit(text);
+    const errorMessage = text === null ? null : texts.takeIfFits(text);
     const authorized =
       body.includeAuthorizedOperations && error === "NONE"
         ? { authorizedOperations: parts.access.authorizedOperations(context, "group", groupId) }

@@ -30,7 +30,7 @@ export const findCoordinator = defineApi({
     const find = (each: string): Coordinator => {
       const found = keyAuthorizationError(parts, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
       if (!(found instanceof ProtocolError)) return found;
-      metrics.failed("FindCoordinator", found.code);
+      metrics.countError("FindCoordinator", found.code);
       const errorCode = wireCode(kafka.apis.findCoordinator.name, version, found.error);
       return { nodeId: -1, host: "", port: -1, errorCode, errorMessage: found.message };
     };

@@ -15,7 +15,7 @@ export const heartbeat = defineApi({
     } catch (error) {
       const reason = groupErrorName(error);
       // This error tells members that a rebalance has begun, so it is not counted as a failure.
-      if (reason !== "REBALANCE_IN_PROGRESS") metrics.failed("Heartbeat", errors[reason].code);
+      if (reason !== "REBALANCE_IN_PROGRESS") metrics.countError("Heartbeat", errors[reason].code);
       // `wireCode` chooses a code that clients of this version of the request know.
       return { errorCode: wireCode("Heartbeat", version, reason) };
     }

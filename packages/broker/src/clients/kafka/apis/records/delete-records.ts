@@ -40,7 +40,7 @@ async function handle(
       const result = deleted[at++];
       assert(result !== undefined, `${deleted.length} answers for ${partitions.length} partitions`);
       if (result.errorCode === 0) return { partitionIndex, lowWatermark: result.logStartOffset, errorCode: 0 };
-      metrics.failed("DeleteRecords", result.errorCode);
+      metrics.countError("DeleteRecords", result.errorCode);
       // The operation knows topics by id, so its error is translated for a client that uses names.
       // An unauthorized client must not learn whether the topic exists.
       const error = errorByTopicName(

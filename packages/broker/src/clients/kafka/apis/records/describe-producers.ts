@@ -3,7 +3,7 @@ import { kafka, ProtocolError } from "@ottla/protocol";
 import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
-import { ErrorTexts } from "../error-texts.ts";
+import { ErrorTextBudget } from "../error-texts.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
 import { duplicatePartitionError, errorByTopicName, topicIdOf } from "../topic-names.ts";
@@ -23,7 +23,7 @@ function handle(
   const count = checkItemCount("DescribeProducers", body.topics, ({ partitionIndexes }) => partitionIndexes);
   const seen = new PartitionSet();
   // Limits the total size of the error messages in the response.
-  const texts = new ErrorTexts();
+  const texts = new ErrorTextBudget();
   const answer = ({ name, partitionIndexes }: (typeof body.topics)[number]) => {
     const topicId = topicIdOf(parts, name);
     return {
@@ -38,19 +38,21 @@ function handle(
           // This API names topics, so an error about a topic id is translated. An unauthorized client must not learn whether the topic exists.
           // `wireCode` then picks a code that this version of the API knows.
           const error = errorByTopicName(parts, context, requiredRights.describeProducers, described, name);
-          metrics.failed("DescribeProducers", described.code);
+          metrics.countError("DescribeProducers", described.code);
           const errorCode = wireCode(kafka.apis.describeProducers.name, version, error.error);
-          return { partitionIndex, errorCode, errorMessage: texts.withinLimit(error.message), activeProducers: [] };
+          return { partitionIndex, errorCode, errorMessage: texts.takeIfFits(error.message), activeProducers: [] };
         }
-        const activeProducers = described.map(({ producerId, epoch, lastSequence, lastActiveMs, lastEnded, openSince }) => ({
-          producerId,
-          producerEpoch: epoch,
-          lastSequence,
-          lastTimestamp: lastActiveMs,
-          // This field carries the number of the producer's last ended transaction. Kafka's tool sends it back in WriteTxnMarkers to abort the open one.
-          coordinatorEpoch: lastEnded,
-          currentTxnStartOffset: openSince,
-        }));
+        const activeProducers = described.map(
+          ({ producerId, epoch, lastSequence, lastActiveMs, lastEndedTransaction, transactionStartOffset }) => ({
+            producerId,
+            producerEpoch: epoch,
+            lastSequence,
+            lastTimestamp: lastActiveMs,
+            // This field carries the number of the producer's last ended transaction. Kafka's tool sends it back in WriteTxnMarkers to abort the open one.
+            coordinatorEpoch: lastEndedTransaction,
+            currentTxnStartOffset: transactionStartOffset,
+          }),
+        );
         return { partitionIndex, errorCode: 0, activeProducers };
       }),
     };

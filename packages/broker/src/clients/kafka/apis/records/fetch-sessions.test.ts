@@ -305,7 +305,7 @@ describe("the room for fetch sessions", () => {
     const use = (): void => {
       for (const id of [large, small]) {
         const session = sessions.get(id);
-        if (session !== undefined) sessions.use(session, () => {});
+        if (session !== undefined) sessions.updateAndTouch(session, () => {});
       }
     };
     for (const ms of [60_000, 60_000]) {
@@ -329,7 +329,7 @@ describe("the room for fetch sessions", () => {
     const session = sessions.get(first);
     if (session === undefined) throw new Error("the session is gone");
     const grow = (from: number, count: number): boolean =>
-      sessions.use(session, () =>
+      sessions.updateAndTouch(session, () =>
         session.update(
           [
             {

@@ -46,7 +46,7 @@ export class FetchSessions {
 
   /** Changes a session and marks it as the most recently used.
    * @returns false when the session has outgrown the limit and was removed */
-  use(session: FetchSession, change: () => void): boolean {
+  updateAndTouch(session: FetchSession, change: () => void): boolean {
     this.#partitions -= session.size;
     this.#sessions.delete(session.id);
     change();

@@ -63,7 +63,7 @@ function handle(sessions: FetchSessions, broker: KafkaParts, request: Request): 
   if (replicaId >= 0) return refuseReplica(broker, version, body);
   const plan = planFetch(sessions, broker.parts, version, body);
   if (plan instanceof ProtocolError) {
-    broker.metrics.failed("Fetch", plan.code);
+    broker.metrics.countError("Fetch", plan.code);
     return { errorCode: plan.code, sessionId: 0, responses: [] };
   }
   const { maxWaitMs, minBytes, maxBytes, sessionEpoch, rackId } = body;
@@ -71,7 +71,7 @@ function handle(sessions: FetchSessions, broker: KafkaParts, request: Request): 
   const context = { ...request.context, isolation: isolationOf(body.isolationLevel) };
   const read = async (): Promise<kafka.FetchResponse> => {
     // The fetch takes memory for its records only after all earlier requests are answered. Otherwise it could hold memory that they need: a deadlock.
-    const earlierAnswers = pending.earlierAnswered();
+    const earlierAnswers = pending.whenEarlierAnswered();
     if (earlierAnswers !== null) {
       pending.releaseSlot();
       await earlierAnswers;
@@ -81,7 +81,7 @@ function handle(sessions: FetchSessions, broker: KafkaParts, request: Request): 
       minBytes,
       maxBytes,
       // Reading starts at the first partition of `plan.wanted`.
-      begin: "first",
+      startPartition: "first",
       rack,
       onWait: () => pending.releaseSlot(),
       partitions: plan.wanted,
@@ -118,8 +118,8 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
     sessions.remove(sessionId);
     return noSession(sessionId);
   }
-  // `use` applies the request's changes to the session. It returns false if that exceeds the limit on cached partitions; the session is then removed.
-  if (!sessions.use(session, () => session.update(topics, forgottenTopicsData, idOf))) return noSession(sessionId);
+  // `updateAndTouch` applies the request's changes to the session. It returns false if that exceeds the limit on cached partitions; the session is then removed.
+  if (!sessions.updateAndTouch(session, () => session.update(topics, forgottenTopicsData, idOf))) return noSession(sessionId);
   if (session.size === 0) {
     sessions.remove(sessionId);
     return { wanted: [], session: null, mayCreateSession: false };
@@ -141,7 +141,7 @@ function respond(
   if (session !== null && session.epoch !== epochAfter(sessionEpoch)) {
     // Another request of the session has arrived meanwhile, so the client has probably stopped waiting for this response.
     const error = wrongEpoch(session.id, sessionEpoch, session.epoch);
-    metrics.failed("Fetch", error.code);
+    metrics.countError("Fetch", error.code);
     return { errorCode: error.code, sessionId: 0, responses: [] };
   }
   const byIds = version >= FIRST_WITH_TOPIC_IDS;
@@ -163,7 +163,7 @@ function respond(
       rows = [];
       responses.push(byIds ? { topicId: want.topicId, partitions: rows } : { topic, partitions: rows });
     }
-    if (result.error !== null) metrics.failed("Fetch", result.error.code);
+    if (result.error !== null) metrics.countError("Fetch", result.error.code);
     rows.push(partitionResponseOf(parts, version, context, want, result, leaders));
   }
   const sessionId = session?.id ?? (mayCreateSession ? sessions.create(byIds, wanted) : 0);
@@ -226,7 +226,7 @@ function refuseReplica({ metrics }: KafkaParts, version: number, { topics }: kaf
     "INVALID_REQUEST",
     "Cannot serve a replica over Kafka's protocol: the brokers of this cluster replicate over node.listeners",
   );
-  metrics.failed("Fetch", error.code);
+  metrics.countError("Fetch", error.code);
   const errorCode = wireCode(kafka.apis.fetch.name, version, error.error);
   const responses = topics.map(({ topic, topicId, partitions }) => ({
     topic,

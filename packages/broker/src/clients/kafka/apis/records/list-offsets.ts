@@ -52,7 +52,7 @@ async function handle(
         : unsupportedTimestampError(version, timestamp);
       const { offset, timestamp: foundMs, leaderEpoch, errorCode, errorMessage } = result;
       if (refusal === null && errorCode === 0) return { partitionIndex, errorCode, offset, timestamp: foundMs, leaderEpoch };
-      metrics.failed("ListOffsets", refusal?.code ?? errorCode);
+      metrics.countError("ListOffsets", refusal?.code ?? errorCode);
       const error = refusal ?? { error: errorName(errorCode), message: errorMessage };
       // The operation works with topic ids, so its error is translated for a client that sent a name.
       // An unauthorized client gets the same error whether the topic exists or not.

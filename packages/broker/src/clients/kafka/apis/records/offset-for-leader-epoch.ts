@@ -28,7 +28,7 @@ function handle(
       partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch: epoch }): PartitionResult => {
         const end = operations.call("epochEnd", context, { topicId, partition, leaderEpoch: currentLeaderEpoch, epoch });
         if (!(end instanceof ProtocolError)) return { errorCode: 0, partition, leaderEpoch: end.epoch, endOffset: end.endOffset };
-        metrics.failed("OffsetForLeaderEpoch", end.code);
+        metrics.countError("OffsetForLeaderEpoch", end.code);
         // This client names topics, so UNKNOWN_TOPIC_ID has to be translated. An unauthorized client must not learn whether the topic exists.
         const { error } = errorByTopicName(parts, context, requiredRights.epochEnd, end, topic);
         return { errorCode: wireCode(kafka.apis.offsetForLeaderEpoch.name, version, error), partition };

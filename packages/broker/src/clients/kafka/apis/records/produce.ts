@@ -4,7 +4,7 @@ import type { RequestContext } from "../../../../operations/context.ts";
 import type { ProducedPartition, ProduceRequest } from "../../../../operations/records/produce.ts";
 import { CloseConnection, defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
-import { ErrorTexts } from "../error-texts.ts";
+import { ErrorTextBudget } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";
 import { CurrentLeaders, errorByTopicName, topicIdOf } from "../topic-names.ts";
 
@@ -77,7 +77,7 @@ async function buildResponse(
 ): Promise<kafka.ProduceResponse> {
   const results = await produced;
   const leaders = new CurrentLeaders(parts);
-  const texts = new ErrorTexts();
+  const texts = new ErrorTextBudget();
   const responses: TopicAnswer[] = [];
   let at = 0;
   for (const { name, indexes } of requested) {
@@ -87,7 +87,7 @@ async function buildResponse(
       assert(result !== undefined, `${results.length} results, and partition ${index} of ${name} is number ${at}`);
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
-        metrics.failed("Produce", error.code);
+        metrics.countError("Produce", error.code);
         // The client named the topic, so UNKNOWN_TOPIC_ID is translated. An unauthorized client must not learn whether the topic exists.
         const clientError = errorByTopicName(parts, context, requiredRights.produce, error, name);
         const currentLeader = leaders.currentLeader(error, topicIdOf(parts, name), index);
@@ -95,7 +95,7 @@ async function buildResponse(
           index,
           errorCode: wireCode(kafka.apis.produce.name, version, clientError.error),
           baseOffset: -1,
-          errorMessage: texts.withinLimit(clientError.message),
+          errorMessage: texts.takeIfFits(clientError.message),
           // With these, Java's producer can distinguish the invalid records from those that were only in the same batch (KIP-467).
           recordErrors: error.records.map((batchIndex) => ({ batchIndex, batchIndexErrorMessage: null })),
           ...(currentLeader && { currentLeader }),
@@ -117,7 +117,7 @@ async function finishWithoutResponse({ metrics }: KafkaParts, results: AppendRes
   for (const result of await results) {
     const error = "error" in result ? result.error : await result.acknowledged;
     if (error === null) continue;
-    metrics.failed("Produce", error.code);
+    metrics.countError("Produce", error.code);
     failure ??= error;
   }
   if (failure !== null) throw new CloseConnection(`A produce with acks=0 failed: ${failure.message}`, { cause: failure });

@@ -14,7 +14,7 @@ type Topics = kafka.ShareAcknowledgeRequest["topics"];
 type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];
 
 /** The result of the acknowledgements for one partition. */
-export interface Acknowledged {
+export interface AcknowledgementResult {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly error: ProtocolError | null;
@@ -25,7 +25,7 @@ export interface Acknowledged {
 export async function acknowledge(
   { parts, operations }: KafkaParts,
   { context, body: { groupId, memberId, isRenewAck, topics } }: Pick<KafkaRequest<kafka.ShareAcknowledgeRequest>, "context" | "body">,
-): Promise<Acknowledged[]> {
+): Promise<AcknowledgementResult[]> {
   const requested = topics.flatMap(({ topicId, partitions }) =>
     partitions
       .filter(({ acknowledgementBatches }) => acknowledgementBatches.length > 0)

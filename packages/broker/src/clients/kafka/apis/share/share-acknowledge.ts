@@ -3,7 +3,7 @@ import type { KafkaParts, KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 import { CurrentLeaders } from "../topic-names.ts";
-import { acknowledge, type Acknowledged } from "./acknowledgements.ts";
+import { acknowledge, type AcknowledgementResult } from "./acknowledgements.ts";
 import { shareError } from "./share-errors.ts";
 import { checkMember, endSession, lockDurationMs } from "./share-members.ts";
 import { INITIAL_EPOCH, FINAL_EPOCH, type ShareSessions } from "./share-sessions.ts";
@@ -25,9 +25,9 @@ export async function handleShareAcknowledge(
     checkMember(parts, context, group, member);
     if (body.shareSessionEpoch === INITIAL_EPOCH)
       throw new ProtocolError("INVALID_SHARE_SESSION_EPOCH", "ShareAcknowledge cannot open a share session: send a ShareFetch first");
-    // Both calls throw if the member has no session. `next` also checks and advances the epoch.
+    // Both calls throw if the member has no session. `advanceSession` also checks and advances the epoch.
     if (body.shareSessionEpoch === FINAL_EPOCH) sessions.get(group, member);
-    else sessions.next({ group, member, epoch: body.shareSessionEpoch }, context.signal);
+    else sessions.advanceSession({ group, member, epoch: body.shareSessionEpoch }, context.signal);
     const acknowledged = await acknowledge(broker, request);
     if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, parts, group, member);
     // Supplies the hints that tell a client which broker leads a partition now (KIP-951).
@@ -46,8 +46,8 @@ export async function handleShareAcknowledge(
   }
 }
 
-function byTopic(acknowledged: readonly Acknowledged[]): [Uuid, Acknowledged[]][] {
-  const topics = new Map<Uuid, Acknowledged[]>();
+function byTopic(acknowledged: readonly AcknowledgementResult[]): [Uuid, AcknowledgementResult[]][] {
+  const topics = new Map<Uuid, AcknowledgementResult[]>();
   for (const each of acknowledged) {
     const ofTopic = topics.get(each.topicId);
     if (ofTopic) ofTopic.push(each);

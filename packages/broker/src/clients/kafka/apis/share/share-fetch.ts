@@ -5,7 +5,7 @@ import type { KafkaParts, KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 import { CurrentLeaders } from "../topic-names.ts";
-import { acknowledge, type Acknowledged } from "./acknowledgements.ts";
+import { acknowledge, type AcknowledgementResult } from "./acknowledgements.ts";
 import { FetchRows } from "./fetch-rows.ts";
 import { pacedFetch } from "./paced-fetch.ts";
 import { shareError } from "./share-errors.ts";
@@ -63,7 +63,7 @@ export async function handleShareFetch(
 
 /** Merges the results of the acknowledgements and the fetched records into one entry for each partition. */
 function responsesOf(
-  acknowledged: readonly Acknowledged[],
+  acknowledged: readonly AcknowledgementResult[],
   partitions: readonly pb.SharedPartition[],
   errors: ResponseErrors,
   leaders: CurrentLeaders,
@@ -96,7 +96,7 @@ function responsesOf(
 
 /** Opens or continues the share session of a fetch, depending on its epoch. For FINAL_EPOCH it only looks the session up; the caller ends it.
  * The session also ends when `signal` aborts, which means that the client has disconnected.
- * @throws ProtocolError INVALID_REQUEST, and as {@link ShareSessions.next} */
+ * @throws ProtocolError INVALID_REQUEST, and as {@link ShareSessions.advanceSession} */
 function advanceSession(sessions: ShareSessions, { signal }: RequestContext, body: kafka.ShareFetchRequest): ShareSession {
   const { shareSessionEpoch: epoch, topics, forgottenTopicsData } = body;
   const [group, member] = [body.groupId ?? "", body.memberId ?? ""];
@@ -110,5 +110,5 @@ function advanceSession(sessions: ShareSessions, { signal }: RequestContext, bod
   const forgotten = forgottenTopicsData.flatMap(({ topicId, partitions }): SharedPartition[] =>
     partitions.map((partition) => ({ topicId, partition })),
   );
-  return sessions.next({ group, member, epoch }, signal, added, forgotten);
+  return sessions.advanceSession({ group, member, epoch }, signal, added, forgotten);
 }

@@ -1,6 +1,6 @@
 import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { defineApi, type KafkaParts, type KafkaRequest } from "../../api.ts";
-import { ErrorTexts } from "../error-texts.ts";
+import { ErrorTextBudget } from "../error-texts.ts";
 import { groupContext, groupErrorName } from "../groups/group-errors.ts";
 import { stateName } from "../groups/list-groups.ts";
 import { distinctIds } from "../limits.ts";
@@ -25,10 +25,10 @@ async function handle(
   const { includeAuthorizedOperations } = body;
   const groupIds = distinctIds("ShareGroupDescribe", body.groupIds);
   // Limits the total size of the error messages in this response.
-  const texts = new ErrorTexts();
+  const texts = new ErrorTextBudget();
   const failed = (groupId: string, error: ErrorName, text: string | null = null): DescribedGroup => {
     const errorCode = countErrorAndGetCode(metrics, "ShareGroupDescribe", version, error);
-    const errorMessage = text === null ? null : texts.withinLimit(text);
+    const errorMessage = text === null ? null : texts.takeIfFits(text);
     return { errorCode, errorMessage, groupId, groupState: "", groupEpoch: 0, assignmentEpoch: 0, assignorName: "", members: [] };
   };
   if (groupIds.length === 0) return { groups: [] };

@@ -25,8 +25,8 @@ test("at the limit of partitions, a request may name those of its session again,
   const sessions = new ShareSessions({ slots: 1, partitionsMax: 1, onLost });
   const { signal } = new AbortController();
   sessions.open("workers", "ann", signal, [partition]);
-  expect(sessions.next({ group: "workers", member: "ann", epoch: 1 }, signal, [partition]).size).toBe(1);
-  expect(() => sessions.next({ group: "workers", member: "ann", epoch: 2 }, signal, [{ ...partition, partition: 1 }])).toThrow(
+  expect(sessions.advanceSession({ group: "workers", member: "ann", epoch: 1 }, signal, [partition]).size).toBe(1);
+  expect(() => sessions.advanceSession({ group: "workers", member: "ann", epoch: 2 }, signal, [{ ...partition, partition: 1 }])).toThrow(
     "have 1 partitions already",
   );
 });

@@ -21,8 +21,8 @@ export class ShareSession {
   /** The epoch that the next request must carry. */
   epoch = 1;
   /** The disconnect signal of the connection that used the session last. The session ends when that connection closes. */
-  connection: AbortSignal | null = null;
-  /** Removes the listener from {@link connection}. */
+  disconnectSignal: AbortSignal | null = null;
+  /** Removes the listener from {@link disconnectSignal}. */
   unbind = (): void => {};
   readonly #partitions = new Map<string, SharedPartition>();
 
@@ -83,7 +83,7 @@ export class ShareSessions {
 
   /** Finds the session of a request, checks and advances its epoch, and applies the changes to its partitions.
    * @throws ProtocolError SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_LIMIT_REACHED */
-  next(
+  advanceSession(
     { group, member, epoch }: { readonly group: string; readonly member: string; readonly epoch: number },
     connection: AbortSignal,
     added: readonly SharedPartition[] = [],
@@ -132,9 +132,9 @@ export class ShareSessions {
   }
 
   #bindToConnection(session: ShareSession, connection: AbortSignal): void {
-    if (session.connection === connection) return;
+    if (session.disconnectSignal === connection) return;
     session.unbind();
-    session.connection = connection;
+    session.disconnectSignal = connection;
     const onEnd = (): void => {
       const { group, member } = session;
       this.close(group, member);

@@ -26,7 +26,7 @@ async function handle(
   if (refusal !== null)
     return { ...new ResponseErrors(broker, kafka.apis.listPartitionReassignments, version).fromError(refusal), topics: [] };
   // A reassignment that was just begun through another broker must be in the list, so wait until the local metadata is up to date.
-  await parts.controllerLink.caughtUp();
+  await parts.controllerLink.waitUntilCaughtUp();
   const topics =
     body.topics === null
       ? [...image.topics()].map((topic) => reassignmentsOf(topic, null))

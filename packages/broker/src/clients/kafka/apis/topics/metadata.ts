@@ -44,7 +44,7 @@ async function handle(broker: KafkaParts, request: KafkaRequest<kafka.MetadataRe
     // Kafka's tools send admin requests to the node `controllerId`. So name one of the listed brokers, which relays them to the real controllers.
     controllerId: controllerAmong(brokers, parts),
     topics: answer.topics.map((topic) => {
-      if (topic.errorCode !== 0) metrics.failed("Metadata", topic.errorCode);
+      if (topic.errorCode !== 0) metrics.countError("Metadata", topic.errorCode);
       return {
         ...describe(topic, version, leaders),
         ...(body.includeTopicAuthorizedOperations && topic.errorCode !== errors.TOPIC_AUTHORIZATION_FAILED.code

@@ -79,7 +79,7 @@ export const describeTransactions = defineApi({
       topics: [],
     };
     const failed = (transactionalId: string, errorCode: number): typeof emptyFields & { errorCode: number; transactionalId: string } => {
-      metrics.failed("DescribeTransactions", errorCode);
+      metrics.countError("DescribeTransactions", errorCode);
       return { errorCode, transactionalId, ...emptyFields };
     };
     if (transactionalIds.length === 0) return { transactionStates: [] };

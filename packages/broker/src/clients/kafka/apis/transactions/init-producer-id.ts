@@ -34,7 +34,7 @@ async function handle(broker: KafkaParts, request: Request): Promise<kafka.InitP
     const name = body.transactionalId === null && error instanceof ProtocolError ? error.error : transactionError(error);
     // An error that this version of the API does not know is replaced by an older one.
     const errorCode = wireCode(kafka.apis.initProducerId.name, version, name);
-    metrics.failed("InitProducerId", errorCode);
+    metrics.countError("InitProducerId", errorCode);
     // The response has no field for the message, so it is logged here. Authorization failures are already logged by the ACL check.
     if (error instanceof ProtocolError && !error.retriable && !error.error.endsWith("AUTHORIZATION_FAILED"))
       clientWarnings.warn("transactional id", { peer: context.peer, clientId: context.clientId }, error.message);
