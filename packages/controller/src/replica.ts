@@ -159,7 +159,7 @@ export class Replica {
   #suspended(suspension: Suspension, listener: ReplicaListener): void {
     if (this.#stopped) return;
     const { nodeId, logger } = this.#options;
-    // `acknowledged` is the last index that the voter had acknowledged, `holds` the last index that it may still have.
+    // `heldIndex` is the last index that the voter may still have.
     const { voter, acknowledgedIndex, heldIndex } = suspension;
     if (voter.nodeId === nodeId) {
       this.#stopped = true;

@@ -5,7 +5,7 @@ export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest 
 export { type Requirement, requiredRights } from "./access/required-rights.ts";
 // Whether at least one principal may change the ACLs.
 export { hasAdministrator } from "./access/administrator.ts";
-// Authorization: `decide` for one resource, `decideAny` for at least one resource of a type.
+// Authorization: `decideAccess` for one resource, `decideAny` for at least one resource of a type.
 export { accessPolicy, decideAccess, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";
 // The one ACL that a fully specified filter can match.
 export { exactAcl } from "./access/filter.ts";
@@ -20,7 +20,7 @@ export { clusterFacts, ClusterTables, isClusterRecord } from "./cluster-tables.t
 // Whether a broker may be in the ISR and lead partitions.
 export { isActive } from "./facts/brokers.ts";
 export { groupConfigRecord } from "./facts/configs.ts";
-// `Facts` holds all facts by key. `setOrDelete` sets or removes an entry of a map; `sortableNumber` formats a number for a key.
+// `Facts` holds all facts by key. `sortableNumber` formats a number for a key.
 export {
   type Change,
   type Fact,

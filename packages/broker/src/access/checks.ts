@@ -6,7 +6,7 @@ import type { AccessOperation, RequestingClient, ResourceType } from "./access.t
 /** A `Requirement` maps resource types to the right (ACL operation) that is needed on each. These are the resource types in `N`, except the cluster,
  * which has no resource name. */
 type NamedType<N extends Requirement> = Exclude<keyof N & ResourceType, "cluster">;
-/** The components of the broker that the checks use: `access` evaluates the ACLs (`hasAuthorizer` is false without an authorizer), `image` is the cluster metadata. */
+/** The components of the broker that the checks use: `access` evaluates the ACLs, `image` is the cluster metadata. */
 type Parts = Pick<BrokerParts, "access" | "image">;
 
 /** The authorization error for an operation on a topic, a group or a transactional id; null if the client is authorized. The result does not depend on

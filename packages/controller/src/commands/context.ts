@@ -41,10 +41,10 @@ export interface Context extends Environment {
   isConnected(nodeId: number): boolean;
 }
 
-/** Thrown when a command cannot be decided yet. The command is retried once `awaited` has changed. */
+/** Thrown when a command cannot be decided yet. The command is retried once the thing that `waitKey` names has changed. */
 export class RetryLaterError extends Error {
   override readonly name = "RetryLaterError";
-  /** The wait key, which names the thing that must change, such as {@link LIVE_BROKERS} or a group. */
+  /** Names the thing that must change, such as {@link LIVE_BROKERS} or a group. */
   readonly waitKey: string;
 
   constructor(awaited: string) {

@@ -105,7 +105,7 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       ? { ...other, startPosition: other.startPosition + shiftBytes, endPosition: other.endPosition + shiftBytes }
       : other;
   });
-  // The durable mark is the position up to which the log is synced. `core.durable` holds it in memory, and `marks` stores it on disk.
+  // The durable mark is the position up to which the log is synced. `core.durableMark` holds it in memory, and `marks` stores it on disk.
   const containsMark = core.durableMark.segmentBase === segment.base;
   // The mark's position is not valid in the copy. So lower the stored mark to the start of the segment during the swap: that is valid in both files.
   if (containsMark) await marks.lower(core.name, markAtSegmentStart(segment.base));

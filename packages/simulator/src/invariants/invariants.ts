@@ -33,7 +33,7 @@ interface CheckedReplicas {
  * controllers have committed, and the high watermarks of the replicas. Only what the step has changed is checked.
  * A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. Codes such as P15 or S1 name the invariants. */
 export class Invariants {
-  /** The metadata that the controllers have committed, and the checks on it. `decisions.shareGroup` checks the share group. */
+  /** The metadata that the controllers have committed, and the checks on it. `metadata.shareGroup` checks the share group. */
   readonly metadata: CommittedMetadata;
   /** The data that all checks share. It also stores the first violation that `runCheck` catches or `report` is given; {@link step} throws it. */
   readonly #ledger: Ledger;

@@ -113,7 +113,7 @@ export class Machine {
     const host = this.#host;
     const nodeProcess = this.#createProcess(host);
     // After a power failure, rebuild `logs` from what the disk has kept. Do that before `prepare`, which may flip bits: `logs` must still list the batches
-    // that get damaged. After a kill or an exit all written data is still there, so `logs.killed` only forgets the running and the failed syncs.
+    // that get damaged. After a kill or an exit all written data is still there, so `onProcessKilled` only forgets the running and the failed syncs.
     if (this.#powerLost) await this.logs.loadFromDisk(host.disk, `${DATA_DIRECTORY}/log`);
     else this.logs.onProcessKilled();
     await prepare(host);

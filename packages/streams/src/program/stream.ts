@@ -63,7 +63,7 @@ export class Stream<V, K = string> {
 
   filter(keep: (value: V, record: StreamRecord<V, K>) => boolean): Stream<V, K> {
     return this.#appendEach("filter", this.parts.values, (record, { forward }) => {
-      // `synchronous` returns its first argument, and throws if the user's function has returned a promise.
+      // `checkedSync` returns its first argument, and throws if the user's function has returned a promise.
       if (checkedSync(keep(record.value, record), "filter")) forward(record);
     });
   }

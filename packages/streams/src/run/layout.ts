@@ -33,7 +33,7 @@ export const TOMBSTONE_RETENTION_MS = 7 * 86_400_000;
  * accepted, even one that is in the future by their leader's clock. */
 const anyTimestamp = { "message.timestamp.type": "CreateTime", "message.timestamp.after.max.ms": "9223372036854775807" };
 /** Internal topics have unlimited retention, whatever the cluster's defaults: their records may have old timestamps, and the program itself deletes them
- * once they are processed (see `Purge`). */
+ * once they are processed (see `RepartitionPurger`). */
 const internalTopicConfigs = {
   "cleanup.policy": "delete",
   "retention.ms": "-1",

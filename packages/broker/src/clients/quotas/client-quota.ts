@@ -17,7 +17,7 @@ export interface ClientQuotaOptions {
   readonly answerBytes: Budget;
   readonly clock: Clock;
   readonly image: ClusterImage;
-  /** Measures the usage of each quota, across all connections that share it. `rates.charge` charges an amount, and returns how long to pause, in ms. */
+  /** Measures the usage of each quota, across all connections that share it. `rates.charge` returns how long to pause, in ms. */
   readonly rates: QuotaUsage;
   /** Returns the client's current identity. The client id may change with each request.
    * `alias` is a second name of a user with a certificate: the principal name that Kafka would give that user. */

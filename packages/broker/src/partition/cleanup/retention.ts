@@ -74,7 +74,7 @@ export class Retention {
  * @returns the number of deleted segments */
 export async function deleteExpiredSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { log, producers } = replica;
-  // Only batches that a producer snapshot covers (those below `snapshotOffset`) may be deleted, or a restart would lose their producers' sequence numbers.
+  // Only batches that a producer snapshot covers may be deleted, or a restart would lose their producers' sequence numbers.
   // So save a snapshot first, if there may be something to delete.
   if (await needsProducerSnapshot(replica, nowMs)) await producers.save();
   const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.snapshotOffset));

@@ -126,7 +126,7 @@ export class Sender implements AttachmentOwner {
         continue;
       }
       const isFrameEmpty = pieces.length === 0;
-      // `takePiece` returns a piece, or a string that says why there is none. "later": the records do not fit into the rest of this frame.
+      // A string instead of a piece says why there is none. "later": the records do not fit into the rest of this frame.
       // "read": they must first be read from the disk. "nothing": the partition has nothing to send now.
       const taken = attachment.takePiece(room, isFrameEmpty);
       if (taken === "later") {
