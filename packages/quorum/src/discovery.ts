@@ -139,7 +139,7 @@ export class Discovery {
     }
   }
 
-  /** Founds the cluster if all listed voters are ready. Otherwise records in {@link waitingFor} what is missing, and logs it. */
+  /** Founds the cluster if all listed voters are ready. Otherwise records in {@link foundingBlockers} what is missing, and logs it. */
   #tryFounding(): void {
     const { nodeId, directoryId, listed, bootstrap, metadataVersions, logger, host } = this.#options;
     const duplicateId = this.#duplicateIdError.update(this.#outbound.duplicateIdError);

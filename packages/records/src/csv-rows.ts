@@ -38,7 +38,7 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
   const parser = parse({
     delimiter: layout.delimiter,
     ...(layout.hasQuotes ? {} : { quote: false }),
-    // `spaceAfterDelimiter`: each delimiter is followed by a space that is not part of the cell.
+    // The space after a delimiter is not part of the cell.
     ltrim: layout.spaceAfterDelimiter,
     from_line: layout.firstLine,
     encoding: null,

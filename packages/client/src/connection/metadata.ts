@@ -156,8 +156,7 @@ export class Metadata {
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason */
   async resolve(name: string, callerSignal: AbortSignal): Promise<TopicInfo> {
     const { clock, closing } = this.#options;
-    // `createChildSignal` makes a signal that aborts with `callerSignal`. This call adds its listeners there, so that they do not pile up on a `callerSignal`
-    // that many calls share.
+    // This call adds its listeners to a child signal, so that they do not pile up on a `callerSignal` that many calls share.
     using childSignal = createChildSignal(callerSignal);
     const { signal } = childSignal;
     this.#notBeforeMs = Number.NEGATIVE_INFINITY; // the minimum interval does not apply to a caller's first refresh

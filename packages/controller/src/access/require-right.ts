@@ -18,7 +18,7 @@ export function requireClusterPermission({ draft, config, requester }: Context, 
   const { host, alias } = requester;
   const principal = requester.principal === "" ? ANONYMOUS : requester.principal;
   const resource = { resourceType: resourceTypes.cluster, resource: CLUSTER_RESOURCE };
-  // `decideAccess` evaluates the ACLs. `draft` is the log entry being built; its `state` has the newest ACLs.
+  // `draft` is the log entry being built; its `state` has the newest ACLs.
   const allows = (operation: AccessOperation): boolean =>
     decideAccess(draft.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...resource })
       .allowed;

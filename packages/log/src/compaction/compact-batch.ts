@@ -25,7 +25,7 @@ export interface CompactionRules {
   readonly startOffset: number;
   readonly producers: Producers;
   readonly codecs: Codecs;
-  /** Limits the speed of compaction: `shouldPause` says that it is time for a pause. */
+  /** Limits the speed of compaction. */
   readonly pace: Pace;
   /** Whether a tombstone or transaction marker at this offset is old enough to be removed. A true result already counts it as removed, so the caller must
    * remove it. */

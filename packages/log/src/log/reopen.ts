@@ -23,8 +23,8 @@ export async function reopen(core: LogCore): Promise<Mark> {
         await open.file.truncate(segment.writtenBytes);
         const from = segment.base === core.durableMark.segmentBase ? core.durableMark : { offset: segment.base, position: 0 };
         let headerCrc = segment.base === core.durableMark.segmentBase ? core.durableMark.headerCrc : null;
-        // `inspect` verifies the batches after `from`. It reports an invalid batch at or beyond `mark` as `torn` (an incomplete write). Here that applies
-        // to every batch, because `mark` equals `from`.
+        // `inspectSegment` verifies the batches after `from`. It reports an invalid batch at or beyond `mark` as `torn` (an incomplete write). Here that
+        // applies to every batch, because `mark` equals `from`.
         const found = await inspectSegment({
           file: open.file,
           sizeBytes: segment.writtenBytes,

@@ -17,7 +17,7 @@ export interface ObservedCluster {
   gone(nodeId: number): boolean;
 }
 
-/** The data that all invariant checks share: the observed files, the metadata that the controllers have committed (`decisions`), and the committed
+/** The data that all invariant checks share: the observed files, the metadata that the controllers have committed, and the committed
  * records that follow from both. A `log` is the key of a partition: the topic id in hexadecimal digits, a dash and the partition number. */
 export class Ledger {
   readonly observed: ObservedCluster;

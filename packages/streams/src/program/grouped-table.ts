@@ -46,7 +46,7 @@ export class GroupedTable<V, K> {
     return this.#result("aggregate", options, { add: (all, value) => add(all ?? begin(), value), subtract });
   }
 
-  /** Adds an aggregation step to the program, and returns the table of its results. `defineAggregation` builds the step's definition from the options. */
+  /** Adds an aggregation step to the program, and returns the table of its results. */
   #result<A>(kind: string, options: ResultOptions<A>, aggregation: AddAndSubtract<A, V>): Table<A, K> {
     return new this.#Table(groupTable(defineAggregation(kind, this.#parts, options, aggregation)));
   }

@@ -37,8 +37,8 @@ export class RunningTask {
     return this.inputs.some(({ input }) => input.isBehind);
   }
 
-  /** The time of the record that {@link processRecords} would process next. Infinity if there is none, or if an earlier one may still arrive; -Infinity if its input
-   * is read first. */
+  /** The time of the record that {@link processRecords} would process next. Infinity if there is none, or if an earlier one may still arrive; -Infinity if
+   * its input is read first. */
   get nextMs(): number {
     return this.#next()?.ms ?? Infinity;
   }

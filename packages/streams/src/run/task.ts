@@ -357,7 +357,7 @@ export class Task implements Stores {
   /** Runs steps, for a record or because stream time has advanced. If one of them fails, all changes and output of this run are undone.
    * @param first the step that runs first */
   #attempt(first: Step | null, record: ConsumerRecord | null, run: () => void): void {
-    for (const store of this.#stores.values()) store.setSavepoint(); // the point to which `rollBack` returns
+    for (const store of this.#stores.values()) store.setSavepoint();
     const { outbox } = this.#options;
     const lengthBefore = outbox.length;
     const attempt = { record, isUndone: false };

@@ -13,7 +13,7 @@ interface LookupJoin {
   readonly input: Step;
   /** Whether records without a match are emitted too, as in a left join. */
   readonly isOuter: boolean;
-  /** The user's joiner. Its result is passed through `synchronous`, which throws if it is a promise. */
+  /** The user's joiner. Its result is passed through `checkedSync`, which throws if it is a promise. */
   pair(value: unknown, match: unknown): unknown;
 }
 

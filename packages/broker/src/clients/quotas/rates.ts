@@ -56,7 +56,7 @@ export class QuotaUsage {
     ];
   }
 
-  /** Returns the usage of a limit, updated to the current time. `sharedBy` is a key for the set of clients that share the limit. */
+  /** Returns the usage of a limit, updated to the current time. `allowanceKey` identifies the set of clients that share the limit. */
   #current({ perSecond, allowanceKey }: QuotaLimit): Usage {
     const atMs = this.#clock.monotonicMs();
     const usage = this.#usage.get(allowanceKey);

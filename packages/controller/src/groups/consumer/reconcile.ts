@@ -22,7 +22,7 @@ export function reconcile(group: Group, member: pb.GroupMemberRecord, held: Part
   if (stillHolds(revoking)) return { ...member, consumer: { ...consumer, assigned: kept.toTopics(), revoking: revoking.toTopics() } };
   // The member gets those partitions of its target that no other member holds.
   if (kept.size < target.size) {
-    // `holderCount` is the number of members that hold a partition, this one included. A partition is free if nobody holds it, or only this member.
+    // `holderCount` includes this member. A partition is free if nobody holds it, or only this member.
     const mine = PartitionSet.of(consumer.revoking).addAll(assigned);
     for (const [topic, partition] of target)
       if (group.holdings.holderCount(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept.add(topic, partition);

@@ -9,7 +9,7 @@ const CODE_TRAILER = "ottla-code";
 /** The gRPC status that closes a session with this reason. */
 export function statusOf(grpc: Grpc, reason: { code: string; message: string }): StatusObject {
   const metadata = new grpc.Metadata();
-  // `encodeText` percent-encodes what is not printable ASCII. `replaceLoneSurrogates` replaces lone surrogates, which UTF-8 cannot encode.
+  // `encodeText` percent-encodes what is not printable ASCII. UTF-8 cannot encode lone surrogates.
   metadata.set(CODE_TRAILER, encodeText(reason.code));
   return {
     code: grpc.status[statusName(grpc, reason.code)],

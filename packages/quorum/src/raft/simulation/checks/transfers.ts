@@ -16,7 +16,7 @@ export class TransferChecks {
     this.#transferTicks.delete(self.nodeId);
   }
 
-  /** Called after each step of a node. Each `assertInvariant` throws unless its first argument is true. */
+  /** Called after each step of a node. */
   afterStep({ voter, before, input, effects }: Step): void {
     const node = voter.self.nodeId;
     const { transferring, role, term } = voter.raft;
