@@ -9,7 +9,7 @@ export { compileRulePattern } from "./clients/authentication/principal-patterns.
 export { Broker, type BrokerHealth } from "./broker.ts";
 export type { BrokerOptions } from "./broker-options.ts";
 
-// Authenticates clients. An `Identity` is the user that a client has authenticated as; a `AuthenticationResult` adds whether that authentication is still valid.
+// Authenticates clients. An `Identity` is the user that a client has authenticated as; an `AuthenticationResult` adds whether that is still valid.
 export { Authentication, type AuthenticationResult } from "./clients/authentication/authentication.ts";
 export { AuthenticationFailed } from "./clients/authentication/failure.ts";
 export type { Identity } from "./clients/authentication/identity.ts";

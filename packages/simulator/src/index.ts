@@ -4,7 +4,7 @@
 export { Cluster } from "./cluster/cluster.ts";
 // Finds anomalies, such as lost or duplicated records, in a history of what clients sent and read.
 export { check } from "./history/check.ts";
-// A history consists of `Event`s: a `Send`, a `Read`, a `Commit` of an offset, a `ReportedEndOffset` (a reported end offset) or a `MetadataChange`.
+// A history consists of `Event`s: a `Send`, a `Read`, a `Commit` of an offset, a `ReportedEndOffset` or a `MetadataChange`.
 // At the end of a run, a `FinalRead` holds all records that were read from a partition, and a `ReplicaDump` the content of one replica's log.
 export type { Anomaly, Commit, FinalRead, ReplicaDump, Event, ReportedEndOffset, MetadataChange, Read, Send } from "./history/history.ts";
 export type { SimulationOptions, SimulationReport } from "./report.ts";

@@ -129,7 +129,7 @@ export class Partition {
 
   /** Whether the log has failed. It accepts no writes until {@link reopen} has succeeded. */
   get failed(): boolean {
-    // A failure shows as a producers' state that does not match the log. But a mismatch is normal while a follower is `pendingLogChange` truncating or resetting the log.
+    // A failure shows as a producers' state that does not match the log. But a mismatch is normal while a follower is truncating or resetting the log.
     return !this.#replica.producers.matchesLog && this.#roles.pendingLogChange === null;
   }
 

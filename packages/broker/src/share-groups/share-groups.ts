@@ -172,7 +172,7 @@ export class ShareGroups {
         // `isBusy` means that there is something to check, such as a locked or delayed record. `tick` expires locks and returns whether to write now.
         // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
         if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
-        // "Dead" records are those that the group has given up. `startWriting` starts to write them to the dead-letter topic.
+        // "Dead" records are those that the group has given up. They go to the dead-letter topic.
         if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
         if (share.isOpen && share.idleMs(nowMs) < EVICT_AFTER_MS) continue;
         if (share.isOpen && share.hasUnreportedChanges) {

@@ -127,7 +127,7 @@ async function setStarts(
     if (target === undefined && settings.offsetReset === "none") throw noStartError(partition, settings);
     return { partition, target: target ?? fallback };
   });
-  // `locate` resolves each target ("beginning", "end", a timestamp or an offset) to an offset.
+  // A target is "beginning", "end", a timestamp or an offset.
   for (const [partition, offset] of await resolveSeekTargets(cluster, targets, settings.isolation, signal)) partition.seek(offset);
 }
 

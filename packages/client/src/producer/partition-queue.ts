@@ -196,7 +196,7 @@ export class PartitionQueue {
 
   #takeNew(maxInFlight: number): Batch | null {
     if (this.#sequenceGap || this.#sent.length >= maxInFlight || (this.idempotent && this.producerId === null)) return null;
-    // Seal the open batch once its linger time has passed (`hasLingered`), but let it grow while other batches are under way: large batches are more efficient.
+    // Seal the open batch once its linger time has passed, but let it grow while other batches are under way: large batches are more efficient.
     if (this.#sealed.length === 0 && this.openBatch?.hasLingered === true && this.#sent.length === 0) this.seal();
     const batch = this.#sealed.shift();
     if (batch === undefined) return null;

@@ -13,8 +13,8 @@ const KEYS_PER_BATCH = 5000;
 
 const encoder = new TextEncoder();
 
-/** The controller's committed state at the log index in the `CheckpointHeader`. `facts` are the key-value entries of the state, with null for a deleted key: all
- * entries for a new checkpoint, the changed ones for an update. Facts are immutable, so they cannot change while they are being written. */
+/** The controller's committed state at the log index in the `CheckpointHeader`. `facts` are the key-value entries of the state, with null for a deleted key:
+ * all entries for a new checkpoint, the changed ones for an update. Facts are immutable, so they cannot change while they are being written. */
 export interface CommittedState extends CheckpointHeader {
   readonly facts: readonly (readonly [FactKey, Fact | null])[];
 }

@@ -27,7 +27,7 @@ export async function openContent(
     endsAtRecoveryPoint(state) &&
     // No compacted segment was in the middle of replacing older ones.
     state.compaction.swap === null &&
-    // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point (`state.recoveryPoint`), the log has batches that
+    // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point, the log has batches that
     // the saved state does not cover.
     (shared.marks.get(name)?.offset ?? 0) <= state.recoveryPoint.offset;
   if (canUseSavedState)

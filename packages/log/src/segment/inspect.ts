@@ -72,7 +72,7 @@ export async function inspectSegment(options: InspectOptions): Promise<SegmentIn
       const reason = typeof header === "string" ? header : "";
       return { endOffset: offset, endPosition: position, damage, torn: { bytes: sizeBytes - position, reason } };
     } else {
-      // The invalid bytes are damage. It extends to the next valid batch, which `resync` searches for, or to the mark if there is none before it.
+      // The invalid bytes are damage. It extends to the next valid batch, or to the mark if there is none before it.
       const next = await findNextValidBatch(window, {
         position,
         limit: Math.min(sizeBytes, mark.position),

@@ -195,7 +195,6 @@ async function answer(
       const refusal = await node.refusal(client);
       if (refusal?.status === 401) response.setHeader("www-authenticate", 'Basic realm="ottla", charset="UTF-8"');
       if (refusal !== null) return reply(response, refusal.status, `${refusal.text}\n`);
-      // `exposition` renders the Prometheus text format.
       return reply(response, 200, prometheusText([...node.samples(), ...(await processMetrics())]));
     }
     default:

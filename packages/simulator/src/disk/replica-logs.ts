@@ -13,7 +13,7 @@ export type Removal = "tail" | "directory" | "failed write";
 /** Observes changes in the logs of one machine. `log` is the topic id in hexadecimal digits, a dash and the partition. */
 export interface LogObserver {
   appended(log: string, added: readonly WrittenBatch[]): void;
-  /** Batches were removed, from the end of a log or with the whole log. Removals by compaction are reported by `compacted`. */
+  /** Batches were removed, from the end of a log or with the whole log. Removals by compaction are reported by `onCompacted`. */
   onBatchesRemoved(log: string, removed: readonly WrittenBatch[], how: Removal): void;
   /** The directory of a log was removed. */
   onDirectoryRemoved(log: string): void;
@@ -111,7 +111,7 @@ export class ReplicaLogs implements DiskObserver {
       if (!/^[0-9a-f]{32}-\d+$/.test(name)) continue;
       const log = this.#log(name);
       const files = await disk.list(`${directory}/${name}`);
-      // First, tracks each `.cleaned` file as if it had just been written and synced. `synced` ignores all other files.
+      // First, tracks each `.cleaned` file as if it had just been written and synced. `onSync` ignores all other files.
       for (const file of files) {
         const path = `${directory}/${name}/${file}`;
         if (file.endsWith(".cleaned")) this.#compacted.onWrite(path, 0, [await contentOf(disk, path)]);
@@ -125,7 +125,7 @@ export class ReplicaLogs implements DiskObserver {
         // Compaction leaves a gap if the power fails after it has removed old segments but before it has renamed the `.cleaned` file. That file fills the gap.
         if (!continuesLog()) for (const batches of this.#compacted.batchesIn(`${directory}/${name}`)) log.replace(batches);
         if (!continuesLog()) break;
-        // `read` stops at invalid bytes, which a failed write may have left at the end of a segment. The next segment can still continue the log.
+        // `loadSegment` stops at invalid bytes, which a failed write may have left at the end of a segment. The next segment can still continue the log.
         log.loadSegment(path, await contentOf(disk, path), former.get(name));
       }
     }

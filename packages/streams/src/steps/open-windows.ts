@@ -106,7 +106,7 @@ export class OpenWindows<A, K> {
     const from = this.time.doneUntil(marker);
     const end = Math.ceil(until / everyMs) * everyMs;
     if (end <= from) return [from, from];
-    // The keys in the store begin with the start of their window, which `windowKeyPrefix` encodes.
+    // The keys in the store begin with the start of their window.
     for await (const [key, result] of this.#results.scan(windowKeyPrefix(from), windowKeyPrefix(end))) each(key, result);
     this.time.setDone(marker, end);
     return [from, end];

@@ -13,7 +13,7 @@ import { relay } from "../relay.ts";
 import { checkProducer } from "../transactions/transactions.ts";
 
 // The controllers store committed offsets. Brokers check the rights and relay the request.
-// `parts` holds the broker's components; `parts.access.hasAuthorizer` says whether ACLs are enforced.
+// `parts` holds the broker's components.
 
 /** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
 export async function commitOffsets(

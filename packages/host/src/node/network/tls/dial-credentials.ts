@@ -16,7 +16,7 @@ export interface DialledTls {
   readonly certificate: PeerCertificate | null;
   /** The TLS error of the last attempt to connect; null if there was none. */
   readonly failure: Reason | null;
-  /** Call when the peer has responded on this channel, which proves that it accepts this side's certificate. Clears `failure`. */
+  /** Call when the peer has responded on this channel, which proves that it accepts this side's certificate. */
   clearFailure(): void;
 }
 
@@ -54,7 +54,7 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
         onCertified?.(certifiedConnection(secured, peer));
         const presented = secured.getPeerX509Certificate();
         certificate = presented === undefined ? null : peerCertificate(presented);
-        // The peer may still close the connection without saying why. So store the likely reason now; `clearFailure` clears it.
+        // The peer may still close the connection without saying why. So store the likely reason now, until the peer responds.
         // - If HTTP/2 ("h2") was negotiated, the peer has refused this side's certificate. With TLS 1.3 it checks that only after this side's handshake.
         // - If not, the peer does not speak HTTP/2. It may be a Kafka listener.
         failure = {
