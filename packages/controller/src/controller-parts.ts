@@ -19,8 +19,8 @@ export interface ControllerParts {
   readonly voterReplacement: VoterReplacement;
 }
 
-/** The replica events that the controller handles, as in {@link ReplicaListener}. After `onOutdatedDirectory`, `onSnapshotReceived` and `onDigestMismatch` the replica has
- * stopped, and the parts must be closed and reopened.
+/** The replica events that the controller handles, as in {@link ReplicaListener}. After `onOutdatedDirectory`, `onSnapshotReceived` and `onDigestMismatch`
+ * the replica has stopped, and the parts must be closed and reopened.
  * - `onOutdatedDirectory`: this controller lacks entries that it had acknowledged, because an old copy of its directory was restored.
  * - `onDigestMismatch`: the hash of the state differs from the hash that the leader has put into the log. */
 export interface PartsListener extends Pick<ReplicaListener, "onCommitted" | "onOutdatedDirectory" | "onSnapshotReceived"> {

@@ -63,12 +63,12 @@ export class Quorum {
     this.#streams = new Streams(options, raft, addressesInLog, {
       receive: (from, message) => this.#receive(from, message),
       onPeersChanged: () => this.#discovery.update(),
-      // `broken`: the connection to a peer broke. `lost`: the first attempt to reconnect has failed too.
       onConnectionBroken: (peer) => {
         this.#snapshots.onConnectionBroken(peer);
         this.#engine.step({ kind: "broken", peer });
         this.#transfers.onConnectionBroken();
       },
+      // Called as soon as the first attempt to reconnect has failed.
       onReconnectFailed: (peer) => this.#engine.step({ kind: "lost", peer }),
     });
     this.#snapshots = new Snapshots({
@@ -135,7 +135,7 @@ export class Quorum {
     return this.#streams.metadataVersions();
   }
 
-  /** Whether leadership is being handed over. `propose` throws until the listener's `lost` or `resumed` is called. */
+  /** Whether leadership is being handed over. `propose` throws until the listener's `onLeadershipLost` or `onTransferFailed` is called. */
   get transferring(): boolean {
     return this.#engine.raft.transferring;
   }
@@ -150,7 +150,7 @@ export class Quorum {
    * @param data must not be modified afterwards
    * @param voters the voters from this entry on, null for no change
    * @returns the index that the entry has if it is committed
-   * @throws NotLeaderError before the listener's `leading` call, after its `lost` call, and during a leadership transfer
+   * @throws NotLeaderError before the listener's `onLeadershipGained` call, after its `onLeadershipLost` call, and during a leadership transfer
    * @throws VoterChangeError while the previous change of the voters is not committed, and for a change of more than one voter
    * (R15 of docs/invariants.md)
    * @throws LogFailedError while the disk is full: nothing was appended
@@ -251,7 +251,7 @@ export class Quorum {
     await this.#storage.votes.close();
   }
 
-  /** Called after each step of Raft. `effects.lost` is set when this node has lost the leadership.
+  /** Called after each step of Raft. `effects.lostTerm` is set when this node has lost the leadership.
    * `effects.snapshots` lists the peers that need a snapshot. */
   #stepped(input: Input, effects: Effects): void {
     const { raft } = this.#engine;

@@ -19,7 +19,7 @@ export interface HealingContext {
   readonly clock: Clock;
   readonly trace: Trace;
   readonly health: Health;
-  /** The invariant checks. They also track the committed metadata (`metadata`) and each partition's committed records (`committed`). */
+  /** The invariant checks. They also track the committed metadata and each partition's committed records (`committedLogs`). */
   readonly invariants: Invariants;
   /** Restarts nodes that have exited by themselves. */
   readonly supervisor: Supervisor;

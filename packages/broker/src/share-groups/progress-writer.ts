@@ -55,7 +55,6 @@ export class ProgressWriter {
     const outcomes = new Map<SharePartition, ProtocolError | null>();
     const changed = [...partitions].flatMap((partition) => {
       // The change of a closed partition is dropped: the next leader may already have read the state without it.
-      // `closeReason` is the error that closed the partition.
       if (partition.closeReason !== null) {
         outcomes.set(partition, partition.closeReason);
         return [];

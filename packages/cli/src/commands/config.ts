@@ -31,7 +31,7 @@ function listCommand({ terminal }: CommandContext): Command {
         default: value ?? null,
         documentation,
       }));
-      // With JSON output, `show` ignores the table layout in its last argument.
+      // With JSON output, `printItems` ignores the table layout in its last argument.
       if (json) return printItems(terminal, true, settings, { emptyMessage: "", columns: [], row: () => [] });
       for (const { name, default: value, documentation } of settings)
         await terminal.write(`${name}=${value ?? ""}\n    ${documentation}\n`);

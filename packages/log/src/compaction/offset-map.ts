@@ -9,7 +9,7 @@ const TWO_32 = 2 ** 32;
 /** The maximum load factor. Beyond it, linear probing becomes slow. */
 const MAX_LOAD = 0.8;
 const MIN_SLOTS = 16;
-/** The most keys that can be gathered before {@link OffsetMap.storeQueuedKeys} stores them. */
+/** The most keys that can be queued before {@link OffsetMap.storeQueuedKeys} stores them. */
 export const KEYS_AT_ONCE = 128;
 const NO_ROOM = -2;
 /** Limit of {@link Table.base}: base and offset together must remain an exact integer. */

@@ -34,7 +34,7 @@ export async function recover(options: RecoverOptions): Promise<{ content: LogCo
 class Recovery {
   readonly #options: RecoverOptions;
   readonly #path: string;
-  /** The saved state of the log: everything except its batches, such as its start offset and its recovery point (`recoveryPoint`). Null if none was saved. */
+  /** The saved state of the log: everything except its batches, such as its start offset and its recovery point. Null if none was saved. */
   readonly #state: LogState | null;
   /** The recovery point: all batches before it are known to be valid, so the scan starts here. */
   #recoveryPoint: Mark = markAtSegmentStart(0);
@@ -48,7 +48,7 @@ class Recovery {
   #lastEpoch = -1;
   /** Whether the scan found leader epochs that are not in the saved state. */
   #foundEpochs = false;
-  /** Removes a torn tail and counts its bytes: `truncateSegment` truncates a segment, `deleteSegments` deletes whole segments. */
+  /** Removes a torn tail and counts its bytes. */
   readonly #tornTail: TornTail;
   #scannedBatches = 0;
   #startOffset = 0;

@@ -105,7 +105,7 @@ export type Input =
   /** Sets the nodes that get entries without a vote. Voters in the list remain voters. */
   | { readonly kind: "learners"; readonly learners: readonly Voter[] }
   /** Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout, a later
-   * step reports the outcome in {@link Effects.lost} or {@link Effects.transferFailed}. A node that does not lead ignores this input. */
+   * step reports the outcome in {@link Effects.lostTerm} or {@link Effects.transferFailed}. A node that does not lead ignores this input. */
   | { readonly kind: "transfer"; readonly to: NodeId | null }
   /** The transfer of a snapshot that the effect `snapshots` asked for has succeeded or failed. */
   | { readonly kind: "snapshotEnded"; readonly peer: NodeId };

@@ -23,7 +23,7 @@ const UNUSABLE: ChangelogPosition = { changelog: "", offset: 0, writtenMs: 0 };
 
 /** A changelog position as it is stored in LevelDB, in JSON. */
 interface StoredPosition extends ChangelogPosition {
-  /** Set if the partition has a value file with checksums. Holds the file's description and the real position. The fields inherited from `ChangelogPosition` are
+  /** Set if the partition has a value file with checksums. Holds the file's description and the real position. The inherited fields are
    * then {@link UNUSABLE}, so that older versions of Ottla, which cannot read the file, restore the partition again. */
   readonly checked?: RestoredPartition;
   /** Like `checked`, but for a value file without checksums, which an older version of Ottla wrote. */

@@ -12,7 +12,7 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
   const { replica, epoch: leaderEpoch, inSync } = leader;
   const { log, topicId, index: partition, environment, name } = replica;
   if (error instanceof LogDamagedError) {
-    // `proposeIfNeeded` proposes a new in-sync set if one is due: a leader with a damaged log leaves the set when another replica can lead.
+    // A leader with a damaged log leaves the in-sync set when another replica can lead.
     inSync.proposeIfNeeded();
     if (log.damagedRanges.some(({ from, until }) => from <= nextOffset && nextOffset < until)) {
       if (!inSync.noOtherReplicaHasRecordsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);

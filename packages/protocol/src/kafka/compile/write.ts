@@ -16,7 +16,7 @@ export function compileWrite<W>(type: Type<unknown>, version: number, flexible: 
 function structWriter(fields: Fields, path: string, code: CodeBuilder): string {
   const lines: string[] = [];
   const all = versionFields(fields, code);
-  // In this version a field is an ordinary one (`isOrdinary`), a tagged one (`isTagged`), or absent.
+  // In this version a field is ordinary, tagged or absent.
   for (const field of all) if (field.isOrdinary) lines.push(statement(field.type, fieldValue(field, code), path + field.name, code));
   if (code.flexible) addTaggedFields(all.filter(({ isTagged }) => isTagged).sort(byTag), path, lines, code);
   const name = code.name("write");

@@ -33,7 +33,7 @@ export class MembershipChecks {
     this.#checkVotersMatchLog(self, raft.voters);
   }
 
-  /** Called after each step of a node, in which it has handled one input. `assertInvariant` throws if its condition is false. */
+  /** Called after each step of a node, in which it has handled one input. */
   afterStep(step: Step): void {
     const { voter, before, input, effects } = step;
     const sets = this.#sets.get(voter.self.nodeId) ?? [];
