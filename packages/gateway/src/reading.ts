@@ -115,7 +115,6 @@ export async function* readBatches(
   signal: AbortSignal,
   onProgress: (progress: ReadProgress) => void = () => {},
 ): AsyncGenerator<ReadBatch> {
-  // `EndOffsetTracker` tracks which partitions have not reached their end offset yet.
   const ends = endOffsets === null ? null : new EndOffsetTracker(endOffsets);
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.finishIfReached(start, start.offset);

@@ -88,7 +88,7 @@ export { checkTopicName, isInternalTopic, METADATA_TOPIC } from "./config/topic-
 export type { TopicSettings } from "./config/topic-settings.ts";
 export { checkTopicConfig, initialClusterSettings, mergeTopicSettings, topicSettings } from "./config/topic.ts";
 
-// ACLs, quotas and users. `WILDCARD_PRINCIPAL` is the principal `User:*`, and `operationsOn` lists the operations of each type of resource.
+// ACLs, quotas and users. `WILDCARD_PRINCIPAL` is `User:*`, and `operationsOn` lists the operations of each type of resource.
 export {
   accessOperations,
   ALL_OPERATIONS,

@@ -5,7 +5,7 @@ export { asBuffer } from "./as-buffer.ts";
 export { bomEncoding } from "./byte-order-mark.ts";
 // Validates the column delimiter of CSV.
 export { checkedDelimiter } from "./csv-layout.ts";
-// Where reading stops: `findEndOffsets` finds the offset in each partition, and `EndOffsetTracker` tracks which partitions have reached it. `offsetsAt` lists the earliest or
+// Where reading stops: the end offset of each partition, and which partitions have reached it. `offsetsAt` lists the earliest or
 // latest offsets, or those for a time.
 export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt } from "./end-offsets.ts";
 // The errors for malformed input data, and for an invalid option or parameter.

@@ -55,8 +55,8 @@ class Simulation {
   /** Records the requests of the client programs and their results, for the check of the history. */
   readonly #recorder: Recorder;
   readonly #cluster: Cluster;
-  /** Checks the invariants after each step. Its `metadata` track the committed metadata and the groups.
-   * Its `committedOffsets` tracks the committed records of each partition. */
+  /** Checks the invariants after each step. Its `metadata` tracks the committed metadata and the groups.
+   * Its `committedLogs` tracks the committed records of each partition. */
   readonly #invariants: Invariants;
   readonly #programs: readonly Program[];
   readonly #table: TableClient;
@@ -263,7 +263,7 @@ class Simulation {
         Math.max(...partitionCounts) - Math.min(...partitionCounts) <= 1
       );
     };
-    // `groups.nextOffset` is the offset after the last record that a worker got.
+    // `groupOwnership.nextOffset` is the offset after the last record that a worker got.
     const hasCaughtUp = (): boolean => logs.every((log, at) => groupOwnership.nextOffset(log) >= (ends[at] ?? 0));
     await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && hasCaughtUp(), "the workers do not share the records");
   }

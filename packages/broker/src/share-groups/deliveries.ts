@@ -50,8 +50,8 @@ export interface DeadRecord extends AcquiredRecord {
 }
 
 /** The delivery state of one partition's records for a share group (KIP-932). It uses no disk, network or clock. A record is finished when nothing
- * remains to be done with it: no delivery, and no write to the dead-letter topic. Every record below {@link firstUnseenOffset} is finished unless it is in `#unfinished`.
- * The controllers store this state durably. Changes are "reported" to them in blocks, which are fixed ranges of offsets. */
+ * remains to be done with it: no delivery, and no write to the dead-letter topic. Every record below {@link firstUnseenOffset} is finished unless it is in
+ * `#unfinished`. The controllers store this state durably. Changes are "reported" to them in blocks, which are fixed ranges of offsets. */
 export class Deliveries {
   readonly #unfinished = new Map<number, Unfinished>();
   /** Records that are available for delivery, in the order in which they became available. */
@@ -64,8 +64,8 @@ export class Deliveries {
   /** The records of each key, in a queue of which only the first may be delivered. A finished record keeps blocking its queue until the controllers have
    * committed that it is finished. Without that wait, the next leader could redeliver the record after a later one with the same key. */
   readonly #order = new KeyOrder<Unfinished>();
-  /** Finished records that still block their queues in `#order`. {@link takeChanges} moves them from `unreported` to `reported`, and {@link onChangesCommitted}
-   * then removes them. */
+  /** Finished records that still block their queues in `#order`. {@link takeChanges} moves them from `unreported` to `reported`, and
+   * {@link onChangesCommitted} then removes them. */
   readonly #finished = { unreported: new Array<Unfinished>(), reported: new Array<Unfinished>() };
   /** Records that were given up and are not yet in the dead-letter topic. */
   readonly #dead = new Map<Unfinished, NonNullable<DeadReason>>();

@@ -51,7 +51,7 @@ export function statusText(status: ClusterSummary, view: ClusterView): string {
     `Cluster ${cluster.clusterId}, ${status.topics} topics, ${status.partitions} partitions, metadata index ${cluster.metadataIndex}\n\n`,
     nodeTable({ ...view, silent: status.silent }),
     "\n",
-    // `quorum` is null if no controller answered, or if the user lacks the right to describe nodes (`mayDescribeNodes` is false).
+    // `quorum` is null if no controller answered, or if the user lacks the right to describe nodes.
     quorum === null
       ? `Controllers: ${view.mayDescribeNodes ? "none answers; the brokers continue with the last known metadata" : "not shown to this user"}\n`
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,

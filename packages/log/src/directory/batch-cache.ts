@@ -96,8 +96,8 @@ export class BatchCache {
     return bytes;
   }
 
-  /** Returns the batches from the one that contains `from` up to `until`, or null if the first one is not cached. Their memory is reused: copy them to keep them
-   * longer than this turn of the event loop. */
+  /** Returns the batches from the one that contains `from` up to `until`, or null if the first one is not cached. Their memory is reused: copy them to keep
+   * them longer than this turn of the event loop. */
   read(log: CachedLog, from: number, until: number, maxBytes: number): { parts: Uint8Array[]; bytes: number; nextOffset: number } | null {
     const first = log.batches.at(0);
     if (first === undefined || from < first.baseOffset) return null;

@@ -17,7 +17,7 @@ export interface HttpSession {
   readonly signal: AbortSignal;
 }
 
-/** A stored session. `AuthenticationResult` gives the user's identity, and `hasEnded`, which tells whether the credentials of the login are no longer valid. */
+/** A stored session. `AuthenticationResult` gives the user's identity, and `hasEnded`, which tells whether the login's credentials are no longer valid. */
 interface Entry extends AuthenticationResult {
   readonly expiresMs: number;
   readonly ended: AbortController;

@@ -13,7 +13,7 @@ import { Violation } from "./violation.ts";
  *   the old log was removed.
  * - The node is neither in ISR nor in ELR, and its log ends in the part that other replicas have compacted. It starts with an empty log, because the
  *   tombstones that it lacks may have been removed.
- * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed (`metadata`), and the
+ * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed, and the
  * committed records of each partition
  * @param log the key of the partition: its topic id and number
  * @throws Violation */

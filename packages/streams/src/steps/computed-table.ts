@@ -16,7 +16,7 @@ export function computedTable<V, W, K>(
   // These are inherited from `table`. `keys` and `topicKeys` are the key codecs in stores and in topics. `changesTwice` marks a join in which one record may
   // change both sides. `former` says where earlier values are stored, for lookups by time.
   const { name, keys, topicKeys = keys, changesTwice = false, former = [] } = table;
-  // `synchronous` throws if the user's function has returned a promise.
+  // `checkedSync` throws if the user's function has returned a promise.
   const transformed = (value: V | null, key: K): W | null => (value === null ? null : checkedSync(transform(value, key), kind));
   const step = new Step({
     kind,

@@ -20,7 +20,7 @@ export function joinTables<V, W, R, K>(
   checkSameKeyCodec(left, right);
   retainForEachOther(left.windowed ?? [], right.windowed ?? []);
   const { name, keys, topicKeys = keys } = left;
-  // `synchronous` throws if the user's function returns a promise.
+  // `checkedSync` throws if the user's function returns a promise.
   const pair = (value: V | null, match: W | null): R | null => checkedSync(pairOf(value, match), kind);
   const step = new Step({
     kind,

@@ -6,7 +6,6 @@ import { relay } from "../relay.ts";
 import { supportsGroupMembers } from "./members.ts";
 
 // `relay` sends a command to the controllers, which keep the groups, and returns their answer.
-// `access.hasAuthorizer` is false if no authorizer is configured.
 
 /** Lists the groups that the client may describe. */
 export async function listGroups(parts: BrokerParts, context: RequestContext, call: pb.ListGroupsCall): Promise<pb.ListGroupsAnswer> {

@@ -12,7 +12,7 @@ import type { BrokerParts, RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
-// `parts` are the broker's components; `parts.access.hasAuthorizer` says whether it has an authorizer.
+// `parts` are the broker's components.
 // `relay` sends a command to the controllers and returns their reply.
 
 /** Returns the progress of a share group in the named partitions. If none are named, it covers all topics that the client may describe.

@@ -47,7 +47,7 @@ export class Connection {
     this.#dialsInFlight += 1;
     try {
       const dialled = await dialStream(this.#grpc, this.#channel, this.#peer, service, options, () => this.#tls?.certificate ?? null);
-      // The peer has responded, so it accepts this side's certificate: `clearFailure` clears the TLS failure of an earlier attempt.
+      // The peer has responded, so it accepts this side's certificate, and the TLS failure of an earlier attempt no longer applies.
       this.#tls?.clearFailure();
       this.#hasConnected = true;
       this.streams.add(dialled);

@@ -52,7 +52,7 @@ function hasConverged(world: World, leader: SimulatedVoter): boolean {
   );
 }
 
-/** Delivers messages and snapshots, and finishes disk writes (`sync`) and disk reads (`finishLoad`), until there are none left. */
+/** Delivers messages and snapshots, and finishes disk writes (`sync`) and disk reads, until there are none left. */
 function settle(world: World): void {
   for (let count = 0; count < 10_000; count++) {
     const messages = world.network.takeAll();
