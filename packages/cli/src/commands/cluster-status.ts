@@ -26,7 +26,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
         else await context.terminal.write(statusText(status, view));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
-        // `healthy` is null if no problem is visible, but the user lacks rights to see everything. `missingRights` names those rights.
+        // `healthy` is null if no problem is visible, but the user lacks rights to see everything.
         if (options.exitCode && status.healthy === null)
           throw new Error(`Cannot determine whether the cluster is healthy: ${view.missingRights.join("; ")}`);
       });

@@ -16,8 +16,9 @@ const CHECKPOINT_MS = 60_000;
 /** How many logs are opened, checkpointed or closed at the same time. */
 const MAX_CONCURRENT_LOGS = 64;
 
-/** A directory with logs. It owns the resources that they share (`SharedResources`): a file that records how far each log is synced (`marks`), a journal with each
- * log's saved state (`states`), the cache of recent batches, the open files, and the free-space monitor. It also writes the marker of a clean shutdown. */
+/** A directory with logs. It owns the resources that they share (`SharedResources`): a file that records how far each log is synced (`marks`), a journal
+ * with each log's saved state (`states`), the cache of recent batches, the open files, and the free-space monitor. It also writes the marker of a clean
+ * shutdown. */
 export class LogDirectory implements AsyncDisposable {
   readonly path: string;
   /** The id of the directory, created at the first open. */

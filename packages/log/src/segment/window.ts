@@ -2,7 +2,7 @@ import type { DiskFile } from "@ottla/host";
 
 const CHUNK_BYTES = 1 << 20;
 
-/** Reads a file from front to back through one buffer. The next call of `at` may overwrite a returned view. */
+/** Reads a file from front to back through one buffer. The next call of `readAt` may overwrite a returned view. */
 export class FileWindow {
   readonly #file: DiskFile;
   /** The position at which reading ends. */

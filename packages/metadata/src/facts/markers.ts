@@ -5,7 +5,7 @@ import { type FactKey, type FactHandlers, setOrDelete } from "./facts.ts";
 const markersKey = (producerId: number): FactKey => `g/markers/${producerId}`;
 
 /** How the metadata tables track ended transactions whose commit or abort markers are not yet written to all their partitions. `after` is null
- * when the fact is removed; `setOrDelete` then deletes the entry. `removeMarkers` returns the keys of the facts to remove. */
+ * when the fact is removed. `removeMarkers` returns the keys of the facts to remove. */
 export const markerFacts: FactHandlers<ClusterTables, "markers" | "removeMarkers"> = {
   markers: {
     key: ({ producerId }) => markersKey(producerId),

@@ -76,7 +76,7 @@ export class Operator {
     });
   }
 
-  /** Reassigns a partition to nodes that have been in the cluster from the beginning (`cluster.members`), in random order. */
+  /** Reassigns a partition to nodes that have been in the cluster from the beginning (`cluster.initialNodeIds`), in random order. */
   movePartition(): Promise<void> {
     return this.#perform("move a partition", (ottla) => this.#move(ottla, this.#context.cluster.initialNodeIds));
   }

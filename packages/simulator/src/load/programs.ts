@@ -55,7 +55,7 @@ export function createPrograms({ cluster, random, invariants, liveness, healing,
           invariants.checkAcknowledged(log, offset);
           liveness.onSendAcknowledged(log, invokedMs);
         },
-        // `metadata` is the metadata that the controllers have committed.
+        // `metadata` holds what the controllers have committed.
         epochOf: (partition) => invariants.metadata.partitions.get(logOf(partition))?.record.leaderEpoch ?? -1,
         // The index of the entry in the controllers' log that last set this config value, given as `name=value`.
         configIndexOf: (setting) => invariants.metadata.configIndexes.get(setting),

@@ -169,7 +169,7 @@ export class Standbys implements AsyncDisposable {
     await forEachPipelined(reader.batches(), async (batch) => {
       await bySource.get(partitionName(batch))?.applyRecords(batch.records, (batch.records.at(-1)?.offset ?? 0) + 1);
     });
-    // A position is stored with the time of writing, and `StoreRestorer.begin` discards a copy whose position is days old. So store each position once more, or
+    // A position is stored with the time of writing, and `StoreRestorer.begin` discards a copy whose position is days old. So store each position again, or
     // an up-to-date copy of a quiet changelog would be discarded.
     for (const copy of copies) {
       const offset = await reader.position(copy.source).catch(() => -1);

@@ -27,7 +27,7 @@ interface Encode<T> {
   readonly latin1?: (value: T) => string;
 }
 
-/** Creates an `encode` from a function that returns the encoded bytes as a latin1 string. Keys are looked up by that string, so a lookup allocates no bytes. */
+/** Creates an `encode` from a function that returns the encoded bytes as a latin1 string. Keys are looked up by that string, so lookups allocate no bytes. */
 export function latin1Encoder<T>(latin1: (value: T) => string): (value: T) => Uint8Array {
   return Object.assign((value: T) => fromLatin1(latin1(value)), { latin1 }) satisfies Encode<T>;
 }

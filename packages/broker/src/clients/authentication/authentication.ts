@@ -140,7 +140,7 @@ export class Authentication {
     }
   }
 
-  /** Whether a user who has authenticated with a password has been deleted since. `proof` is not a {@link AuthenticationResult} here, but the method that was used. */
+  /** Whether a user who has authenticated with a password has been deleted since. `proof` is the method that was used. */
   isDeleted({ principal, proof }: Identity): boolean {
     return proof === "password" && this.#options.credentials().of(principal.replace(/^User:/, "")) === undefined;
   }

@@ -59,7 +59,6 @@ export async function initProducer(
 /** Makes partitions or a group part of a producer's transaction.
  * @returns the transaction's number; a producer's transactions are numbered within each epoch */
 export async function joinTransaction(parts: BrokerParts, context: RequestContext, command: pb.JoinTransactionCommand): Promise<number> {
-  // `access.hasAuthorizer`: the cluster checks ACLs.
   if (parts.access.hasAuthorizer) requireJoinRights(parts, context, command);
   requireTransactions(parts);
   checkProducer(command.producer);

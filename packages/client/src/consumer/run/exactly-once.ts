@@ -25,7 +25,7 @@ export interface ExactlyOnceRunOptions {
   readonly settings: ExactlyOnceSettings;
   /** Provides the partitions that the consumer reads. */
   readonly source: PartitionSource;
-  /** Hands out the fetched batches. `markProcessed` marks the current batch as processed; after `undo` it is delivered again. */
+  /** Hands out the fetched batches. After `undo`, the current batch is delivered again. */
   readonly delivery: DeliveryTracker;
   readonly commits: Commits;
   /** A name that no other running consumer has. */

@@ -118,7 +118,7 @@ function planFetch(sessions: FetchSessions, parts: BrokerParts, version: number,
     sessions.remove(sessionId);
     return noSession(sessionId);
   }
-  // `updateAndTouch` applies the request's changes to the session. It returns false if that exceeds the limit on cached partitions; the session is then removed.
+  // `updateAndTouch` applies the request's changes to the session. If that exceeds the limit on cached partitions, it removes the session and returns false.
   if (!sessions.updateAndTouch(session, () => session.update(topics, forgottenTopicsData, idOf))) return noSession(sessionId);
   if (session.size === 0) {
     sessions.remove(sessionId);
