@@ -140,7 +140,7 @@ export class Quorum {
     return this.#engine.raft.transferring;
   }
 
-  /** Begins to take part in the quorum. A single voter leads after two syncs of its disk. */
+  /** Begins to take part in the quorum. A sole voter becomes the leader as soon as its vote and its first entry are on disk. */
   start(): void {
     this.#engine.start();
     this.#discovery.start();
@@ -154,7 +154,7 @@ export class Quorum {
    * @throws VoterChangeError while the previous change of the voters is not committed, and for a change of more than one voter
    * (R15 of docs/invariants.md)
    * @throws LogFailedError while the disk is full: nothing was appended
-   * @throws ProtocolError THROTTLING_QUOTA_EXCEEDED: too much is waiting to be committed; retry after some of it was delivered */
+   * @throws ProtocolError THROTTLING_QUOTA_EXCEEDED: too much is waiting to be committed; retry once earlier entries are committed */
   propose(data: Uint8Array, voters: Voters | null = null): number {
     return this.#engine.propose(data, voters);
   }
@@ -200,7 +200,7 @@ export class Quorum {
   }
 
   /** Removes the entries before `beforeIndex` from the log, because a checkpoint of the state covers them. Some entries are kept nevertheless:
-   * - those from the last entry that was delivered to the listener;
+   * - the last entry that was delivered to the listener, and all later ones;
    * - on the leader, those that another controller lacks, unless the log exceeds `MAX_LOG_BYTES`;
    * - those after a snapshot that is being sent, because its receiver needs them next. */
   async trim(beforeIndex: number): Promise<void> {
