@@ -272,7 +272,7 @@ class Simulation {
    * retention, deletion or compaction has removed (J6), and then reach the last stable offset of each partition (J3). */
   async #awaitSharers(): Promise<void> {
     for (const sharer of this.#sharers) sharer.endFaults();
-    const { shareGroup: shareGroup } = this.#invariants.metadata;
+    const { shareGroup } = this.#invariants.metadata;
     const orders = Array.from({ length: this.#scenario.partitions }, (_, partition) => `${TOPIC}-${partition}`);
     const ends = [...orders, `${JOBS_TOPIC}-0`, `${TABLE_TOPIC}-0`].map((name) => {
       const log = this.#invariants.logOf(name);
