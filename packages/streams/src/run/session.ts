@@ -263,6 +263,9 @@ export class Session implements AsyncDisposable {
       if (this.#tasks.grownTopic !== null) throw new ChangedTopicError(this.#tasks.grownTopic, "has got more partitions");
       const tasks = this.#tasks.all;
       await this.#time.exchange(tasks);
+      // The group may have revoked a task during that wait: a revocation waits only for a transaction that has begun. A revoked task must not run again,
+      // because its partitions may already have a new task, here or in another process. `all` is a new array after each change.
+      if (tasks !== this.#tasks.all) continue;
       this.#oldRecords.update(tasks);
       const behind = tasks.flatMap((task) => task.laggingInputs);
       const idleInMs = this.#idle.waitMs(tasks);
