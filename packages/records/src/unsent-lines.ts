@@ -23,7 +23,7 @@ export class UnsentLines {
   }
 
   /** Tells the user how to resume without losing or duplicating a line. Accurate only once no record is in flight.
-   * The text follows an error message, and the "it" of "Everything before it" is the place in the input where that error occurred. */
+   * The caller appends the text to an error message that names a place in the input, such as a line. The text refers to that place. */
   get resumeAdvice(): string {
     const unread = this.#wanted.from(this.#lastSent + 1);
     if (this.#failed.length + this.#unknown.length === 0)

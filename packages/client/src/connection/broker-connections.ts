@@ -4,7 +4,7 @@ import { isSecurityError } from "./connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import type { Security } from "./security.ts";
 
-/** How long after the last attempt `pick` may choose a broker that seems to be down, in place of a reachable one that has been demoted. */
+/** A broker that seems to be down is not tried again before this much time has passed since the last attempt, as long as another one is reachable. */
 const RECHECK_MS = 5_000;
 
 export interface BrokerConnectionsOptions {
@@ -52,7 +52,7 @@ export class BrokerConnections {
     return this.#known.values();
   }
 
-  /** Returns undefined for a node that is not in the metadata. */
+  /** Returns undefined for a node that has no known address and no earlier connection. */
   forNode(nodeId: number): BrokerConnection | undefined {
     const address = this.#options.brokers().get(nodeId) ?? this.#fallbackBrokers.get(nodeId);
     const known = this.#known.get(nodeId);
@@ -80,7 +80,8 @@ export class BrokerConnections {
    * 2. a ready bootstrap address;
    * 3. the connection whose backoff ends first.
    *
-   * Within 1 and 2, demoted connections come last, and the one that was demoted longest ago is the first of them. */
+   * Within 1 and 2, demoted connections come last, the oldest demotion first. If all ready connections are demoted, a broker that seems to be down and is
+   * due for another attempt comes before them. */
   pick(): BrokerConnection | undefined {
     const isReady = (connection: BrokerConnection): boolean => connection.backoffMs === 0 && !connection.suspect;
     const brokers = this.#options.brokers();

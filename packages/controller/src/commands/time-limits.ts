@@ -8,7 +8,7 @@ export interface TimeLimit {
   /** Identifies the limit. Its timer runs for as long as the state has a limit with this key. */
   readonly key: string;
   readonly ms: number;
-  /** Writes the records for what happens when the limit expires.
+  /** Called when the limit has expired. Writes the records for what happens then into `draft`, the log entry that the leader is building.
    * @returns true when there is more to do than fits one entry of the log */
   readonly decide: (draft: Draft) => boolean;
 }
@@ -21,13 +21,13 @@ const LATE_TICK_MS = 1000;
 export class TimeLimits {
   readonly #clock: Clock;
   readonly #state: State;
-  /** `proposer.decide` queues a decision: a function that writes records to a `Draft`, the log entry that the leader is building. */
+  /** `proposer.decide` queues a function that writes records, and runs it when the leader builds its next log entry. */
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #limits: (state: State) => Iterable<TimeLimit>;
   readonly #changes: (state: State) => number;
   /** By key: when the limit's timer was last started. */
   #sinceMs = new Map<string, number>();
-  /** Keys of expired limits whose decision is queued. Commands that are ahead of it in the queue may still restart the limit. */
+  /** Keys of expired limits whose decision is queued. A heartbeat that was queued earlier may still restart the timer, which cancels the expiry. */
   readonly #expiring = new Set<string>();
   /** The total time for which this process was paused. It does not count against any limit. */
   #pausedMs = 0;
@@ -81,13 +81,13 @@ export class TimeLimits {
     const running = new Map<string, number>();
     let nextExpiryMs = Infinity;
     for (const limit of this.#limits(this.#state)) {
-      // A limit that was restarted between a pause and this tick has a start time in the future, because `#pausedMs` did not include the pause yet.
+      // Subtracting a pause moves `#nowMs()` back, so a timer that was restarted just before may start in the future. It is clamped to now.
       const sinceMs = Math.min(nowMs, this.#sinceMs.get(limit.key) ?? nowMs);
       const expiryMs = sinceMs + limit.ms;
       if (nowMs < expiryMs) running.set(limit.key, sinceMs);
       else this.#expire(limit);
-      // An expired limit counts as expiring now, so the next tick scans again. If the limit is still in the state then, for example because a full disk
-      // made its decision fail, that scan starts a new timer for it.
+      // After an expiry the next tick scans again. The expired timer is not kept in `running`, so a limit that is still in the state then starts a new
+      // one. That happens if a full disk has made its decision fail.
       nextExpiryMs = Math.min(nextExpiryMs, Math.max(expiryMs, nowMs));
     }
     this.#sinceMs = running;

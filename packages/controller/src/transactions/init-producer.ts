@@ -21,20 +21,21 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
   const existing = transactions.get(transactionalId);
   if (!existing && transactions.count >= config.transactionalIdMaxCount)
     evictIdleId(draft, transactionalId, config.transactionalIdMaxCount);
-  // `former` is the id and epoch of a producer that starts again after an error (KIP-360). If it repeats that request, it gets the same answer.
+  // A producer that starts again after an error sends the id and epoch that it has had until now (`former`, KIP-360).
   if (existing && former) {
-    if (isFormerIdentity(existing, former) && existing.state === pb.TransactionState.NO_TRANSACTION)
-      return { ending: false, ...identityOf(existing) };
+    // If the last initialization has replaced exactly this id and epoch, the request is a retry of it, and gets the same answer.
+    const isRetry = isFormerIdentity(existing, former) && existing.state === pb.TransactionState.NO_TRANSACTION;
+    if (isRetry) return { ending: false, ...identityOf(existing) };
     if (former.producerId !== existing.producerId || former.producerEpoch !== existing.producerEpoch)
       throw new ProtocolError(
         "PRODUCER_FENCED",
         `Producer ${former.producerId} in epoch ${former.producerEpoch} cannot be reinitialized: another instance with transactional id "${transactionalId}" has taken over`,
       );
   }
-  // `ending: true` tells the broker to send the command again, which then waits until the abort is complete.
+  // An open transaction is aborted first. `ending: true` tells the broker to send the command again; the controller holds it until the abort is complete.
   if (existing?.state === pb.TransactionState.ONGOING)
     return { ending: true, ...identityOf(endTransactionOf(draft, existing, { commit: false, raiseEpoch: true })) };
-  // A transaction is ending while it is decided, but not all partitions have confirmed its marker.
+  // A transaction is ending from the decision to commit or abort until all its partitions have confirmed the marker.
   if (existing && isEnding(existing)) throwStillEnding(context, existing);
   const next = existing ? nextProducerEpoch(draft, existing) : { producerId: newProducerId(draft), producerEpoch: 0 };
   const record: pb.TransactionRecord = {

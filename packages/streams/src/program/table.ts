@@ -41,7 +41,7 @@ export interface TableParts<V, K> {
   windowsOf?(stores: Stores, key: unknown, fromMs: number, toMs: number): WindowResult<V>[];
   /** The time-windowed tables from which this table is computed, itself included. Session tables are not listed. */
   readonly windowed?: readonly WindowedTable[];
-  /** Where earlier values are stored, for lookups by time: one entry for each table with `read: "by-time"` that this table is, or is computed from. */
+  /** The stores of earlier values, for lookups by time. This table and each table that it is computed from has one if it has `read: "by-time"`. */
   readonly former?: readonly FormerValues[];
 }
 
@@ -51,8 +51,8 @@ export interface WindowedTable {
   readonly times: StoreDefinition<number, string>;
   /** Whether each result is emitted once, when its window closes. */
   readonly onClose: boolean;
-  /** The `times` of each joined table that has `onClose`. Such a table looks up this table's result only when its own window closes, which may be much
-   * later. So this table keeps a result until the stream time of each of those tables has passed the window. */
+  /** The stream-time stores of the joined tables that emit a result only when its window closes. Such a table looks up this table's result only then,
+   * which may be much later. So this table keeps a result until the stream time of each of those tables has passed the window. */
   readonly neededBy: Set<StoreDefinition<number, string>>;
 }
 

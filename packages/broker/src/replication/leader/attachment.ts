@@ -8,7 +8,9 @@ const UNWRITTEN_MAX_BYTES = 4 << 20;
 
 /** One partition's share of a data frame: its entry in the frame's header, and its bytes. */
 export interface FramePiece {
+  /** The entry in the frame's header. */
   readonly part: pb.DataPart;
+  /** The buffers with the batches. */
   readonly bodies: readonly Uint8Array[];
 }
 
@@ -107,7 +109,8 @@ export class Attachment implements FollowerStream {
     // The next batch is not cached: ask for a disk read, unless one is in flight.
     if (batches === null) return this.isReadingDisk ? "nothing" : "read";
     const [first] = batches.parts;
-    // The cache has no batch that begins exactly at `nextOffset`. Leave that case to `read`, which shortens the batch or reports the error.
+    // The cache has no batch that begins exactly at `nextOffset`. `readFromDisk` handles that: it trims an empty batch that compaction has
+    // left so that it begins there, or reports the error.
     if (first === undefined || this.#beginsElsewhere(first)) return "read";
     // Wait if these batches would exceed UNWRITTEN_MAX_BYTES. But do not wait once the follower has written everything, or a batch that is larger than
     // UNWRITTEN_MAX_BYTES could never be sent.
@@ -168,10 +171,10 @@ export class Attachment implements FollowerStream {
   }
 
   /** Builds a piece from whole batches. */
-  #whole({ parts, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }): FramePiece {
-    const part = this.#headerEntry(bytes, 0, 0);
+  #whole({ parts: buffers, bytes, nextOffset }: { parts: readonly Uint8Array[]; bytes: number; nextOffset: number }): FramePiece {
+    const headerEntry = this.#headerEntry(bytes, 0, 0);
     this.#markSent(nextOffset, bytes);
-    return { part, bodies: parts };
+    return { part: headerEntry, bodies: buffers };
   }
 
   /** Builds a piece from the next chunk of a batch that is larger than a frame. */

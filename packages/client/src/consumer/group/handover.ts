@@ -150,8 +150,8 @@ export class Handover {
     } catch {
       signal.throwIfAborted();
       // Half of `rebalanceTimeoutMs` has passed, so wait only for the callbacks that are running, and leave the queued records to the next owner.
-      // `paused` keeps queued records from starting. A partition also counts as busy while it is `overtaken`: with concurrency, a later record has
-      // started before an earlier one has finished. Clear that flag, because an earlier record that is still queued will now never run.
+      // Pausing keeps queued records from starting. A partition would also stay busy until a queued record has run that a later one has overtaken. That
+      // record will never run here now, so stop waiting for it: the committed offset stays before it, and the next owner gets it.
       for (const partition of leaving) {
         partition.paused = true;
         partition.processing.overtaken = false;
@@ -196,6 +196,7 @@ export class Handover {
       const held = unstarted.filter((one) => one.id === id);
       const [first] = held;
       if (first === undefined) return;
+      // `topicId` is the same id as bytes.
       const info = await this.#topics.find(first.topicId, limit.signal);
       for (const one of held) found.set(one, new Partition(info, one.number, group.codecs.get(info.name) ?? null));
     };
