@@ -172,7 +172,7 @@ test("an offset out of range is answered with the range", async () => {
   const { partitions } = await fetch.ask(fetchFrame(fetch, [{ topicId, offset: end + 1 }]));
   expect(partitions[0]).toMatchObject({
     errorCode: 1,
-    errorMessage: expect.stringMatching(new RegExp(`Offset ${end + 1} .*orders.* 0 to ${end}`)),
+    errorMessage: expect.stringMatching(new RegExp(`Offset ${end + 1} .*orders.* start offset is 0 and log end offset is ${end}`)),
   });
   const atEnd = await fetch.ask(fetchFrame(fetch, [{ topicId, offset: end }]));
   expect(atEnd.partitions[0]).toMatchObject({ errorCode: 0, highWatermark: end });

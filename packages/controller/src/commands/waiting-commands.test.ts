@@ -7,7 +7,7 @@ function session(): { told: string[]; session: BrokerSession } {
   const told: string[] = [];
   const replies = {
     reply: ({ sequence, waiting }: { sequence: number; waiting: boolean }) => void told.push(`${sequence} ${waiting ? "waits" : "done"}`),
-    ready: (sequence: number) => void told.push(`${sequence} ready`),
+    requestResend: (sequence: number) => void told.push(`${sequence} ready`),
   };
   return { told, session: replies as unknown as BrokerSession };
 }

@@ -54,7 +54,7 @@ test("a broken unicode escape is named", () => {
   expect(parseProperties("data.dir=C:\\\\users")[0]).toEqual({
     name: "data.dir",
     value: "C:\\users",
-    written: "C:\\\\users",
+    rawValue: "C:\\\\users",
     line: 1,
   });
 });

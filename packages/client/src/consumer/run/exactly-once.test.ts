@@ -76,7 +76,7 @@ test("options with which records could be processed twice are refused", async ()
   const consumer = consumerOf(client);
   const parallel = { ...nothing, concurrency: 4 };
   expect((await failure(cluster, consumer.runExactlyOnce(parallel))).message).toContain("transactions run one at a time");
-  expect((await failure(cluster, consumer.runExactlyOnce({}))).message).toContain("give eachRecord, or eachBatch");
+  expect((await failure(cluster, consumer.runExactlyOnce({}))).message).toContain("give either eachRecord, or eachBatch");
   const committing = consumer.runExactlyOnce({ eachRecord: () => consumer.commit() });
   expect((await failure(cluster, committing)).message).toContain("it commits their offsets with its transaction");
 });
