@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -133,10 +134,30 @@ export class NodeProcess {
   }
 }
 
+/** How long a port stays claimed. A node starts within this time. */
+const CLAIM_MS = 60_000;
+
 /** Finds a free port, for a node that must keep its address when it is started again.
  * @param wanted returned if it is free */
-export async function freePort(wanted = belowEphemeral()): Promise<number> {
-  return (await isFree(wanted)) ? wanted : freePort();
+export async function freePort(wanted?: number): Promise<number> {
+  if (wanted !== undefined && (await isFree(wanted))) return wanted;
+  for (;;) {
+    const port = belowEphemeral();
+    if ((await claim(port)) && (await isFree(port))) return port;
+  }
+}
+
+/** Keeps other tests from choosing a TCP port before its node listens, also tests in other processes: the UDP port of the same number serves as a lock.
+ * @returns false if another test has claimed the port */
+function claim(port: number): Promise<boolean> {
+  const socket = createSocket("udp4").unref();
+  return new Promise((resolve) => {
+    socket.once("error", () => socket.close(() => resolve(false)));
+    socket.bind(port, "127.0.0.1", () => {
+      setTimeout(() => socket.close(), CLAIM_MS).unref();
+      resolve(true);
+    });
+  });
 }
 
 /** Finds so many free ports, all different. */
