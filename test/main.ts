@@ -40,11 +40,12 @@ function runLongTests(...folders: string[]): void {
 const [name = ""] = process.argv.splice(2, 1);
 const suite = Object.hasOwn(SUITES, name) ? SUITES[name] : undefined;
 if (suite === undefined) {
-  if (name !== "") console.error(`There is no suite "${name}"; there are:`);
+  console.error(name === "" ? "Name a suite: npm run suite NAME -- [options]" : `There is no suite "${name}"; there are:`);
   const lines = Object.entries(SUITES).map(([each, { about }]) => `${each.padEnd(16)} ${about}`);
   console.log(lines.join("\n"));
-  process.exitCode = name === "" ? 0 : 2;
+  process.exitCode = 2;
 } else {
-  if (suite.needsBuild) execSync("npm run --silent build", { stdio: "inherit" });
+  // .ci/run builds once and then sets this variable, because its suites run side by side.
+  if (suite.needsBuild && process.env["CI_IS_BUILT"] === undefined) execSync("npm run --silent build", { stdio: "inherit" });
   await suite.run();
 }

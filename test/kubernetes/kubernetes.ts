@@ -43,10 +43,14 @@ async function main(): Promise<number> {
     docker("run", "--detach", "--name", client, "--network", network, "--ip", `${subnet}.2`, "--entrypoint", "sleep", image, "infinity");
     const pid = docker("inspect", "--format", "{{.State.Pid}}", client);
     const there = [`--net=/proc/${pid}/ns/net`, "unshare", "--mount", "--propagation", "private"];
-    const child = spawn("nsenter", [...there, process.execPath, ...process.execArgv, ...process.argv.slice(1)], {
-      stdio: "inherit",
-      env: { ...process.env, [mark]: "1" },
-    });
+    const child = spawn(
+      "nsenter",
+      [...there, process.execPath, ...process.execArgv, fileURLToPath(import.meta.url), ...process.argv.slice(2)],
+      {
+        stdio: "inherit",
+        env: { ...process.env, [mark]: "1" },
+      },
+    );
     return await new Promise((resolve, reject) => {
       child.once("error", reject);
       child.once("exit", (code) => resolve(code ?? 1));
