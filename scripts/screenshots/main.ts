@@ -35,9 +35,6 @@ try {
 
   // Its curves need two minutes.
   const group = await open("#/groups/search-index");
-  const letters = await open("#/topics/payments-failed");
-  await letters.locator(".records .row").first().click();
-  await take(letters, "console-dead-letters");
   const records = await open("#/topics/orders");
   await records.getByLabel("Find").fill("value.total>60");
   const searching = records.waitForRequest(/where=/);
@@ -49,6 +46,10 @@ try {
   await take(records, "console-records");
   await group.locator(".lag polyline[points^='0.0,']").waitFor();
   await take(group, "console-group");
+  // Opened only now, because the page shows the dead letters that exist when it loads, and the first takes some seconds.
+  const letters = await open("#/topics/payments-failed");
+  await letters.locator(".records .row").first().click();
+  await take(letters, "console-dead-letters");
 
   const overview = await open("#/");
   await overview.getByText("Healthy").waitFor();

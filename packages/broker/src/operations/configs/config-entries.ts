@@ -44,7 +44,7 @@ export function configEntries(
     const topic = image.topicByName(name);
     const first = topic?.partitions[0];
     if (topic !== undefined && first !== undefined) return topicConfigEntries(parts, topic.configs, replicationFactor(first));
-    throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Cannot describe the settings: there is no topic "${name}"`);
+    throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `There is no topic "${name}", so its settings cannot be described`);
   }
   if (type === pb.ResourceType.RESOURCE_GROUP) {
     requireRight(parts, context, requiredRights.describeGroupConfigs, "group", name);
