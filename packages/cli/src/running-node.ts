@@ -2,6 +2,7 @@ import { basename, dirname } from "node:path";
 import type { Ottla } from "@ottla/client";
 import { formatAddress, type NodeConfig } from "@ottla/protocol";
 import { isPortFree } from "./free-port.ts";
+import { DEFAULT_BOOTSTRAP } from "./invocation.ts";
 
 /** How long to wait for a response from the process that occupies a port. A node on this machine responds much sooner. */
 const PROBE_TIMEOUT_MS = 3_000;
@@ -27,7 +28,7 @@ export async function checkPortsOf(config: NodeConfig): Promise<void> {
   throw new Error(
     [
       `${running.what}. Use it from any folder:`,
-      `  npx ottla cluster status${running.at === "127.0.0.1:9093" ? "" : ` -b ${running.at}`}`,
+      `  npx ottla cluster status${running.at === DEFAULT_BOOTSTRAP ? "" : ` -b ${running.at}`}`,
       "Or start another one beside it, on free ports and with its own data directory:",
       `  npx ottla start --data-dir ./other-data ${flags.join(" ")}`,
     ].join("\n"),

@@ -149,7 +149,7 @@ export async function beginTransaction({ partition, host, run }: Rig, number: nu
 
 export async function endTransaction({ partition, host, run }: Rig, number: number, committed: boolean, producerEpoch = 0): Promise<void> {
   const marker = { ...transactional, producerEpoch, number, committed };
-  const error = await run(partition.requireLeader(-1).endTransaction(marker, 1_000, host.clock.wallMs()));
+  const error = await run(partition.requireLeader().endTransaction(marker, 1_000, host.clock.wallMs()));
   if (error !== null) throw error;
 }
 

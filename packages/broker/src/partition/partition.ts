@@ -172,13 +172,13 @@ export class Partition {
   /** Appends one batch. If this method throws, the batch was not appended. Otherwise `acknowledged` in the result tells the outcome.
    * @throws ProtocolError as {@link requireLeader} and {@link Leader.produce} */
   produce(batch: Uint8Array, options: ProduceOptions): AppendedBatch {
-    return this.requireLeader(-1).produce(batch, options);
+    return this.requireLeader().produce(batch, options);
   }
 
   /** Returns the leader role, for a request that only the leader may answer.
-   * @param clientEpoch the newest leader epoch that the client knows, -1 for none (KIP-320)
+   * @param clientEpoch the newest leader epoch that the client knows (KIP-320); -1, the default, for none
    * @throws ProtocolError NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, or why the replica is unavailable */
-  requireLeader(clientEpoch: number): Leader {
+  requireLeader(clientEpoch = -1): Leader {
     if (this.#unavailable !== null) throw this.#unavailable;
     const { leader } = this;
     if (leader === null) throw notLeading(this.#replica.name, this.#replica.environment.nodeId);
@@ -252,7 +252,7 @@ export class Partition {
    * @throws ProtocolError OFFSET_OUT_OF_RANGE above the high watermark, REQUEST_TIMED_OUT */
   async deleteRecords(before: number, timeoutMs: number): Promise<number> {
     const { epoch } = this.requireReadable(-1);
-    return deleteRecords(this.requireLeader(-1), before, timeoutMs, () => this.requireLeader(epoch));
+    return deleteRecords(this.requireLeader(), before, timeoutMs, () => this.requireLeader(epoch));
   }
 
   /** Deletes expired segments if this replica leads; the followers delete what their leader has deleted.

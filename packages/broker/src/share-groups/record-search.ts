@@ -93,7 +93,7 @@ export class RecordSearch {
   #readableEnd(): number {
     const { partition, isolation } = this.#source;
     // The argument -1 skips the check of a client's leader epoch. The leader's `startOffset` is the log end at the start of its epoch.
-    const { startOffset: epochStartOffset } = partition.requireLeader(-1);
+    const { startOffset: epochStartOffset } = partition.requireLeader();
     // A new leader's high watermark may be outdated until it reaches the start of the epoch. A group at or beyond that high watermark stays where it is.
     if (partition.highWatermark < epochStartOffset && this.#deliveries.firstUnseenOffset >= partition.highWatermark)
       return this.#deliveries.firstUnseenOffset;

@@ -16,8 +16,6 @@ const OPEN_TIMEOUT_MS = 10_000;
 const FETCH_GAP_MAX_MS = 15_000;
 /** The pause before a failed write is retried. */
 const RETRY_MS = 100;
-/** Stands for a request that names no leader epoch. */
-const NO_LEADER_EPOCH = -1;
 
 interface FetchingMember {
   /** Aborts when the member's connection closes. */
@@ -52,7 +50,7 @@ export class ShareGroups {
   /** Returns the state of a group in a partition, and loads it from the controllers if it is not in memory.
    * @throws ProtocolError NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, and as {@link SharePartition.open} */
   open(group: string, partition: Partition): SharePartition | Promise<SharePartition> {
-    partition.requireLeader(NO_LEADER_EPOCH);
+    partition.requireLeader();
     const key = keyOf(group, partition.topicId, partition.index);
     const open = this.#open.get(key);
     if (open?.isOpen) return open;

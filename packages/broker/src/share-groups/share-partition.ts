@@ -12,8 +12,6 @@ import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
 const RESET_CHECK_TIMEOUT_MS = 5_000;
 /** Locks and the start of the log are checked at most this often. */
 const CHECK_EVERY_MS = 1_000;
-/** For `requireLeader`: there is no leader epoch of a client to compare with. */
-const NO_CLIENT_EPOCH = -1;
 
 /** The records that a member has acquired from a partition with one fetch. */
 export interface TakenRecords {
@@ -78,7 +76,7 @@ export class SharePartition implements WaitingFetch {
   /** Loads the group's progress from the controllers. A group without progress starts where share.auto.offset.reset says.
    * @throws ProtocolError of the controllers, or because this broker does not lead the partition */
   static async open(parts: ShareParts, group: string, partition: Partition, timeoutMs: number): Promise<SharePartition> {
-    const { epoch: leaderEpoch } = partition.requireLeader(NO_CLIENT_EPOCH);
+    const { epoch: leaderEpoch } = partition.requireLeader();
     const groupPartition = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
     // Records below `progress.end` are finished, except those in `blocks`, which each cover a range of offsets.
     const { progress, blocks, configs } = await parts.controllerLink.command("readShareProgress", groupPartition, timeoutMs);
@@ -107,7 +105,7 @@ export class SharePartition implements WaitingFetch {
   requireOpen(): void {
     if (this.#closed !== null) throw this.#closed;
     const { leaderEpoch } = this.#fence;
-    if (this.partition.requireLeader(NO_CLIENT_EPOCH).epoch !== leaderEpoch)
+    if (this.partition.requireLeader().epoch !== leaderEpoch)
       throw new ProtocolError("NOT_LEADER_OR_FOLLOWER", `The leadership in epoch ${leaderEpoch} has ended: try again`);
   }
 

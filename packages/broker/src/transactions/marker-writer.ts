@@ -135,7 +135,7 @@ export class MarkerWriter {
       // this marker may belong to the producer's next transaction, and the lost marker must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
       // -1: any leader epoch is accepted.
-      return await partition.requireLeader(-1).endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());
+      return await partition.requireLeader().endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());
     } catch (error) {
       if (error instanceof ProtocolError) return error;
       throw error;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";
-import type { CommandContext } from "../invocation.ts";
+import { type CommandContext, DEFAULT_BOOTSTRAP } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { ControlServer } from "../local-cluster/control.ts";
 import { defaultClusterDirectory } from "../local-cluster/control-file.ts";
@@ -165,7 +165,7 @@ function welcome(
 ): string {
   const first = bootstrap.split(",")[0] ?? "";
   // The suggested commands need no -b if the first node is at their default address.
-  const bootstrapFlag = first === "127.0.0.1:9093" ? "" : ` -b ${bootstrap}`;
+  const bootstrapFlag = first === DEFAULT_BOOTSTRAP ? "" : ` -b ${bootstrap}`;
   return [
     `${kafka.length} nodes are ready after ${(startMs / 1000).toFixed(2)} s`,
     `  clients    ${bootstrap}`,

@@ -15,7 +15,7 @@ import { exitCodes } from "../exit-codes.ts";
 import { createTopics } from "../from-kafka/create-topics.ts";
 import { translateKafkaEnvironment } from "../from-kafka/from-kafka.ts";
 import { untilAborted } from "../interrupt.ts";
-import type { CommandContext } from "../invocation.ts";
+import { type CommandContext, DEFAULT_BOOTSTRAP } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";
 import { setVariableCommand } from "../output/shell-variable.ts";
 import { checkPortsOf } from "../running-node.ts";
@@ -23,8 +23,6 @@ import { parseSettingFlags } from "../setting-flags.ts";
 
 /** The process of a failed node exits after this time, even if the node has not stopped. */
 const EXIT_AFTER_FAILURE_MS = 1000;
-/** Commands reach a node at this address without being told it. */
-const DEFAULT_BOOTSTRAP = "127.0.0.1:9093";
 
 export function startCommand(context: CommandContext): Command {
   return new Command("start")

@@ -23,14 +23,15 @@ export async function waitForTopics(
       return missing ?? [];
     } catch (error) {
       if (signal.aborted || !(error instanceof ProtocolError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw error;
+      const { message } = error;
+      const namedByError = topics.filter((topic) => message.includes(`"${topic}"`));
       if (missing === null) {
         const existing = await ottla.admin().listTopics({ signal });
         // A topic that the error names was missing, even if it has been created since.
-        missing = topics.filter((topic) => !existing.includes(topic) || error.message.includes(`"${topic}"`));
+        missing = topics.filter((topic) => !existing.includes(topic) || namedByError.includes(topic));
       }
       if (reportedMs === null || performance.now() - reportedMs >= REPEAT_MS) {
-        const { message } = error;
-        for (const name of topics.filter((topic) => message.includes(`"${topic}"`)))
+        for (const name of namedByError)
           terminal.error(
             `Topic ${name} does not exist yet; waiting for it. Check the name, or create it with: ottla topic create ${name}\n`,
           );

@@ -7,7 +7,7 @@ import type { Partition } from "./partition.ts";
 /** How long a storage error is retried. An error that outlasts a restart or a change of leaders comes from damaged files, and the application must then
  * decide how to continue. */
 const STORAGE_RETRY_MS = 10_000;
-const UNKNOWN_LEADER_EPOCH = -1;
+const NO_LEADER_EPOCH = -1;
 
 /** Errors that are not retriable in general, but are for a fetch: the broker may not know the topic yet. */
 const retriedForFetch: ReadonlySet<ErrorName> = new Set<ErrorName>([
@@ -34,7 +34,7 @@ export function bufferBatches(
       if (header.lastOffset < partition.fetchOffset) continue;
       // `endOffset` is where this consumer stops (`until: "end"`). Later batches are not buffered: they would count as processed without being delivered.
       if (partition.endOffset !== null && header.baseOffset >= partition.endOffset) {
-        partition.skipGap(partition.endOffset, UNKNOWN_LEADER_EPOCH);
+        partition.skipGap(partition.endOffset, NO_LEADER_EPOCH);
         break;
       }
       if (isAborted || header.isControl || header.recordCount === 0) {

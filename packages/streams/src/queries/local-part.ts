@@ -34,8 +34,7 @@ export async function* queryLocally(table: NamedTable, query: TableQuery, local:
   // The key was not found here. That proves its absence only if this process has every partition in which the key can be.
   const topics = local.topicsOf(table.stage);
   const keyPartition = partitionOf(query.key, topics);
-  const allPartitions = Array.from({ length: partitionCount(topics) }, (_, partition) => partition);
-  const possiblePartitions = isPartitionedByKey(table, topics) ? [keyPartition] : [keyPartition, ...allPartitions];
+  const possiblePartitions = isPartitionedByKey(table, topics) ? [keyPartition] : [keyPartition, ...Array(partitionCount(topics)).keys()];
   const missing = possiblePartitions.find((partition) => !stores.has(partition));
   if (missing !== undefined) throw new ElsewhereError(table.name, missing);
 }

@@ -57,8 +57,7 @@ async function abort(
   try {
     const topicId = topicIdOf(parts, topic);
     const partition = findPartition(parts, topicId, index);
-    // -1: the request has no leader epoch to check.
-    const leader = partition.requireLeader(-1);
+    const leader = partition.requireLeader();
     // True if the controllers know an open transaction of this producer, and have aborted it.
     if (await operations.call("abortTransactionOf", context, producer)) return "NONE";
     // -1: the producer has no open transaction in this partition either.
