@@ -12,7 +12,7 @@ interface Suite {
 
 const SUITES: Readonly<Record<string, Suite>> = {
   long: { about: "all tests, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
-  upgrade: { about: "released builds beside this one", needsBuild: true, run: () => runLongTests("test/upgrade") },
+  upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },
   windows: { about: "Node.js for Windows, under Wine or on Windows", needsBuild: true, run: () => runLongTests("test/windows") },
   raft: { about: "many seeds of the Raft core alone", needsBuild: false, run: () => import("../scripts/raft-seeds.ts") },
   fuzz: { about: "damaged bytes for every decoder", needsBuild: false, run: () => import("./fuzz/main.ts") },
